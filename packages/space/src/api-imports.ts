@@ -55,6 +55,14 @@ export function spaceImports(names: SpaceNames, system: string, privateHead: str
   ];
 }
 
+/**
+ * The whole API, as the broker would add it by itself, but without the caller's token: its own import
+ * writes that into each call, and reads it again (ADR 35).
+ */
+export const vaultImports = (system: string): Imports => [
+  { name: 'all', type: 'service', account: system, subject: `${API_HEAD}.>` },
+];
+
 /** What the import that leads nowhere leads to: nobody listens there. */
 export const systemExports = (): Exports => [{ name: 'closed', type: 'service', subject: NOWHERE }];
 

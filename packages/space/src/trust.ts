@@ -5,7 +5,7 @@ import { decode, encodeAccount, encodeOperator, type Account as JwtAccount } fro
 import { createAccount, createOperator, fromSeed, type KeyPair } from '@nats-io/nkeys';
 import { Plane3Error, spaceNames } from '@plane3/protocol';
 import * as z from 'zod';
-import { newPrivateHead, spaceImports, systemExports } from './api-imports.ts';
+import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
 import { agentsBytesMax, storeBytesAllowed } from './store-bytes.ts';
@@ -312,10 +312,12 @@ export class Trust {
     account: Account,
     storeBytesMax: number | undefined,
   ): Pick<JwtAccount, 'imports' | 'exports' | 'limits'> {
-    const imports =
-      account === 'space'
-        ? spaceImports(spaceNames(this.space), this.accountKey('system'), this.privateHead)
-        : [];
+    const system = this.accountKey('system');
+    const imports = {
+      space: spaceImports(spaceNames(this.space), system, this.privateHead),
+      vault: vaultImports(system),
+      system: [],
+    }[account];
     const exports = account === 'system' ? systemExports() : [];
     const limits = accountLimits(account, this.#file.quota, storeBytesMax);
     return {

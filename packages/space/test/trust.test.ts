@@ -95,16 +95,17 @@ test('spaces of one root have chains of their own', async () => {
   );
 });
 
-test('nothing leads into the vault or out of it, and only its signing key is in its token', async () => {
+test('nothing but the broker’s own API leads into the vault or out of it, and only its signing key is in its token', async () => {
   const trust = await new TrustStore(root).create('main', { diskBytesMax: 1_000 });
   expect(new Set(ACCOUNTS.map((a) => trust.accountKey(a))).size).toBe(3);
   const { nats, iss, sub } = await claimsOf(trust, 'vault');
   expect(sub).toBe(trust.accountKey('vault'));
   expect(iss).not.toBe(decode(trust.operatorJwt).sub);
   expect(nats.signing_keys).toEqual([trust.signer('vault').getPublicKey()]);
-  expect(nats.imports).toEqual([]);
+  const api = { type: 'service', account: trust.accountKey('system'), subject: '$JS.API.>' };
+  expect(nats.imports).toEqual([{ name: 'all', ...api }]);
   expect(nats.exports).toEqual([]);
-  expect(nats.limits).toMatchObject({ imports: 0, exports: 0, disk_storage: 1_000, streams: -1 });
+  expect(nats.limits).toMatchObject({ imports: 1, exports: 0, disk_storage: 1_000, streams: -1 });
 });
 
 test('the account of the agents gets what destroys under a private head only, the same one always', async () => {
