@@ -20,11 +20,14 @@ export type NamedConsumerConfig = Partial<ConsumerConfig> &
   ({ durable_name: string } | { name: string });
 
 const API_TIMEOUT_MS = 2_000;
+const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
 
-type Settle = (o: Outcome<Msg, ApiRefusal>) => void;
+/** The broker's error is kept apart, for calls in which one of its codes is an answer. */
+type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
+type Settle = (answer: Answer<unknown>) => void;
 
 /**
  * JetStream's API as outcomes. Answered by the stream's leader, bounded in time. A denied subject
@@ -42,9 +45,8 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /** Any call: `operation` is what follows `$JS.API.`. */
-  async call<T>(operation: string, payload?: unknown): Promise<Outcome<T, ApiRefusal>> {
-    const answer = await this.#ask<T>(operation, payload);
-    return answer.kind === 'error' ? outcomeOfError(answer.error) : answer;
+  call<T>(operation: string, payload?: unknown): Promise<Outcome<T, ApiRefusal>> {
+    return this.#ask(operation, payload, outcomeOf<T>);
   }
 
   /** With `subjectsFilter` the state counts every stored subject that matches, all pages. */
@@ -120,11 +122,18 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /** False: it was not there. */
-  async deleteSeq(stream: string, seq: number): Promise<Outcome<boolean, ApiRefusal>> {
-    const answer = await this.#ask(`STREAM.MSG.DELETE.${stream}`, { seq, no_erase: true });
-    if (answer.kind === 'done') return done(true);
-    if (answer.kind !== 'error') return answer;
-    const { error } = answer;
+  deleteSeq(stream: string, seq: number): Promise<Outcome<boolean, ApiRefusal>> {
+    return this.#ask(`STREAM.MSG.DELETE.${stream}`, { seq, no_erase: true }, (answer) => {
+      if (answer.kind === 'error') return this.#notDeleted(stream, seq, answer.error);
+      return answer.kind === 'done' ? done(true) : answer;
+    });
+  }
+
+  async #notDeleted(
+    stream: string,
+    seq: number,
+    error: ApiError,
+  ): Promise<Outcome<boolean, ApiRefusal>> {
     if (error.err_code === API_CODE.sequenceNotFound) return done(false);
     if (error.err_code !== API_CODE.messageDeleteFailed) return outcomeOfError(error);
     // One code for "not there" and for a store that failed: look.
@@ -198,35 +207,29 @@ export class JetStreamApi implements ReplySink<Settle> {
     stream: string,
     query: object,
   ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
-    const answer = await this.#ask<{ message: ApiMessage }>(`STREAM.MSG.GET.${stream}`, query);
-    if (answer.kind === 'done') return done(fromApi(answer.value.message));
-    if (answer.kind !== 'error') return answer;
-    return answer.error.err_code === API_CODE.noMessageFound
-      ? done(undefined)
-      : outcomeOfError(answer.error);
+    const o = await this.#ask(`STREAM.MSG.GET.${stream}`, query, orNothing);
+    return o.kind === 'done' ? done(o.value && fromApi(o.value.message)) : o;
   }
 
-  /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
-  async #ask<T>(
+  /**
+   * One promise a call, and no function that awaits it: a thousand removals are open at a time, and
+   * each layer of them would outlive the collector's nursery. `read` must not throw.
+   */
+  #ask<T, V>(
     operation: string,
-    payload?: unknown,
-  ): Promise<Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError }> {
-    const answer = await new Promise<Outcome<Msg, ApiRefusal>>((ok) =>
-      this.#replies.send(this.#request(operation, payload), undefined, this, ok),
-    );
-    if (answer.kind !== 'done') return answer;
-    try {
-      const value = JSON.parse(answer.value.string()) as { readonly error?: ApiError };
-      return value.error === undefined ? done(value as T) : { kind: 'error', error: value.error };
-    } catch {
-      return unknown('malformed answer');
-    }
+    payload: unknown,
+    read: (answer: Answer<T>) => Outcome<V, ApiRefusal> | Promise<Outcome<V, ApiRefusal>>,
+  ): Promise<Outcome<V, ApiRefusal>> {
+    return new Promise((ok) => {
+      const settle: Settle = (answer) => ok(read(answer as Answer<T>));
+      this.#replies.send(this.#request(operation, payload), undefined, this, settle);
+    });
   }
 
   #request(operation: string, payload: unknown): Request {
     return {
       subject: apiSubject(operation, this.#privateHead),
-      body: payload === undefined ? new Uint8Array(0) : Buffer.from(JSON.stringify(payload)),
+      body: payload === undefined ? EMPTY : Buffer.from(JSON.stringify(payload)),
       timeoutMs: this.#timeoutMs,
     };
   }
@@ -235,7 +238,7 @@ export class JetStreamApi implements ReplySink<Settle> {
   onReply(settle: Settle, message: Msg): boolean {
     if (message.data.length === 0 && message.headers?.code === NO_RESPONDERS)
       settle(unknown('no JetStream answers')); // none for this account, or not up yet
-    else settle(done(message));
+    else settle(answerIn(message));
     return true;
   }
 
@@ -244,6 +247,25 @@ export class JetStreamApi implements ReplySink<Settle> {
     settle(failure === 'denied' ? refused('permission-denied', detail) : unknown(failure));
   }
 }
+
+function answerIn(message: Msg): Answer<unknown> {
+  try {
+    const value = JSON.parse(message.string()) as { readonly error?: ApiError };
+    return value.error === undefined ? done(value) : { kind: 'error', error: value.error };
+  } catch {
+    return unknown('malformed answer');
+  }
+}
+
+const outcomeOf = <T>(answer: Answer<T>): Outcome<T, ApiRefusal> =>
+  answer.kind === 'error' ? outcomeOfError(answer.error) : answer;
+
+const orNothing = (
+  answer: Answer<{ message: ApiMessage }>,
+): Outcome<{ message: ApiMessage } | undefined, ApiRefusal> =>
+  answer.kind === 'error' && answer.error.err_code === API_CODE.noMessageFound
+    ? done(undefined)
+    : outcomeOf(answer);
 
 const outcomeOfError = (e: ApiError): Outcome<never, ApiRefusal> =>
   isTransient(e) ? unknown(detailOf(e)) : refused(apiRefusalOf(e), detailOf(e));

@@ -1,18 +1,23 @@
 import type { MessageHeaders } from './header-block.ts';
 
-/** Frames are written one after the other into slabs of this size; larger ones get their own. */
-const SLAB_BYTES = 128 * 1024;
+/**
+ * Frames are written one after the other into slabs, each twice as large as the last, within these
+ * bounds: most connections say little. Larger frames get their own.
+ */
+const SLAB_BYTES_MIN = 4 * 1024;
+const SLAB_BYTES_MAX = 128 * 1024;
 const CR = 0x0d;
 const LF = 0x0a;
 const BLANK = 0x20;
 const DIGIT_0 = 0x30;
-const VERB = Buffer.from('HPUB ');
+const PUB = Buffer.from('PUB ');
+const HPUB = Buffer.from('HPUB ');
 const COLON = Buffer.from(': ');
 /** All that a frame has beside subject, reply, headers and body: verb, blanks, ends, three numbers. */
 const REST_BYTES_MAX = 64;
 
 /**
- * Writes whole `HPUB` frames of the client protocol: one piece of memory a message, where the
+ * Writes whole frames of the client protocol: one piece of memory a message, where the
  * client's own publish makes four and joins them later. Nothing is put together as text first: half
  * of what a copy costs in memory would be that. A slab is given up when it is full and never
  * written again, because nobody tells when the socket has taken a frame.
@@ -28,7 +33,7 @@ export class FrameWriter {
     subject: string,
     replyHead: Uint8Array,
     replyId: number,
-    headers: MessageHeaders,
+    headers: MessageHeaders | undefined,
     body: Uint8Array,
   ): Uint8Array {
     this.add(subject, replyHead, replyId, headers, body);
@@ -57,12 +62,12 @@ export class FrameWriter {
     subject: string,
     replyHead: Uint8Array,
     replyId: number,
-    headers: MessageHeaders,
+    headers: MessageHeaders | undefined,
     body: Uint8Array,
   ): void {
-    const { shared, own, bytes } = headers;
+    const bytes = headers?.bytes ?? 0;
     this.#room(subject.length + replyHead.length + bytes + body.length);
-    this.#bytes(VERB);
+    this.#bytes(headers === undefined ? PUB : HPUB);
     this.#text(subject);
     this.#byte(BLANK);
     if (replyHead.length > 0) {
@@ -70,10 +75,18 @@ export class FrameWriter {
       this.#number(replyId);
       this.#byte(BLANK);
     }
-    this.#number(bytes);
-    this.#byte(BLANK);
+    if (headers !== undefined) {
+      this.#number(bytes);
+      this.#byte(BLANK);
+    }
     this.#number(bytes + body.length);
     this.#end();
+    if (headers !== undefined) this.#headers(headers);
+    this.#bytes(body);
+    this.#end();
+  }
+
+  #headers({ shared, own }: MessageHeaders): void {
     this.#bytes(shared);
     for (let i = 0; i < own.length; i++) {
       const line = own[i] as readonly [string, string];
@@ -83,8 +96,6 @@ export class FrameWriter {
       this.#end();
     }
     this.#end();
-    this.#bytes(body);
-    this.#end();
   }
 
   #fits(bytes: number): boolean {
@@ -93,7 +104,8 @@ export class FrameWriter {
 
   #room(bytes: number): void {
     if (this.#fits(bytes)) return;
-    this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, bytes + REST_BYTES_MAX));
+    const next = Math.min(SLAB_BYTES_MAX, 2 * this.#slab.length);
+    this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES_MIN, next, bytes + REST_BYTES_MAX));
     this.#at = 0;
     this.#from = 0;
   }

@@ -159,9 +159,10 @@ export class Replies {
 
   #put(subject: string, id: number, headers: MessageHeaders | undefined, body: Uint8Array): void {
     const { nc } = this.#link;
-    if (headers !== undefined && isPlainSubject(subject)) {
+    const bytes = (headers?.bytes ?? 0) + body.length;
+    if (bytes <= this.#link.maxPayload && isPlainSubject(subject)) {
       const frame = this.#frames.write(subject, this.#replyHead, id, headers, body);
-      sendFrame(nc, frame, headers.bytes + body.length);
+      sendFrame(nc, frame, bytes);
     } else {
       const reply = `${this.#prefix}${id}`;
       nc.publish(subject, body, { reply, ...inParts(headers) });
