@@ -187,6 +187,7 @@ export function left(
 }
 
 function flushEarly(s: MemberState, out: Decision[]): void {
+  if (s.early.size === 0) return; // clearing makes a new table, also of an empty one
   for (const [copySeq, { storedNs }] of s.early)
     out.push({ kind: 'unknown-copy', copySeq, storedNs });
   s.early.clear();

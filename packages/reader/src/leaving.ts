@@ -11,7 +11,8 @@ import { type Departure, Remover } from './removing.ts';
 
 const FINISH_LOOK_MS = 5;
 
-interface Parked extends Departure {
+interface Parked {
+  readonly departure: Departure;
   readonly sinceMs: number;
 }
 
@@ -26,6 +27,8 @@ export class Leaver {
   readonly #parked = new Map<number, Parked>();
   /** Called when something has to wait. */
   onParked: () => void = () => {};
+  /** Called when something has left the store. */
+  onGone: () => void = () => {};
   /** Parked, waiting or under way. */
   readonly #known = new Map<number, Departure>();
   readonly #storeSeqs = new SeqsByMember();
@@ -48,6 +51,10 @@ export class Leaver {
   /** To become dead letters, and not stored as such yet. */
   get burying(): number {
     return this.#burier.open;
+  }
+
+  get isBehind(): boolean {
+    return this.#remover.isBehind || this.#cleaner.isBehind;
   }
 
   get parked(): number {
@@ -88,19 +95,19 @@ export class Leaver {
   }
 
   #park(d: Departure): void {
-    this.#parked.set(d.facts.storeSeq, { ...d, sinceMs: this.#term.nowMs() });
+    this.#parked.set(d.facts.storeSeq, { departure: d, sinceMs: this.#term.nowMs() });
     this.onParked();
   }
 
   /** Confirmed entries that wait since then or longer. */
   *confirmedSince(ms: number): Generator<EntryFacts, void> {
-    for (const { cause, sinceMs, facts } of this.#parked.values())
-      if (cause === 'confirmed' && sinceMs <= ms) yield facts;
+    for (const { departure, sinceMs } of this.#parked.values())
+      if (departure.cause === 'confirmed' && sinceMs <= ms) yield departure.facts;
   }
 
   /** The fan-out cursor moved, or some time passed. */
   retry(): void {
-    for (const [storeSeq, d] of this.#parked) {
+    for (const [storeSeq, { departure: d }] of this.#parked) {
       if (!this.#term.ports.progress.mayLeaveStore(d.facts)) continue;
       this.#parked.delete(storeSeq);
       this.#remover.remove(d);
@@ -152,6 +159,7 @@ export class Leaver {
       this.#term.tell(desk, { kind: 'left', storeSeq, entryId: d.facts.entryId });
       if (d.copySeq !== undefined) this.dropCopy(desk, d.copySeq);
     } else if (d.copySeq !== undefined) void ports.handOver.removeCopy(d.copySeq);
+    this.onGone();
   }
 
   #deskOf(member: LifecycleKey): Desk | undefined {

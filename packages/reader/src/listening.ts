@@ -86,11 +86,11 @@ export class Listener {
     const known = this.#term.ports.handOver.storedNs(ack.seq);
     if (known !== undefined)
       this.#term.tell(desk, { kind: 'learnt', copySeq: ack.seq, storedNs: known, nowMs });
-    const said = { copySeq: ack.seq, storedNs: ack.storedNs, nowMs };
-    if (meaning === 'working') this.#term.tell(desk, { kind: 'working', ...said });
+    const { seq: copySeq, storedNs, detail } = ack;
+    if (meaning === 'working') this.#term.tell(desk, { kind: 'working', copySeq, storedNs, nowMs });
     else {
-      const why = ack.detail === undefined ? {} : { detail: ack.detail };
-      this.#term.tell(desk, { kind: 'ack', meaning, ...said, ...why });
+      const said = { kind: 'ack', meaning, copySeq, storedNs, nowMs } as const;
+      this.#term.tell(desk, detail === undefined ? said : { detail, ...said });
     }
   }
 

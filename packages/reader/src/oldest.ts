@@ -14,13 +14,11 @@ export function oldestUnconfirmed(
   wallMs: number,
 ): Unconfirmed | undefined {
   let oldest: { readonly member: LifecycleKey; readonly storedAt: number } | undefined;
-  for (const { member, held } of states)
-    for (const { state, facts } of held.values())
-      if (
-        state === 'handed-over' &&
-        facts.storedAt < (oldest?.storedAt ?? Number.POSITIVE_INFINITY)
-      )
-        oldest = { member, storedAt: facts.storedAt };
+  for (const { member, held, byCopy } of states)
+    for (const storeSeq of byCopy.values()) {
+      const storedAt = held.get(storeSeq)?.facts.storedAt ?? Number.POSITIVE_INFINITY;
+      if (storedAt < (oldest?.storedAt ?? Number.POSITIVE_INFINITY)) oldest = { member, storedAt };
+    }
   if (oldest === undefined) return undefined;
   return { member: oldest.member, ageMs: Math.max(0, wallMs - oldest.storedAt) };
 }

@@ -27,6 +27,16 @@ const ALONE_AFTER_WASTE = 256;
 const BEHIND_ONE_IN = 16;
 /** Pages of one member beside a pass: the broker answers one question after the other. */
 const BESIDE_PASS_MAX = 1;
+/** So long a pass waits at most before its next page. */
+const OUTFLOW_WAIT_MS = 250;
+
+/** How far hand-over is; `goOn` is called whenever that may have changed. */
+interface Outflow {
+  /** Whether copies can go out now. */
+  hasRoom(): boolean;
+  /** Whether work of our own waits: turns of members, removals of what they have confirmed. */
+  isBehind(): boolean;
+}
 
 /**
  * Pages of the store for the machines, in the order of asking. Among the entries of a thousand
@@ -35,7 +45,7 @@ const BESIDE_PASS_MAX = 1;
  */
 export class StoreReads {
   readonly #term: Term;
-  readonly #hasRoom: () => boolean;
+  readonly #outflow: Outflow;
   #waiting: Asked[] = [];
   /** While a pass goes on: those behind it, and those for whom it had nothing yet. */
   #apart: Asked[] = [];
@@ -46,11 +56,12 @@ export class StoreReads {
   #aloneLeft = 0;
   /** So many shared the page after which they went on alone; of more it may be worth it. */
   #sharedInVain = 0;
+  /** Of a pass that waits before its next page. */
+  #resume: (() => void) | undefined;
 
-  /** @param hasRoom whether copies can go out now; `goOn` is called when they can again. */
-  constructor(term: Term, hasRoom: () => boolean) {
+  constructor(term: Term, outflow: Outflow) {
     this.#term = term;
-    this.#hasRoom = hasRoom;
+    this.#outflow = outflow;
   }
 
   add(desk: Desk, read: Read): void {
@@ -60,7 +71,8 @@ export class StoreReads {
 
   /** What is read while nothing can go out would only fill the memory. */
   goOn(): void {
-    if (!this.#hasRoom()) return;
+    if (!this.#outflow.hasRoom()) return;
+    if (!this.#outflow.isBehind()) this.#resume?.();
     const { ports, settings } = this.#term;
     const from = this.#aloneLeft > 0 ? 2 * this.#sharedInVain : SHARED_FROM;
     const mayPass = ports.store.readShared !== undefined && !this.#passing;
@@ -113,7 +125,7 @@ export class StoreReads {
       sharing = sharing.filter(isAsked);
       this.goOn();
       const apart = this.#newcomers.length + this.#apart.length;
-      const isWorthIt = sharing.length >= Math.max(SHARED_FROM, apart) && this.#hasRoom();
+      const isWorthIt = sharing.length >= Math.max(SHARED_FROM, apart) && this.#outflow.hasRoom();
       if (pages > 0 && !isWorthIt) break;
       const o = await term.ports.store.readShared?.(atSeq, max);
       if (term.ended) return;
@@ -124,6 +136,8 @@ export class StoreReads {
       atSeq = o.value.nextSeq;
       if (this.#handOut(sharing, o.value) < SHARED_USE_MIN) this.#goOnAlone(sharing.length);
       if (o.value.complete || this.#aloneLeft > 0) break;
+      await this.#flownOut();
+      if (term.ended) return;
     }
     for (const a of sharing)
       if (isAsked(a) && a.entries.length > 0) this.#tellShared(a, atSeq, false);
@@ -132,6 +146,22 @@ export class StoreReads {
     this.#waiting.unshift(...left.map(({ desk, read }) => asking(desk, read)));
     this.#passing = false;
     this.goOn();
+  }
+
+  /**
+   * Who waits for a turn or for removals asks for no more, would miss the next page and need a pass
+   * of its own. A member that is slow is not waited for.
+   */
+  #flownOut(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#term.ports.timers.after(OUTFLOW_WAIT_MS, () => this.#resume?.());
+      this.#resume = () => {
+        this.#resume = undefined;
+        cancel();
+        resolve();
+      };
+      this.goOn();
+    });
   }
 
   #goOnAlone(sharing: number): void {
@@ -145,8 +175,8 @@ export class StoreReads {
   }
 
   /**
-   * A turn's worth at a time, and no more than a page of its own would bring anybody. Answers what
-   * part of the page was of use.
+   * From half a turn's worth on: the shortest queue holds a whole one, and who is brought more than its
+   * queue holds falls behind the pass. Answers what part of the page was of use.
    */
   #handOut(sharing: readonly Asked[], { members, nextSeq, complete }: SharedPage): number {
     const { turnEntries, pageBytes } = this.#term.settings;
@@ -162,7 +192,7 @@ export class StoreReads {
       }
       a.foreign += mine?.foreign ?? 0;
       used += mine?.entries.length ?? 0;
-      const enough = isAtItsFirst(a.desk) ? 1 : turnEntries;
+      const enough = isAtItsFirst(a.desk) ? 1 : turnEntries / 2;
       if (complete || a.entries.length >= enough || a.bytes >= pageBytes)
         this.#tellShared(a, nextSeq, complete);
       else if (a.entries.length === 0 && !a.isApart) this.#setApart(a);

@@ -56,6 +56,11 @@ export class Remover {
     this.#told = told;
   }
 
+  /** Whether more are to go alone than may be asked for at a time. */
+  get isBehind(): boolean {
+    return this.#alone.length > 0;
+  }
+
   remove(d: Departure): void {
     const desk = this.#term.desks.get(d.facts.entry.member);
     if (desk === undefined || this.#term.ports.progress.storedBelow === undefined) {
@@ -64,14 +69,14 @@ export class Remover {
     }
     const batch = this.#batchOf(desk);
     batch.waiting.set(d.facts.storeSeq, { departure: d, sinceMs: this.#term.nowMs() });
-    if (this.#isLast || batch.waiting.size >= COLLECT_MAX) void this.#flush(batch);
+    if (this.#isLast || batch.waiting.size >= COLLECT_MAX) this.#flush(batch);
     this.#tickSoon();
   }
 
   /** Nothing waits for others any more: the term is about to end, and forgets what waits. */
   hurry(): void {
     this.#isLast = true;
-    for (const batch of this.#batches.values()) void this.#flush(batch);
+    for (const batch of this.#batches.values()) this.#flush(batch);
   }
 
   #batchOf(desk: Desk): Batch {
@@ -88,7 +93,7 @@ export class Remover {
     this.#term.ports.timers.after(this.#term.settings.collectMs, () => {
       this.#ticking = false;
       for (const batch of [...this.#batches.values()]) {
-        void this.#flush(batch);
+        this.#flush(batch);
         if (batch.waiting.size === 0 && !batch.purging) this.#batches.delete(batch.desk);
       }
       if (this.#batches.size > 0) this.#tickSoon();
@@ -99,21 +104,22 @@ export class Remover {
    * What a purge can take is never sent alone for being late: a broker that is slow would get a
    * removal for each of many entries, and be slower.
    */
-  async #flush(batch: Batch): Promise<void> {
+  #flush(batch: Batch): void {
     if (batch.purging || batch.waiting.size === 0 || this.#term.ended) return;
     const { member } = batch.desk;
     const proved = this.#term.ports.progress.storedBelow?.(member) ?? 0;
     const bound = Math.min(keptFrom(batch), proved);
     const below: Departure[] = [];
-    for (const [storeSeq, { departure }] of batch.waiting)
-      if (storeSeq < bound) below.push(departure);
+    for (const { departure } of batch.waiting.values())
+      if (departure.facts.storeSeq < bound) below.push(departure);
     const purges = below.length >= this.#term.settings.purgeFrom;
     this.#sendAlone(batch, bound, purges);
     if (!purges) return;
     batch.purging = true;
-    await this.#purge(batch, below);
-    batch.purging = false;
-    if (this.#isLast || batch.waiting.size >= COLLECT_MAX) void this.#flush(batch);
+    void this.#purge(batch, below).then(() => {
+      batch.purging = false;
+      if (this.#isLast || batch.waiting.size >= COLLECT_MAX) this.#flush(batch);
+    });
   }
 
   async #purge(batch: Batch, below: readonly Departure[]): Promise<void> {
@@ -142,7 +148,8 @@ export class Remover {
     const nowMs = this.#term.nowMs();
     const directMs = this.#term.settings.collectMs;
     const storedMs = Math.max(COLLECT_STORED_MS, directMs);
-    for (const [storeSeq, { departure, sinceMs }] of batch.waiting) {
+    for (const { departure, sinceMs } of batch.waiting.values()) {
+      const { storeSeq } = departure.facts;
       const isBelow = storeSeq < bound;
       if (isBelow && purges) continue;
       const collectMs = departure.copySeq === undefined ? directMs : storedMs;

@@ -89,7 +89,10 @@ export class ReaderTerm implements Term {
     this.counters = o.counters;
     this.incarnation = o.incarnation;
     this.#emit = o.emit;
-    this.#reads = new StoreReads(this, () => this.issuer.hasRoom);
+    this.#reads = new StoreReads(this, {
+      hasRoom: () => this.issuer.hasRoom,
+      isBehind: () => this.#ready.size > 0 || this.leaver.isBehind,
+    });
     this.charges = new Charges(this);
     this.crashes = new CrashWatch(this, this.charges);
     this.issuer = new Issuer(this, this.crashes, () => {
@@ -99,6 +102,7 @@ export class ReaderTerm implements Term {
     this.leaver = new Leaver(this, this.charges);
     this.#marker = new Marker(this, this.leaver);
     this.leaver.onParked = () => this.#marker.parked();
+    this.leaver.onGone = () => this.#reads.goOn();
     this.late = new LateAcks(o.settings.lateAcksMax, o.settings.lateAckMs);
     this.strays = new Strays(this, this.leaver);
     this.recaller = new Recaller(this, this.late, this.strays);
@@ -380,6 +384,7 @@ export class ReaderTerm implements Term {
         this.#turn(desk);
       }
       if (this.issuer.hasRoom) this.#wake();
+      this.#reads.goOn();
     });
   }
 

@@ -107,6 +107,29 @@ test('many that come back at once get pages that they share, each its own entrie
   expect(w.store.of(absent)).toHaveLength(backlog);
 });
 
+test.each([300, 700, 1_000])(
+  'the backlog of %i members that have room for it is read about once: nobody falls behind a pass by our doing',
+  async (members) => {
+    const backlog = 60; // within the window, so that no member holds anything up
+    w = new World();
+    const names = w.members(members);
+    for (let i = 0; i < backlog; i++) for (const member of names) w.put(member);
+    const readShared = w.store.readShared.bind(w.store);
+    let read = 0;
+    w.store.readShared = async (...of) => {
+      const o = await readShared(...of);
+      if (o.kind === 'done') for (const m of o.value.members.values()) read += m.entries.length;
+      return o;
+    };
+    await w.boot();
+    w.comeBack(names);
+    await w.time.advance(1_000);
+    expect(counters().handedOver).toBe(members * backlog);
+    expect(read).toBeGreaterThan(0.8 * members * backlog);
+    expect(read).toBeLessThan(1.25 * members * backlog);
+  },
+);
+
 test('a shared page that is all of one member fills no memory with it', async () => {
   const [members, backlog] = [50, 200];
   w = new World({ windowEntries: 16, turnEntries: 4, sharedEntriesMax: 200 });
@@ -237,6 +260,33 @@ test('who comes while a crowd is served has its first entry before those who hav
   await w.attach(newcomer);
   await time.advance(1_000);
   expect(asked.indexOf(newcomer) - before).toBeLessThan(3);
+});
+
+test('spent copies that the broker is slow to remove do not pile up: their member waits, and no other', async () => {
+  w = new World({ windowEntries: 4, sharedEntriesMax: 160 });
+  const [busy, quiet] = w.members(2) as [string, string];
+  await w.boot();
+  const removeCopy = w.handOver.removeCopy.bind(w.handOver);
+  let answer = (): void => {};
+  const answered = new Promise<void>((ok) => {
+    answer = ok;
+  });
+  w.handOver.removeCopy = (copySeq) => answered.then(() => removeCopy(copySeq));
+  for (let i = 0; i < 300; i++) w.post(busy);
+  await w.attach(busy);
+  await w.attach(quiet);
+  await w.confirmAll(busy);
+  expect(w.handOver.copies.size).toBeLessThan(50);
+  const { entryId } = w.post(quiet);
+  await w.time.settle();
+  expect(await w.confirmAll(quiet)).toEqual([entryId]);
+  answer();
+  for (let i = 0; i < 30; i++) {
+    await w.time.advance(100);
+    await w.attach(busy);
+    await w.confirmAll(busy);
+  }
+  expect(counters()).toMatchObject({ confirmed: 301, redelivered: 0 });
 });
 
 test('cleaning up behind confirmed copies leaves those in between that are not confirmed', async () => {

@@ -22,9 +22,8 @@ export function directAcks(member: LifecycleKey, body: Uint8Array): AckSeen[] {
   return said.map(({ token, refuse }) => {
     const seq = copySeqOf(token);
     if (seq === undefined) return foreign;
-    const of = { durable, seq, storedNs: token };
     return refuse === undefined
-      ? { ...of, payload: 'ack' }
-      : { ...of, payload: 'term', detail: refuse };
+      ? { durable, seq, storedNs: token, payload: 'ack' }
+      : { durable, seq, storedNs: token, payload: 'term', detail: refuse };
   });
 }

@@ -3,7 +3,6 @@ import {
   BROKER_HEADERS,
   done,
   type LifecycleKey,
-  lifecycleKey,
   type Outcome,
   parseAck,
   parseLifecycle,
@@ -11,23 +10,21 @@ import {
 } from '@plane3/protocol';
 import { type AckPayload, type AckSeen, detailOf, payloadOf } from '../confirmation.ts';
 import type { Confirmations } from '../ports.ts';
+import { type MemberIn, membersIn } from './members-in.ts';
 
 const PREFIX = 'dlv_';
-/** Durables whose names were read before. */
-const MEMBERS_KEPT = 16_384;
 
 /** The member whose durable has that name; no part of a lifecycle has a dash in it. */
-export function memberOfDurable(durable: string): LifecycleKey | undefined {
-  if (!durable.startsWith(PREFIX)) return undefined;
-  const l = parseLifecycle(durable.slice(PREFIX.length).replaceAll('-', '.'));
-  return l === undefined ? undefined : lifecycleKey(l);
-}
+export const memberOfDurable: MemberIn = membersIn((durable) =>
+  durable.startsWith(PREFIX)
+    ? parseLifecycle(durable.slice(PREFIX.length).replaceAll('-', '.'))
+    : undefined,
+);
 
 /** Acks as the broker sees them: a plain subscription beside its own (wire contract section 5). */
 export class NatsConfirmations implements Confirmations {
   readonly #link: Link;
   readonly #stream: string;
-  readonly #members = new Map<string, LifecycleKey>();
 
   constructor(o: { readonly link: Link; readonly names: SpaceNames }) {
     this.#link = o.link;
@@ -58,13 +55,7 @@ export class NatsConfirmations implements Confirmations {
   }
 
   memberOf(durable: string): LifecycleKey | undefined {
-    const known = this.#members.get(durable);
-    if (known !== undefined) return known;
-    const member = memberOfDurable(durable);
-    if (member === undefined) return undefined;
-    if (this.#members.size >= MEMBERS_KEPT) this.#members.clear();
-    this.#members.set(durable, member);
-    return member;
+    return memberOfDurable(durable);
   }
 }
 

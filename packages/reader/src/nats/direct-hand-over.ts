@@ -6,7 +6,6 @@ import {
   HEADER,
   handSubject,
   type LifecycleKey,
-  lifecycleKey,
   type Outcome,
   parseLifecycle,
   parseMemberSubject,
@@ -19,14 +18,13 @@ import { DirectHandOver } from '../direct/hand-over.ts';
 import type { HandWire, HandWireRefusal } from '../direct/ports.ts';
 import type { StoredEntry } from '../model.ts';
 import type { Confirmations, CopyToHandOver, DirectPorts } from '../ports.ts';
+import { membersIn } from './members-in.ts';
 import { PostHeaders } from './post-headers.ts';
 
 /** Random bytes of one token, and of one refill of the pool they are cut from. */
 const SECRET_BYTES = 16;
 const POOL_BYTES = 4_096;
 const EMPTY = new Uint8Array(0);
-/** Members whose subject was parsed before; the broker lets each write only its own. */
-const MEMBERS_KEPT = 16_384;
 
 export interface NatsDirectOptions {
   /** The space account's connection. */
@@ -128,7 +126,9 @@ export class NatsHandWire implements HandWire {
 export class NatsHandAcks implements Confirmations {
   readonly #link: Link;
   readonly #prefix: string;
-  readonly #members = new Map<string, LifecycleKey>();
+  readonly #memberAt = membersIn((subject) =>
+    parseMemberSubject(this.#prefix, 'hand-ack', subject),
+  );
 
   constructor(o: { readonly link: Link; readonly names: SpaceNames }) {
     this.#link = o.link;
@@ -146,17 +146,6 @@ export class NatsHandAcks implements Confirmations {
 
   memberOf(durable: string): LifecycleKey | undefined {
     return directMemberOf(durable);
-  }
-
-  #memberAt(subject: string): LifecycleKey | undefined {
-    const known = this.#members.get(subject);
-    if (known !== undefined) return known;
-    const lifecycle = parseMemberSubject(this.#prefix, 'hand-ack', subject);
-    if (lifecycle === undefined) return undefined;
-    if (this.#members.size >= MEMBERS_KEPT) this.#members.clear();
-    const member = lifecycleKey(lifecycle);
-    this.#members.set(subject, member);
-    return member;
   }
 }
 

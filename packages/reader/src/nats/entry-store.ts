@@ -18,6 +18,7 @@ import {
 } from '@plane3/protocol';
 import type { StoredEntry } from '../model.ts';
 import type { EntryStore, SharedPage, StorePage, StoreRefusal } from '../ports.ts';
+import { type MemberIn, membersIn } from './members-in.ts';
 import { ownText, sharedText } from './own-text.ts';
 import { inOurWords } from './refusals.ts';
 
@@ -37,11 +38,13 @@ interface MessagePage {
 export class NatsEntryStore implements EntryStore {
   readonly #api: JetStreamApi;
   readonly #names: SpaceNames;
+  readonly #memberAt: MemberIn;
 
   /** `api` is bound to the vault account's connection. */
   constructor(o: { readonly api: JetStreamApi; readonly names: SpaceNames }) {
     this.#api = o.api;
     this.#names = o.names;
+    this.#memberAt = membersIn((subject) => parseMemberSubject(o.names.prefix, 'dinbox', subject));
   }
 
   async read(
@@ -66,9 +69,8 @@ export class NatsEntryStore implements EntryStore {
     if (page.kind !== 'done') return page;
     const members = new Map<LifecycleKey, { entries: StoredEntry[]; foreign: number }>();
     for (const m of page.value.messages) {
-      const lifecycle = parseMemberSubject(this.#names.prefix, 'dinbox', m.subject);
-      if (lifecycle === undefined) continue; // a fence or a cursor
-      const member = lifecycleKey(lifecycle);
+      const member = this.#memberAt(m.subject);
+      if (member === undefined) continue; // a fence or a cursor
       let mine = members.get(member);
       if (mine === undefined) {
         mine = { entries: [], foreign: 0 };
@@ -107,8 +109,8 @@ export class NatsEntryStore implements EntryStore {
     return done({ messages, nextSeq, complete });
   }
 
-  async remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>> {
-    return inOurWords(await this.#api.deleteSeq(this.#names.streams.inbox, storeSeq));
+  remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>> {
+    return this.#api.deleteSeq(this.#names.streams.inbox, storeSeq).then(inOurWords);
   }
 
   async removeBelow(
