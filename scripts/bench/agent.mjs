@@ -38,6 +38,7 @@ export class BenchAgent {
     const { prefix } = this.mesh.names;
     let tokens = [];
     const confirm = () => {
+      if (this.isClosed) return;
       nc.publish(`${prefix}.hand-ack.${key}`, JSON.stringify(tokens));
       tokens = [];
     };
@@ -80,6 +81,8 @@ export class BenchAgent {
   }
 
   async close() {
+    this.isClosed = true;
+    this.sub?.unsubscribe();
     clearInterval(this.renewing);
     await this.link.close();
   }

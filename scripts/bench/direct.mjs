@@ -15,6 +15,7 @@ import { writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { IN_STEP } from '../../apps/deliveryd/dist/in-step.js';
 import { FanOut } from '../../packages/fan-out/dist/index.js';
 import {
   BATCH_FROM_SYNCING,
@@ -159,7 +160,11 @@ async function daemonRun(broker, keys, posts) {
       clock,
       timers,
     },
-    { prefix: names.prefix, storeLimits: BIG },
+    {
+      prefix: names.prefix,
+      storeLimits: BIG,
+      limits: flags.sync === 'always' ? {} : IN_STEP.fanOut,
+    },
   );
   const reader = new Reader(
     {
@@ -197,7 +202,7 @@ async function daemonRun(broker, keys, posts) {
     },
     {
       windowEntries: Number(flags.window),
-      ...(flags.sync === 'always' ? READER_ON_SYNCING_BROKER : {}),
+      ...(flags.sync === 'always' ? READER_ON_SYNCING_BROKER : IN_STEP.reader),
     },
   );
   fanOut.onStored((copy) => {

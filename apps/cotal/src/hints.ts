@@ -5,8 +5,11 @@ export interface Place {
   readonly space?: string;
 }
 
-/** A command ends where the sentence goes on. */
-const COMMAND = /\bcotal [a-z][^,;&()“”"\n]*/g;
+/**
+ * A command ends where the sentence goes on. The quotes are escaped: one wide character in the bundle
+ * doubles what its text takes in memory.
+ */
+const COMMAND = /\bcotal [a-z][^,;&()\u201c\u201d"\n]*/g;
 const PLAIN = /^[\w@%+=:./-]+$/;
 
 export const quoted = (word: string): string =>

@@ -5,9 +5,10 @@ import { Plane3Error } from '@plane3/protocol';
 
 /**
  * What runs for months should be small. Half the engine's own room for new objects saves 16 MiB and
- * costs a daemon at its limit a twentieth of its time (docs/performance.md).
+ * costs a daemon at its limit a twentieth of its time. One helper thread instead of four saves 10 MiB:
+ * each keeps what it has ever needed (docs/performance.md).
  */
-const ENGINE = ['--max-semi-space-size=8'];
+const ENGINE = ['--max-semi-space-size=8', '--v8-pool-size=1'];
 
 /** By name, where the user has one. */
 export function ownerOf(file: string): string {
