@@ -5,11 +5,11 @@ import type { GenerationState } from '@plane3/registry';
 export function membershipState(g: GenerationState): ReadState {
   switch (g.state) {
     case 'active':
-      return { kind: 'open', ...g.interval };
-    case 'joining':
-      return { kind: 'joining', ...g.interval };
+    case 'joining': {
+      const { incarnation, joinCursor } = g.interval;
+      return { kind: g.state === 'active' ? 'open' : 'joining', incarnation, joinCursor };
+    }
     case 'leaving':
-      return { kind: 'closed', ...g.interval, leaveCursor: g.interval.leaveCursor ?? 0 };
     case 'closed':
       return {
         kind: 'closed',

@@ -1,5 +1,5 @@
 import type { FanOut, FanOutCursor } from '@plane3/fan-out';
-import { type LifecycleKey, parseLifecycle } from '@plane3/protocol';
+import type { LifecycleKey } from '@plane3/protocol';
 import type { EntryFacts } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
 import type { DeadLetterBook } from './dead-letters.ts';
@@ -32,10 +32,7 @@ export class Progress {
   /** While a join is not activated its catch-up may have written what nobody was told of. */
   storedBelow(member: LifecycleKey): number {
     const { fanOut, registry, letters } = this.#parts();
-    const lifecycle = parseLifecycle(member);
-    if (lifecycle === undefined || letters.isWriting(member)) return 0;
-    const settled = registry.membershipsOf(lifecycle).every((m) => m.activated);
-    return settled ? fanOut.storedBelow() : 0;
+    return letters.isWriting(member) || registry.isJoining(member) ? 0 : fanOut.storedBelow();
   }
 
   /** The cursor has passed the post; a copy of a join's catch-up waits for the activation too. */

@@ -25,7 +25,7 @@ export function writeCursorIfBehind(s: State, out: Decision[]): void {
 export function writeCursor(s: State, out: Decision[]): void {
   const postAtMs = s.completedAtMs;
   const place = { incarnation: s.incarnation, seq: s.completed, ...floors(s) };
-  s.cursorOpen = postAtMs === undefined ? place : { ...place, postAtMs };
+  s.cursorOpen = postAtMs === undefined ? place : { postAtMs, ...place };
   out.push({ kind: 'write-cursor', cursor: s.cursorOpen });
 }
 

@@ -25,11 +25,18 @@ export interface DecideContext {
 export function decide(post: Post, context: DecideContext): Plan {
   context.budget.rewindTo(post.seq);
   const judged = judge(context.prefix, post);
-  const nothing = { post, copies: [], mentions: [], signature: undefined };
+  const nothing = {
+    post,
+    sound: undefined,
+    copies: [],
+    burial: undefined,
+    mentions: [],
+    signature: undefined,
+  };
   if (judged.kind === 'buried') {
     const owedOn = judged.reason === 'crashed' ? durableChannelOf(post, context) : undefined;
     const burial = owedOn === undefined ? judged : { ...judged, owedOn };
-    return { ...nothing, sound: undefined, burial };
+    return { ...nothing, burial };
   }
 
   const sound = judged.post;
@@ -37,7 +44,7 @@ export function decide(post: Post, context: DecideContext): Plan {
     context.directory.classOf(sound.channel, sound) === 'durable'
       ? { copies: memberCopies(sound, context), mentions: [] }
       : mentionCopies(sound, context);
-  if (copies.length === 0) return { ...nothing, sound, mentions, burial: undefined };
+  if (copies.length === 0) return { ...nothing, sound, mentions };
 
   const signature = context.sign?.(sound);
   return { post, sound, copies, burial: undefined, mentions, signature };
@@ -82,7 +89,7 @@ function mentionCopies(
     if (!budget.charge(post.from, post.seq, post.storedAtMs)) return 'over-budget';
     const owed = { member, generation: MENTION_GENERATION, kind: 'mention' } as const;
     const fits = hasRoom(member, post.channel, post.frame.length);
-    copies.push(fits ? owed : { ...owed, over: true });
+    copies.push(fits ? owed : { over: true, ...owed });
     return 'copied';
   };
   const mentions = post.mentions.slice(0, MENTIONS_LOOKED_AT_MAX).map(one);

@@ -356,7 +356,7 @@ export class Performer {
       body: post.frame,
       storedAt: this.ports.clock.wallMs(),
     };
-    this.stored.tell(signature === undefined ? copy : { ...copy, signature });
+    this.stored.tell(signature === undefined ? copy : { signature, ...copy });
   }
 }
 

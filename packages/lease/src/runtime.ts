@@ -371,7 +371,7 @@ export class LeaseRuntime {
     const callMs = this.#state?.timing.callTimeoutMs ?? 0;
     void bounded(this.#ports.timers, call, callMs).then((answer) => {
       if (answer.kind === 'unknown') this.#counts.unanswered++;
-      this.#feed({ ...event(answer), nowMs: this.#now() });
+      this.#feed({ nowMs: this.#now(), ...event(answer) });
     });
   }
 

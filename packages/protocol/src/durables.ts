@@ -45,8 +45,8 @@ export const handOverDurableConfig = (
   member: Lifecycle,
   ackWaitMs?: number,
 ): DurableConfig => ({
-  ...durable(handOverDurable(member), handOverSubject(names.prefix, member), ackWaitMs),
   mem_storage: true,
+  ...durable(handOverDurable(member), handOverSubject(names.prefix, member), ackWaitMs),
 });
 
 /** Direct messages to the principal from `frontier + 1` on: earlier ones were for earlier lives. */

@@ -6,7 +6,13 @@
 /** Whether everything that `inner` (a pattern or a concrete name) stands for is covered by `outer`. */
 export function patternContains(outer: string, inner: string): boolean {
   if (outer === inner) return true;
-  if (!outer.includes('*') && !outer.includes('>')) return false;
+  if (!outer.includes('*')) {
+    const at = outer.indexOf('>');
+    if (at < 0) return false;
+    // The usual right, asked about at every hand-over: nothing has to be taken apart.
+    if (outer === '>' || (at === outer.length - 1 && outer[at - 1] === '.'))
+      return inner.startsWith(outer.slice(0, at));
+  }
   const o = outer.split('.');
   const n = inner.split('.');
   for (let i = 0; i < o.length; i++) {

@@ -75,7 +75,9 @@ const principalOf = (owner?: string, actor?: string): Principal | undefined =>
 
 const lifecycleOf = (owner?: string, actor?: string, uid?: string): Lifecycle | undefined => {
   const p = principalOf(owner, actor);
-  return p !== undefined && uid !== undefined && isUid(uid) ? { ...p, uid } : undefined;
+  return p !== undefined && uid !== undefined && isUid(uid)
+    ? { owner: p.owner, actor: p.actor, uid }
+    : undefined;
 };
 
 export interface ChatSubject {

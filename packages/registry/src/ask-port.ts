@@ -59,33 +59,33 @@ export class PortQuestions {
       case 'ask-right': {
         const ask = (): ReturnType<typeof rights.ask> => rights.ask(d.member, d.channel);
         const answer = await guarded(ask, () => 'cannot-tell' as const);
-        return { ...at, kind: 'right-answered', answer };
+        return { kind: 'right-answered', ...at, answer };
       }
       case 'read-positions': {
         const [frontier, storeSeq] = await Promise.all([
           this.#frontiers.ask('frontier'),
           d.withStoreSeq ? this.#storeSeqs.ask('last') : done(0),
         ]);
-        return { ...at, kind: 'positions-read', frontier, storeSeq };
+        return { kind: 'positions-read', ...at, frontier, storeSeq };
       }
       case 'read-age':
-        return { ...at, kind: 'age-read', ageMs: await this.#ages.ask(d.behind) };
+        return { kind: 'age-read', ...at, ageMs: await this.#ages.ask(d.behind) };
       case 'write-row': {
         const outcome = await guarded(() => store.write(d.key, d.row, d.expected), unknown);
-        return { ...at, kind: 'write-answered', outcome };
+        return { kind: 'write-answered', ...at, outcome };
       }
       case 'remove-row': {
         const outcome = await guarded(() => store.remove(d.key, d.expected), unknown);
-        return { ...at, kind: 'write-answered', outcome };
+        return { kind: 'write-answered', ...at, outcome };
       }
       case 'read-row': {
         const outcome = await guarded(() => store.read(d.key), unknown);
-        return { ...at, kind: 'row-read', outcome };
+        return { kind: 'row-read', ...at, outcome };
       }
       case 'catch-up': {
         const { row, from, to } = d;
         const outcome = await guarded(() => catchUp.copy({ row, from, to }), unknown);
-        return { ...at, kind: 'catch-up-answered', outcome };
+        return { kind: 'catch-up-answered', ...at, outcome };
       }
       case 'close-boundary': {
         const { member, channel, generation, leaveCursor } = d;
@@ -93,7 +93,7 @@ export class PortQuestions {
           () => boundary.close({ member, channel, generation, leaveCursor }),
           unknown,
         );
-        return { ...at, kind: 'boundary-closed', outcome };
+        return { kind: 'boundary-closed', ...at, outcome };
       }
     }
   }

@@ -213,7 +213,7 @@ function writeAnswered(s: State, t: Task, o: Outcome<number, WriteRefusal>, out:
 }
 
 function readBack(s: State, t: Task, out: Out): void {
-  out.push({ ...ask(s, t, 'read-back'), kind: 'read-row' });
+  out.push({ kind: 'read-row', ...ask(s, t, 'read-back') });
 }
 
 /** The awaited write is in the store at `revision`. */
@@ -288,8 +288,8 @@ function decidedRead(s: State, t: Task, decided: Decided | undefined, out: Out):
   const at = ask(s, t, 'catch-up');
   t.copying = { token: at.token, generation: row.generation };
   out.push({
-    ...at,
     kind: 'catch-up',
+    ...at,
     row,
     from: row.joinCursor,
     to: Math.max(row.joinCursor, decided.seq),

@@ -39,6 +39,11 @@ export class RowIndex {
     return this.#rows.get(key);
   }
 
+  /** The same without a key that has to be put together first: it is asked for every copy. */
+  of(member: LifecycleKey, channel: string): StoredRow | undefined {
+    return this.#members.get(member)?.get(channel);
+  }
+
   values(): IterableIterator<StoredRow> {
     return this.#rows.values();
   }
@@ -129,6 +134,11 @@ export class RowIndex {
     let characters = channel.length;
     for (const name of rows.keys()) characters += name.length;
     return rows.size < rowsMax && characters <= rowsMax * NAME_MEAN_MAX;
+  }
+
+  isJoining(member: LifecycleKey): boolean {
+    if (this.#counts.joining === 0) return false;
+    return [...this.ofMember(member)].some(({ row }) => row.state === 'joining');
   }
 
   *ofMember(member: LifecycleKey): Generator<StoredRow, void> {

@@ -79,7 +79,7 @@ export function decodeRow(key: string, bytes: Uint8Array): MembershipRow | undef
   }
   const left = state === 'leaving' || state === 'closed';
   if (left !== (interval.leaveCursor !== undefined)) return undefined;
-  return { ...at, state, ...interval, writer, past: intervals };
+  return { state, ...at, ...interval, writer, past: intervals };
 }
 
 function intervalOf(v: Record<string, unknown>): Interval | undefined {

@@ -32,7 +32,6 @@ import {
   type State,
 } from './model.ts';
 import type { JoinRequest, LeaveRequest, RegistryPorts } from './ports.ts';
-import { membershipKey } from './row.ts';
 import { isOwedPosts } from './row-index.ts';
 import { failure, mayLeaveStore } from './task.ts';
 
@@ -183,6 +182,11 @@ export class Registry {
     return out.sort((a, b) => (a.channel < b.channel ? -1 : 1));
   }
 
+  /** Whether a join of the member is not activated yet. */
+  isJoining(member: LifecycleKey): boolean {
+    return this.#state.rows.isJoining(member);
+  }
+
   /** Of present memberships what began in earlier channel streams: nobody left, and it stays owed. */
   earlierOf(lifecycle: Lifecycle): (Interval & { readonly channel: string })[] {
     return [...this.#state.rows.ofMember(lifecycleKey(lifecycle))]
@@ -208,7 +212,7 @@ export class Registry {
   }
 
   membershipOf(member: LifecycleKey, channel: string): MembershipRow | undefined {
-    return this.#state.rows.get(membershipKey(channel, member))?.row;
+    return this.#state.rows.of(member, channel)?.row;
   }
 
   /** Of any channel, in whatever state. */
@@ -218,7 +222,7 @@ export class Registry {
 
   /** Whether a confirmed entry of that generation may leave the store: see {@link mayLeaveStore}. */
   mayLeaveStore(member: LifecycleKey, channel: string, generation: number): boolean {
-    return mayLeaveStore(this.#state, membershipKey(channel, member), generation);
+    return mayLeaveStore(this.#state, member, channel, generation);
   }
 
   /** What becomes of an entry of that generation. Anything but `active` keeps it in the store. */

@@ -11,6 +11,7 @@ import type {
   Task,
   Waiting,
 } from './model.ts';
+import { membershipKey } from './row.ts';
 
 /** What every step of a task is made of. */
 
@@ -53,9 +54,14 @@ export const isOpenEnded = (s: State, t: Task): boolean =>
  * Whether a confirmed entry of that generation may leave the store. Not while the backlog of its
  * membership is or may yet be copied: that would put back what has left.
  */
-export function mayLeaveStore(s: State, key: string, generation: number): boolean {
-  const t = s.tasks.get(key);
-  const row = s.rows.get(key)?.row;
+export function mayLeaveStore(
+  s: State,
+  member: LifecycleKey,
+  channel: string,
+  generation: number,
+): boolean {
+  const t = s.tasks.size === 0 ? undefined : s.tasks.get(membershipKey(channel, member));
+  const row = s.rows.of(member, channel)?.row;
   // A membership that ends is not re-checked any more, and its end waits for the entries.
   if (t?.copying !== undefined || (t?.suspect === true && row?.state === 'active')) return false;
   return row === undefined || row.generation !== generation || row.state !== 'joining';

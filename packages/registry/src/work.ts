@@ -22,7 +22,7 @@ export function advance(s: State, t: Task, out: Out): void {
     return;
   }
   if (t.asked?.goal === 'join' && !t.right) {
-    out.push({ ...ask(s, t, 'right'), kind: 'ask-right', member: t.member, channel: t.channel });
+    out.push({ kind: 'ask-right', ...ask(s, t, 'right'), member: t.member, channel: t.channel });
     return;
   }
   const held = rowOf(s, t);
@@ -107,7 +107,7 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     behind === undefined &&
     isAgeDecisive(claimed, frontier, before, s.settings)
   ) {
-    out.push({ ...ask(s, t, 'age'), kind: 'read-age', behind: claimed });
+    out.push({ kind: 'read-age', ...ask(s, t, 'age'), behind: claimed });
     return;
   }
   const cursor = joinCursorOf(claimed, frontier, behind?.ageMs, before, s.settings);
@@ -162,7 +162,7 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
 }
 
 function readPositions(s: State, t: Task, withStoreSeq: boolean, out: Out): void {
-  out.push({ ...ask(s, t, 'positions'), kind: 'read-positions', withStoreSeq });
+  out.push({ kind: 'read-positions', ...ask(s, t, 'positions'), withStoreSeq });
 }
 
 function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
@@ -181,7 +181,7 @@ function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
     t.waiting = 'turn';
     return;
   }
-  out.push({ ...ask(s, t, 'decided'), kind: 'read-decided' });
+  out.push({ kind: 'read-decided', ...ask(s, t, 'decided') });
 }
 
 function markLeaving(s: State, t: Task, row: MembershipRow, out: Out): void {
@@ -214,8 +214,8 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
   t.closing = left.generation;
   t.positions = undefined;
   out.push({
-    ...ask(s, t, 'close'),
     kind: 'close-boundary',
+    ...ask(s, t, 'close'),
     member: t.member,
     channel: t.channel,
     generation: left.generation,
@@ -229,8 +229,8 @@ function write(s: State, t: Task, row: MembershipRow | undefined, out: Out): voi
   if (t.write === undefined) t.wrote = true;
   t.write ??= { row, expected };
   const at = ask(s, t, 'write');
-  if (row === undefined) out.push({ ...at, kind: 'remove-row', expected });
-  else out.push({ ...at, kind: 'write-row', row, expected });
+  if (row === undefined) out.push({ kind: 'remove-row', ...at, expected });
+  else out.push({ kind: 'write-row', ...at, row, expected });
 }
 
 /** The goal is reached: answer, then the next in the queue. */
@@ -298,7 +298,7 @@ export function backOff(s: State, t: Task, why: string, out: Out): void {
       kind: 'report',
       report: { event: 'registry.backing-off', key: t.key, why, tries: t.tries },
     });
-  out.push({ ...ask(s, t, 'back-off'), kind: 'wait', ms });
+  out.push({ kind: 'wait', ...ask(s, t, 'back-off'), ms });
   yieldToQueue(s, t, out);
 }
 

@@ -205,7 +205,7 @@ export class World {
       const key = membershipKey(c.channel, c.member);
       const row = this.rows.get(key)?.row;
       if (row?.state !== 'active' || row.generation !== c.generation) return false;
-      return c.seq <= this.cursor && mayLeaveStore(this.state, key, c.generation);
+      return c.seq <= this.cursor && mayLeaveStore(this.state, c.member, c.channel, c.generation);
     });
     const c = may[pick % Math.max(1, may.length)];
     if (c === undefined) return;

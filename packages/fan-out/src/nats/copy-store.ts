@@ -271,7 +271,7 @@ export class NatsCopyStore implements CopyStore {
   private copyOf(m: StoredMessage): ScannedCopy | undefined {
     const entry = parseEntryId(storedEntryId((name) => m.header(name)) ?? '');
     if (entry === undefined || m.subject !== this.subjects + entry.member) return undefined;
-    return { ...entry, storeSeq: m.seq, bytes: m.body.length };
+    return { storeSeq: m.seq, bytes: m.body.length, ...entry };
   }
 }
 
