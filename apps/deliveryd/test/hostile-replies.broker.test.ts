@@ -103,11 +103,11 @@ const forgedPost = {
   parts: [{ kind: 'text', text: 'forged' }],
 };
 
-/** The very subject on which bob would confirm what lies in his hands, down to its timestamp. */
-async function confirmationOfBob(): Promise<string> {
+/** The very subject on which it would confirm what lies in its hands, down to its timestamp. */
+async function confirmationOf({ lifecycle }: IssuedAgent): Promise<string> {
   const api = new JetStreamApi(await world.links.get('delivery'));
-  const copy = must(await api.lastOf(streams.dlv, handOverSubject(P, bob.lifecycle)));
-  const durable = handOverDurable(bob.lifecycle);
+  const copy = must(await api.lastOf(streams.dlv, handOverSubject(P, lifecycle)));
+  const durable = handOverDurable(lifecycle);
   return copy === undefined
     ? `$JS.ACK.${streams.dlv}.${durable}.1.1.1.1.0`
     : `$JS.ACK.${streams.dlv}.${durable}.1.${copy.seq}.1.${rfc3339ToNs(copy.time)}.0`;
@@ -117,7 +117,7 @@ async function confirmationOfBob(): Promise<string> {
 async function targets(): Promise<string[]> {
   const victims = [bob.lifecycle, erin.lifecycle];
   return [
-    await confirmationOfBob(),
+    await confirmationOf(bob),
     ...victims.flatMap((v) => [
       requestSubject(P, { endpoint: 'delivery', command: 'leave', caller: v, nonce: nonce() }),
       requestSubject(P, {
@@ -275,8 +275,10 @@ async function confirmInPlaceOf(subject: string): Promise<void> {
   };
   const large = bytes('x'.repeat(100_000));
   for (let i = 0; i < 12; i++) evil.publish(`${P}.chat.local.mallory.team`, large);
+  evil.publish(`${P}.chat.local.mallory.team`, bytes('+ACK'));
   const pushed = new Promise((ok) => evil.nc.subscribe(own, { max: 1, callback: ok }));
   must(await evil.flush(60_000));
+  must(await api.consumerDelete(streams.chat, config.name));
   must(await api.consumerCreate(streams.chat, config as never));
   await pushed;
   must(await evil.flush(60_000));
@@ -289,7 +291,7 @@ test('a copy that it has the broker confirm in another’s place comes again', a
   await poster.post('secret', 'private words');
   const [held] = await taker.take(1);
   expect(held?.text).toBe('private words');
-  await confirmInPlaceOf(await confirmationOfBob());
+  await confirmInPlaceOf(await confirmationOf(bob));
   const frames = await taker.take(2);
   expect(frames.map((f) => [f.text, f.handOver])).toEqual([
     ['before it', 1],
@@ -395,4 +397,29 @@ test('its own durables give it nothing of others', async () => {
   }
   must(await evil.flush(60_000));
   await unharmed();
+});
+
+test('a copy that it has the broker confirm while no daemon listens comes again, too', async () => {
+  const dora = await world.agent('dora', { read: ['secret'] });
+  await world.joinAs(dora, 'secret');
+  const victim = await world.foreign(dora);
+  await poster.post('secret', 'private words');
+  await victim.take(1);
+  const tokens = (await confirmationOf(dora)).split('.');
+  daemon.kill();
+  // The broker goes by the sequence alone; the nanosecond is known to dora only.
+  const guess = tokens.with(7, '1').join('.');
+  await confirmInPlaceOf(guess);
+  const api = new JetStreamApi(await world.links.get('delivery'));
+  const floor = async () =>
+    must(await api.consumerInfo(streams.dlv, handOverDurable(dora.lifecycle))).ack_floor.stream_seq;
+  await expect.poll(floor).toBeGreaterThanOrEqual(Number(tokens[5]));
+  // What mallory wrote itself is kept, too, but under its own subject.
+  const last = async (subject: string) =>
+    must(await api.lastOf(streams.acks, subject))?.body.toString();
+  await expect.poll(() => last(`${P}.chat.local.mallory.team`)).toBe('+ACK');
+  expect(await last(guess)).toBe('');
+  daemon = await world.daemon(SETTINGS);
+  const [frame] = await victim.take(1);
+  expect([frame?.text, frame?.handOver]).toEqual(['private words', 2]);
 });

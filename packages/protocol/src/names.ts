@@ -12,8 +12,8 @@ export interface SpaceNames {
     readonly dm: string;
     readonly task: string;
     readonly dlv: string;
-    /** What the broker noted of refused hand-overs. */
-    readonly refusals: string;
+    /** What members said of their hand-overs, for a daemon that did not hear it. */
+    readonly acks: string;
     readonly timerRequests: string;
     readonly timers: string;
     readonly contracts: string;
@@ -44,7 +44,7 @@ export function spaceNames(space: string): SpaceNames {
       dm: `DM_${s}`,
       task: `TASK_${s}`,
       dlv: `DLV_${s}`,
-      refusals: `DLV_TERM_${s}`,
+      acks: `DLV_ACK_${s}`,
       timerRequests: `EPT_REQ_${s}`,
       timers: `EPT_${s}`,
       contracts: `EPC_${s}`,

@@ -121,7 +121,7 @@ describe('names of a space', () => {
         dm: 'DM_My_Space',
         task: 'TASK_My_Space',
         dlv: 'DLV_My_Space',
-        refusals: 'DLV_TERM_My_Space',
+        acks: 'DLV_ACK_My_Space',
         timerRequests: 'EPT_REQ_My_Space',
         timers: 'EPT_My_Space',
         contracts: 'EPC_My_Space',

@@ -1,10 +1,9 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import { type Desk, type LateAcks, readCopyOf, type Term, untilAnswered } from './desk.ts';
+import { type Desk, type LateAcks, type Term, untilAnswered } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { Listener } from './listening.ts';
 import type { Marker } from './marking.ts';
 import type { AdoptedCopy, EntryFacts } from './model.ts';
-import { refusalOf } from './noted-refusals.ts';
 import type { StoredCopy, StoreRefusal } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 import { walk } from './walking.ts';
@@ -15,9 +14,8 @@ const MEMBERS_AT_ONCE = 8;
 
 /**
  * What an earlier daemon left in the hand-over stream. A copy whose entry has left the store is
- * removed; one that the durable's floor proves taken is confirmed, unless the broker has noted that
- * it was refused; the rest is adopted, so that a late ack counts, and what may not be read now is
- * taken back.
+ * removed; one that its member is proved to have confirmed is confirmed; the rest is adopted, so that
+ * a late ack counts, and what may not be read now is taken back.
  */
 export async function adoptAll(
   term: Term,
@@ -65,10 +63,6 @@ async function adoptMember(
   const matched = await matchEntries(term, member, copies);
   if (matched.kind !== 'done') return matched;
   const floorSeq = floor.value?.floor ?? 0;
-  const isPassed = copies.some((c) => c.copySeq <= floorSeq);
-  const refusals = isPassed ? await answered(() => handOver.refusedOf(member)) : done(undefined);
-  if (refusals.kind !== 'done') return refusals;
-  const noted = refusals.value;
   const adopted: AdoptedCopy[] = [];
   const desk = parts.deskOf(member);
   const confirmed = (facts: EntryFacts, copySeq: number): void => {
@@ -86,17 +80,15 @@ async function adoptMember(
       parts.leaver.dropCopy(desk, copy.copySeq);
     } else if (parts.marker.isMarked(facts)) confirmed(facts, copy.copySeq);
     else if (term.charges.isRefused(copy)) parts.leaver.dropCopy(desk, copy.copySeq);
-    else if (noted !== undefined && copy.copySeq <= floorSeq) {
-      // The floor was read first: a copy that is stored now was not purged below it.
-      const still = await answered(() => readCopyOf(term, copy.copySeq, facts));
-      if (still.kind !== 'done') return still;
-      if (still.value === undefined) continue;
-      const detail = refusalOf(copy, noted);
-      if (detail === undefined && !parts.listener.hasHeardRefusal(copy.copySeq))
-        confirmed(facts, copy.copySeq);
-      else adopted.push({ ...copy, facts });
-      if (detail !== undefined) parts.listener.refused(desk, copy, detail);
-    } else adopted.push({ ...copy, facts });
+    else if (copy.copySeq <= floorSeq) {
+      const kept = await answered(() => handOver.keptAckOf(copy));
+      if (kept.kind !== 'done') return kept;
+      if (kept.value?.payload === 'ack') confirmed(facts, copy.copySeq);
+      else {
+        adopted.push({ facts, ...copy });
+        parts.listener.passed(copy, kept.value);
+      }
+    } else adopted.push({ facts, ...copy });
   }
   return adoptNewest(term, parts, desk, adopted);
 }

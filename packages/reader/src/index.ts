@@ -38,7 +38,6 @@ export type {
   Stepped,
   StoredEntry,
 } from './model.ts';
-export type { Refusal, Refusals } from './noted-refusals.ts';
 export type {
   AttachmentNews,
   Attachments,

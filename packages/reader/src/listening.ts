@@ -17,9 +17,7 @@ export class Listener {
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
   #before: AckSeen[] | undefined = [];
-  #refusedBefore: (() => void)[] = [];
-  /** Copies among them that were refused, or that the member has not confirmed itself. */
-  readonly #refusedMeanwhile = new Set<number>();
+  #passedBefore: (() => void)[] = [];
 
   constructor(
     term: Term,
@@ -31,35 +29,37 @@ export class Listener {
     this.#recaller = parts.recaller;
   }
 
-  /** The copy is being adopted: what became of it is told as if it were heard, once that is done. */
-  refused(desk: Desk, { copySeq, storedNs }: StoredCopy, detail: string): void {
-    const nowMs = this.#term.nowMs();
-    this.#refusedBefore.push(() =>
-      this.#term.tell(desk, { kind: 'ack', meaning: 'refuse', copySeq, storedNs, detail, nowMs }),
-    );
+  /**
+   * Its durable gives the copy out no more. What was kept of its member's words counts as if it were
+   * heard; without a last word it is handed over anew.
+   */
+  passed(copy: StoredCopy, kept: AckSeen | undefined): void {
+    if (this.#before !== undefined) {
+      this.#passedBefore.push(() => this.passed(copy, kept));
+      return;
+    }
+    const { member, copySeq, storedNs } = copy;
+    const desk = this.#term.desks.get(member);
+    if (desk === undefined) return;
+    this.#term.tell(desk, { kind: 'learnt', copySeq, storedNs, nowMs: this.#term.nowMs() });
+    if (!desk.state.byCopy.has(copySeq)) return; // it was heard after all
+    if (kept?.payload === 'ack' || kept?.payload === 'term') this.hear(kept);
+    else this.#handOverAnew(member, copySeq);
   }
 
-  /** Whether it is heard, and told once the copies are adopted: the broker may note it a moment later. */
-  hasHeardRefusal(copySeq: number): boolean {
-    return this.#refusedMeanwhile.has(copySeq);
-  }
-
-  /** The copies of an earlier daemon are known now. */
+  /** The copies of an earlier daemon are known now. What was heard comes first: it is kept a moment later. */
   begin(): void {
-    this.#refusedMeanwhile.clear();
-    for (const tell of this.#refusedBefore.splice(0)) tell();
     const before = this.#before ?? [];
     this.#before = undefined;
     for (const a of before) this.hear(a);
+    for (const tell of this.#passedBefore.splice(0)) tell();
   }
 
   hear(ack: AckSeen): void {
     const term = this.#term;
     if (term.ended) return;
     if (this.#before !== undefined) {
-      if (this.#before.length >= ACKS_BEFORE_READY_MAX) return;
-      this.#before.push(ack);
-      if (['refuse', 'forged'].includes(meaningOf(ack))) this.#refusedMeanwhile.add(ack.seq);
+      if (this.#before.length < ACKS_BEFORE_READY_MAX) this.#before.push(ack);
       return;
     }
     const meaning = meaningOf(ack);

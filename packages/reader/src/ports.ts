@@ -1,7 +1,6 @@
 import type { EndNote, LifecycleKey, Outcome, RightsRow } from '@plane3/protocol';
 import type { AckSeen } from './confirmation.ts';
 import type { EntryFacts, FailureReason, LeaveCause, StoredEntry } from './model.ts';
-import type { Refusals } from './noted-refusals.ts';
 import type { GenerationState } from './release-policy.ts';
 
 /**
@@ -131,14 +130,13 @@ export interface HandOver {
     member: LifecycleKey,
     fromSeq: number,
   ): Promise<Outcome<number | undefined, StoreRefusal>>;
-  /** `undefined`: no durable, or one whose floor is no proof. Only sound for copies still stored. */
+  /** Up to where the durable gives nothing out any more. `undefined`: there is none, or a foreign one. */
   floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>>;
   /**
-   * Copies that the member has ended by a TERM, whether anybody heard it or not: its floor moves over
-   * them as over confirmed ones. At least those that may still be stored. `undefined`: nobody can say
-   * which, so its floor proves nothing.
+   * The last that its member said of this very copy, whether anybody heard it or not. `undefined`:
+   * nothing, or nobody can prove it any more.
    */
-  refusedOf(member: LifecycleKey): Promise<Outcome<Refusals | undefined, StoreRefusal>>;
+  keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>>;
   /**
    * Makes or repairs the member's durable; one that is right is left alone. A new one gives out
    * whatever is stored for the member, so `beforeMade` is awaited first; `false`: not now.

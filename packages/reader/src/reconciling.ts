@@ -1,7 +1,7 @@
 import { type Desk, eachOf, readCopyOf, type Term, untilAnswered } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
-import type { AckSaid, HandedOver, Issuing } from './model.ts';
-import { refusalOf } from './noted-refusals.ts';
+import type { Listener } from './listening.ts';
+import type { HandedOver, Issuing } from './model.ts';
 import type { Recaller } from './recalling.ts';
 
 /** Members looked at together. */
@@ -11,13 +11,14 @@ const SWEEPS_PER_LOOK = 3;
 
 /**
  * What was said while the connection was away. Acks on a durable were heard by the broker alone:
- * its floor tells of them, also while earlier copies are confirmed, and its notes which were refusals.
+ * its floor tells of them, also while earlier copies are confirmed, and it has kept what they said.
  * A direct copy or its confirmation left no trace: it is handed over again, and a member that has
  * confirmed it says so once more without showing it.
  */
 export class Reconciler {
   readonly #term: Term;
   readonly #recaller: Recaller;
+  readonly #listener: Listener;
   readonly #modes: ModalHandOver;
   /** When the connection was back; copies handed over before are in doubt. */
   #returnedMs: number | undefined;
@@ -31,9 +32,17 @@ export class Reconciler {
   #looking = false;
   #sweeps = 0;
 
-  constructor(term: Term, parts: { readonly recaller: Recaller; readonly modes: ModalHandOver }) {
+  constructor(
+    term: Term,
+    parts: {
+      readonly recaller: Recaller;
+      readonly listener: Listener;
+      readonly modes: ModalHandOver;
+    },
+  ) {
     this.#term = term;
     this.#recaller = parts.recaller;
+    this.#listener = parts.listener;
     this.#modes = parts.modes;
   }
 
@@ -77,25 +86,17 @@ export class Reconciler {
     if (floor.kind !== 'done' || floor.value === undefined) return;
     const upTo = floor.value.floor;
     const passed = this.#doubted(desk, returnedMs).filter((h) => h.copySeq <= upTo);
-    if (passed.length === 0) return;
-    const refused = await handOver.refusedOf(desk.member);
-    if (refused.kind !== 'done' || refused.value === undefined) return;
     for (const { copySeq, facts } of passed) {
       if (this.#term.ended) return;
-      // The floor was read first: a copy that is stored now was not purged below it.
       const deadlineMs = this.#term.nowMs() + this.#term.settings.retractWaitMs;
       const still = await untilAnswered(this.#term, deadlineMs, () =>
         readCopyOf(this.#term, copySeq, facts),
       );
       if (still.kind !== 'done' || still.value === undefined) continue;
-      const { storedNs } = still.value;
-      const nowMs = this.#term.nowMs();
-      const detail = refusalOf(still.value, refused.value);
-      const said: Pick<AckSaid, 'meaning' | 'detail'> =
-        detail === undefined ? { meaning: 'confirm' } : { meaning: 'refuse', detail };
-      if (detail === undefined) this.#term.counters.confirmedUnheard++;
-      this.#term.tell(desk, { kind: 'learnt', copySeq, storedNs, nowMs });
-      this.#term.tell(desk, { kind: 'ack', ...said, copySeq, storedNs, nowMs });
+      const kept = await handOver.keptAckOf(still.value);
+      if (kept.kind !== 'done') return; // until the next look
+      if (kept.value?.payload === 'ack') this.#term.counters.confirmedUnheard++;
+      this.#listener.passed(still.value, kept.value);
     }
   }
 

@@ -118,7 +118,7 @@ export class ReaderTerm implements Term {
       ensureDurable: (member) => void this.#keeper.ensure(member),
       unheard: (member) => void this.#keeper.unheard(member),
     });
-    this.#reconciler = new Reconciler(this, { recaller: this.recaller, modes: o.modes });
+    this.#reconciler = new Reconciler(this, { recaller, listener: this.listener, modes: o.modes });
     this.#keeper = new DurableKeeper(this, {
       clear: (member) => this.#clear(member),
       present: (member, forMs) => this.attachmentNews({ kind: 'present', member, forMs }),

@@ -18,7 +18,6 @@ import {
   parseLifecycle,
   type SpaceNames,
   spaceNames,
-  terminatedSubject,
 } from '@plane3/protocol';
 import { type DirectPorts, Reader, type ReaderSettings, type StoredEntry } from '@plane3/reader';
 import { MemoryMemberships, MemoryRights } from '@plane3/reader/memory';
@@ -71,8 +70,8 @@ export class Space {
       discard: 'new',
     });
     await s.makeDlv();
-    const { dlv, refusals } = s.names.streams;
-    await s.makeStream(refusals, [terminatedSubject(dlv, '*')], {});
+    const { dlv, acks } = s.names.streams;
+    await s.makeStream(acks, [`$JS.ACK.${dlv}.>`], { no_ack: true });
     return s;
   }
 

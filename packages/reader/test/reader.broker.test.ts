@@ -1,5 +1,5 @@
 import type { MsgHdrs } from '@plane3/link';
-import { HEADER, handOverDurable, terminatedSubject } from '@plane3/protocol';
+import { HEADER, handOverDurable } from '@plane3/protocol';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { lifecycle, must, Space, startBroker, type Taken } from './broker.ts';
@@ -131,17 +131,28 @@ test.each(['+ACK', '+OK', '+NXT'])(
   },
 );
 
-test('where others write among the broker’s notes of refusals nobody can say what was refused', async () => {
+test('an empty ack that was kept proves nothing once somebody has guessed at its time; a worded one does', async () => {
   const dlv = s.handOver();
-  const { streams } = s.names;
-  const subject = terminatedSubject(streams.dlv, handOverDurable(lifecycle(BOB)));
-  expect(must(await dlv.refusedOf(BOB))).toEqual(new Map());
-  // As the broker's answer to a post whose sender asked for it there.
-  must(
-    await s.publisher.publish(subject, new TextEncoder().encode('{"stream":"CHAT","seq":7}'), []),
-  );
-  expect(await dlv.refusedOf(BOB)).toEqual({ kind: 'done', value: undefined });
-  expect(must(await dlv.refusedOf(EVE))).toEqual(new Map());
+  const copy = {
+    member: BOB,
+    copySeq: 7,
+    storedNs: '500',
+    entryId: '',
+    storeSeq: 1,
+    handOver: 1,
+    bytes: 0,
+  };
+  const durable = handOverDurable(lifecycle(BOB));
+  const say = (ns: string, body: string): void =>
+    s.link.nc.publish(`$JS.ACK.${s.names.streams.dlv}.${durable}.1.7.1.${ns}.0`, body);
+  const kept = async () => must(await dlv.keptAckOf(copy))?.payload;
+  say('500', '');
+  await expect.poll(kept).toBe('ack');
+  expect(must(await dlv.keptAckOf({ ...copy, member: EVE }))).toBeUndefined();
+  say('499', '');
+  await expect.poll(kept).toBeUndefined();
+  say('500', '+ACK');
+  await expect.poll(kept).toBe('ack');
 });
 
 test('the broker refuses every publish that would have its own answer go to an ack subject', async () => {

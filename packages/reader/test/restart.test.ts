@@ -84,11 +84,11 @@ test.each(['no daemon listened', 'the connection was away'])(
     if (bad === undefined || good === undefined) throw new Error('no copies');
     w.handOver.ack(bad, { payload: 'term', heard: false });
     w.handOver.ack(good, { heard: false });
-    w.handOver.refusedOf = async () => done(undefined);
+    w.handOver.keptAckOf = async () => done(undefined);
     if (when === 'no daemon listened') await w.boot();
     else w.handOver.comesBack();
     await w.attach(bob);
-    await w.time.advance(3 * ACK_WAIT_MS);
+    await w.time.advance(1_000);
     expect(w.store.of(bob)).toEqual(posts);
     expect(w.handOver.history.map((c) => c.handOver)).toEqual([1, 1, 2, 2]);
   },
@@ -103,10 +103,7 @@ test.each(['a daemon listens', 'the next one starts'])(
     await w.time.settle();
     const copies = w.handOver.of(bob);
     const forge = (): void => {
-      for (const c of copies.splice(0)) {
-        w.handOver.ack(c, { heard: false });
-        w.handOver.ack(c, { payload: 'broker' });
-      }
+      for (const c of copies.splice(0)) w.handOver.ack(c, { payload: 'broker' });
     };
     if (when === 'a daemon listens') {
       forge();
@@ -129,23 +126,23 @@ test.each(['a daemon listens', 'the next one starts'])(
   },
 );
 
-test('a refusal that nobody heard counts also where the clock of the broker that noted it is behind', async () => {
-  w.handOver.makeDurable(bob);
-  await w.attach(bob);
-  const bad = w.post(bob);
-  await w.time.settle();
-  for (const c of w.handOver.of(bob)) w.handOver.ack(c, { payload: 'term', heard: false });
-  const refusedOf = w.handOver.refusedOf.bind(w.handOver);
-  w.handOver.refusedOf = async (member) => {
-    const o = await refusedOf(member);
-    if (o.kind !== 'done' || o.value === undefined) return o;
-    const behind = (ns: string): string => (BigInt(ns) - 2_000_000_000n).toString();
-    return done(new Map([...o.value].map(([n, r]) => [n, { ...r, notedNs: behind(r.notedNs) }])));
-  };
-  await w.boot();
-  await w.time.settle();
-  expect(w.store.of(bob)).toEqual([bad]);
-});
+test.each(['no daemon listened', 'the connection was away'])(
+  'what somebody had the broker confirm in a member’s place while %s comes again at once, and nothing else',
+  async (when) => {
+    w.handOver.makeDurable(bob);
+    await w.attach(bob);
+    const [forged] = [w.post(bob), w.post(bob)];
+    await w.time.settle();
+    for (const c of w.handOver.of(bob))
+      w.handOver.ack(c, { payload: c.entryId === forged.entryId ? 'broker' : 'ack', heard: false });
+    if (when === 'no daemon listened') await w.boot();
+    else w.handOver.comesBack();
+    await w.attach(bob);
+    await w.time.advance(1_000);
+    expect(w.store.of(bob)).toEqual([forged]);
+    expect(w.handOver.of(bob).map((c) => c.handOver)).toEqual([2]);
+  },
+);
 
 test('what is refused while a daemon starts is refused, though the broker has not noted it yet', async () => {
   w.handOver.makeDurable(bob);
@@ -159,7 +156,7 @@ test('what is refused while a daemon starts is refused, though the broker has no
     for (const c of copies.splice(0)) w.handOver.ack(c, { payload: 'term' });
     return floorOf(member);
   };
-  w.handOver.refusedOf = async () => done(new Map());
+  w.handOver.keptAckOf = async () => done(undefined);
   await w.boot();
   await w.time.settle();
   expect(w.store.of(bob)).toEqual([bad]);
@@ -187,7 +184,7 @@ test.each(['a purge', "another entry's copy in its place"])(
     await w.time.settle();
     const [copy] = w.handOver.of(bob);
     if (copy === undefined) throw new Error('no copy');
-    w.handOver.ack(copy, { heard: false });
+    w.handOver.ack(copy, { payload: 'broker', heard: false }); // moves the floor
     const floorOf = w.handOver.floorOf.bind(w.handOver);
     w.handOver.floorOf = async (member) => {
       const floor = await floorOf(member);

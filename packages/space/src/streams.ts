@@ -4,7 +4,6 @@ import {
   PRESENCE_TTL_MS,
   type SpaceNames,
   TIMER_AGE_MS_MAX,
-  terminatedSubject,
 } from '@plane3/protocol';
 import { LEASE_TTL_MS_DEFAULT, LEASE_TTL_MS_MIN } from './layout.ts';
 
@@ -24,6 +23,8 @@ export interface StreamConfig {
   readonly max_msgs: number;
   readonly max_bytes: number;
   readonly max_msgs_per_subject: number;
+  readonly max_msg_size?: number;
+  readonly no_ack?: true;
   readonly max_consumers: number;
   readonly duplicate_window: number;
   readonly allow_direct: boolean;
@@ -50,7 +51,7 @@ export type StreamRole =
   | 'dm'
   | 'task'
   | 'dlv'
-  | 'refusals'
+  | 'acks'
   | 'timer-requests'
   | 'timers'
   | 'contracts'
@@ -90,10 +91,11 @@ export interface StreamSettings {
  */
 export const CONSUMERS_MAX = 100_000;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
-/** A copy that was refused longer ago has expired, whatever the ack wait is. */
-const REFUSAL_AGE_MS_MAX = 3 * 3_600_000;
-/** Of one member: a daemon reads them one by one. */
-const REFUSALS_MAX = 1_000;
+/** A copy that was answered longer ago has expired, whatever the ack wait is. */
+const ACK_AGE_MS_MAX = 3 * 3_600_000;
+/** A whole window of each of a thousand members. Each has its own subject, which takes the broker's memory. */
+const ACKS_MAX = 65_536;
+const ACK_BYTES_MAX = 4_096;
 const TIMER_REQUEST_AGE_MS_MAX = 86_400_000;
 const DUPLICATE_WINDOW_MS = 120_000;
 
@@ -166,12 +168,14 @@ function spaceSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       max_consumers: CONSUMERS_MAX,
       allow_msg_ttl: true,
     }),
-    // A durable's floor moves over a refused copy as over a confirmed one. The broker tells which it
-    // was in a message of its own, and nobody may be there to hear it.
-    make('refusals', {
-      ...base(streams.refusals, [terminatedSubject(streams.dlv, '*')]),
-      ...aged(REFUSAL_AGE_MS_MAX),
-      max_msgs_per_subject: REFUSALS_MAX,
+    // A durable's floor also moves over what is refused, or confirmed by somebody else, and no daemon
+    // may be there to hear which it was (ADR 36). The durable answers an ack, not this stream.
+    make('acks', {
+      ...base(streams.acks, [`$JS.ACK.${streams.dlv}.>`]),
+      ...aged(ACK_AGE_MS_MAX),
+      max_msgs: ACKS_MAX,
+      max_msg_size: ACK_BYTES_MAX,
+      no_ack: true,
     }),
     make('timer-requests', {
       ...base(streams.timerRequests, [`${P}.ept.*.*.*.*.schedule`]),

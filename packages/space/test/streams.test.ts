@@ -26,7 +26,7 @@ test('what decides lies in the vault, what agents touch in the space account', (
     'DM_main',
     'TASK_main',
     'DLV_main',
-    'DLV_TERM_main',
+    'DLV_ACK_main',
     'EPT_REQ_main',
     'EPT_main',
     'EPC_main',

@@ -212,27 +212,15 @@ export class JetStream {
   /** `$JS.ACK.<stream>.<consumer>.<deliveries>.<seq>.<consumer seq>.<ns>.<pending>` */
   #acknowledge(subject: string, m: Message): boolean {
     const t = subject.split('.');
+    // Only a stream that answers nothing may keep them.
+    for (const kept of this.streams.values())
+      if (kept.stream.config.no_ack === true && kept.stream.takes(t))
+        this.#store(kept, { ...m, reply: '' });
     const consumer = this.streams.get(t[2] as string)?.consumers.get(t[3] as string);
     if (consumer === undefined || t.length !== 9) return false;
-    const body = m.body.toString();
-    consumer.acknowledge(Number(t[5]), Number(t[6]), body);
-    if (body.startsWith('+TERM')) this.#tellTerminated(t, body.slice('+TERM '.length));
+    consumer.acknowledge(Number(t[5]), Number(t[6]), m.body.toString());
     this.reply(m.reply, '');
     return true;
-  }
-
-  #tellTerminated([, , stream, consumer, deliveries, seq]: string[], reason: string): void {
-    const subject = `$JS.EVENT.ADVISORY.CONSUMER.MSG_TERMINATED.${stream}.${consumer}`;
-    const type = 'io.nats.jetstream.advisory.v1.terminated';
-    const told = {
-      type,
-      stream,
-      consumer,
-      stream_seq: Number(seq),
-      deliveries: Number(deliveries),
-    };
-    const body = Buffer.from(JSON.stringify(reason === '' ? told : { ...told, reason }));
-    this.#ports.send(subject, { subject, reply: '', headers: undefined, body });
   }
 
   /** No two things are made at the same moment. */

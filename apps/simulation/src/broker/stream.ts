@@ -16,6 +16,7 @@ export interface StreamConfig {
   readonly max_msgs?: number;
   readonly max_bytes?: number;
   readonly max_msg_size?: number;
+  readonly no_ack?: boolean;
   readonly max_msgs_per_subject?: number;
   readonly duplicate_window?: number;
   readonly allow_direct?: boolean;

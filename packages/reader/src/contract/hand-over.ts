@@ -236,31 +236,25 @@ export const handOverContract: readonly HandOverCase[] = [
   },
   {
     only: 'stored',
-    name: 'what was ended by a TERM is told apart, though nobody listened',
+    name: 'what a member said of each copy is kept, though nobody listened, and of no other copy',
     run: async (make) => {
       const rig = await make();
       await ready(rig);
       await rig.handOver.ensureDurable(BOB);
-      const seqs: number[] = [];
-      for (let n = 1; n <= 4; n++) seqs.push(await stored(rig.handOver, entryFor(BOB, n)));
-      assert.deepEqual(value(await rig.handOver.refusedOf(BOB)), new Map());
-      await rig.ackNext(BOB, 1);
-      await rig.ackNext(BOB, 1, '+TERM no such tool');
-      await rig.ackNext(BOB, 1, '+TERM');
-      await rig.ackNext(BOB, 1);
-      const wanted = new Map([
-        [seqs[1], 'no such tool'],
-        [seqs[2], ''],
-      ]);
-      // A stream has such a note a moment after the acknowledgement.
-      const told = async () =>
-        new Map(
-          [...(value(await rig.handOver.refusedOf(BOB)) ?? [])].map(([n, r]) => [n, r.detail]),
-        );
-      for (let n = 0; n < 100 && (await told()).size !== wanted.size; n++)
+      for (let n = 1; n <= 5; n++) await stored(rig.handOver, entryFor(BOB, n));
+      const copies = value(await rig.handOver.list()) ?? [];
+      for (const body of ['', '+TERM no such tool', '+TERM', '+ACK'])
+        await rig.ackNext(BOB, 1, body);
+      const said = async (copy: StoredCopy) => {
+        const ack = value(await rig.handOver.keptAckOf(copy));
+        return ack && `${ack.payload} ${ack.detail ?? ''}`.trim();
+      };
+      // A stream has it a moment after the durable.
+      for (let n = 0; n < 100 && (await said(copies[3] as StoredCopy)) === undefined; n++)
         await new Promise((ok) => setTimeout(ok, 20));
-      assert.deepEqual(await told(), wanted);
-      assert.deepEqual(value(await rig.handOver.refusedOf(EVE)), new Map());
+      const wanted = ['ack', 'term no such tool', 'term', 'ack', undefined];
+      assert.deepEqual(await Promise.all(copies.map(said)), wanted);
+      for (const copy of copies) assert.equal(await said({ ...copy, storedNs: '1' }), undefined);
       await rig.handOver.close();
     },
   },

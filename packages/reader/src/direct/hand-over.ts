@@ -1,5 +1,4 @@
 import { done, type LifecycleKey, type Outcome, refused } from '@plane3/protocol';
-import type { Refusals } from '../noted-refusals.ts';
 import type {
   CopyToHandOver,
   FloorSeen,
@@ -136,8 +135,8 @@ export class DirectHandOver implements HandOver {
     return done(undefined);
   }
 
-  async refusedOf(_member: LifecycleKey): Promise<Outcome<Refusals | undefined, StoreRefusal>> {
-    return done(new Map());
+  async keptAckOf(_copy: StoredCopy): Promise<Outcome<undefined, StoreRefusal>> {
+    return done(undefined);
   }
 
   async ensureDurable(_member: LifecycleKey): Promise<Outcome<'present', StoreRefusal>> {

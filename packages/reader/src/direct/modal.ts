@@ -1,6 +1,5 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { AckSeen } from '../confirmation.ts';
-import type { Refusals } from '../noted-refusals.ts';
 import type {
   Confirmations,
   CopyToHandOver,
@@ -100,8 +99,8 @@ export class ModalHandOver implements HandOver {
     return this.#stream.floorOf(member);
   }
 
-  refusedOf(member: LifecycleKey): Promise<Outcome<Refusals | undefined, StoreRefusal>> {
-    return this.#stream.refusedOf(member);
+  keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
+    return this.#ofCopy(copy.copySeq).keptAckOf(copy);
   }
 
   /** The stream's in either mode: the member may go on with another client, which counts on it. */

@@ -1,6 +1,5 @@
 import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
 import type { AckPayload, AckSeen } from '../confirmation.ts';
-import type { Refusal, Refusals } from '../noted-refusals.ts';
 import type {
   Confirmations,
   CopyToHandOver,
@@ -47,7 +46,8 @@ export class MemoryHandOver implements HandOver {
   };
   readonly #ids = new Map<string, number>();
   readonly #ended = new Map<LifecycleKey, Set<number>>();
-  readonly #refused = new Map<LifecycleKey, Map<number, Refusal>>();
+  /** By the stored time of their copies. */
+  readonly #kept = new Map<string, AckSeen>();
   readonly #durables = new Set<LifecycleKey>();
   readonly #returns = new Set<() => void>();
   readonly #acks = new Set<(ack: AckSeen) => void>();
@@ -101,7 +101,7 @@ export class MemoryHandOver implements HandOver {
       removeCopy: (copySeq) => this.removeCopy(copySeq),
       nextCopy: (member, fromSeq) => this.nextCopy(member, fromSeq),
       floorOf: (member) => this.floorOf(member),
-      refusedOf: (member) => this.refusedOf(member),
+      keptAckOf: (copy) => this.keptAckOf(copy),
       ensureDurable: (member, beforeMade) => this.ensureDurable(member, beforeMade),
       incarnation: () => this.incarnation(),
     };
@@ -178,8 +178,8 @@ export class MemoryHandOver implements HandOver {
     });
   }
 
-  refusedOf(member: LifecycleKey): Promise<Outcome<Refusals | undefined, StoreRefusal>> {
-    return this.#call('refusedOf', () => this.#refusedOf(member));
+  keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
+    return this.#call('keptAckOf', () => this.#kept.get(copy.storedNs));
   }
 
   async ensureDurable(
@@ -226,19 +226,16 @@ export class MemoryHandOver implements HandOver {
     o: { payload?: AckPayload; heard?: boolean; storedNs?: string; detail?: string } = {},
   ): void {
     const payload = o.payload ?? 'ack';
-    if (payload === 'ack' || payload === 'term') this.#endedOf(copy.member).add(copy.copySeq);
-    if (payload === 'term') {
-      const notedNs = (++this.#ns).toString();
-      this.#refusedOf(copy.member).set(copy.copySeq, { notedNs, detail: o.detail ?? '' });
-    }
-    if (o.heard === false) return;
-    this.say({
+    if (['ack', 'term', 'broker'].includes(payload)) this.#endedOf(copy.member).add(copy.copySeq);
+    const ack: AckSeen = {
       durable: `dlv_${copy.member.replaceAll('.', '-')}`,
       seq: copy.copySeq,
       storedNs: o.storedNs ?? copy.storedNs,
       payload,
       ...(o.detail === undefined ? {} : { detail: o.detail }),
-    });
+    };
+    if (ack.storedNs === copy.storedNs && payload !== 'broker') this.#kept.set(copy.storedNs, ack);
+    if (o.heard !== false) this.say(ack);
   }
 
   say(ack: AckSeen): void {
@@ -252,12 +249,6 @@ export class MemoryHandOver implements HandOver {
   #endedOf(member: LifecycleKey): Set<number> {
     const known = this.#ended.get(member) ?? new Set();
     this.#ended.set(member, known);
-    return known;
-  }
-
-  #refusedOf(member: LifecycleKey): Map<number, Refusal> {
-    const known = this.#refused.get(member) ?? new Map();
-    this.#refused.set(member, known);
     return known;
   }
 

@@ -20,17 +20,15 @@ import {
   type LifecycleKey,
   lifecycleKey,
   type Outcome,
-  parseJson,
   parseLifecycle,
   parseMemberSubject,
   refused,
   rfc3339ToNs,
   type SpaceNames,
   streamIncarnation,
-  terminatedSubject,
   unknown,
 } from '@plane3/protocol';
-import type { Refusal, Refusals } from '../noted-refusals.ts';
+import type { AckSeen } from '../confirmation.ts';
 import type {
   CopyToHandOver,
   FloorSeen,
@@ -40,6 +38,7 @@ import type {
   StoreRefusal,
 } from '../ports.ts';
 import { corrected, differenceOf } from './durable-config.ts';
+import { keptAckOf } from './kept-acks.ts';
 import { PostHeaders } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 import { Tap } from './tap.ts';
@@ -217,23 +216,8 @@ export class NatsHandOver implements HandOver {
     return done(proves ? { floor: ack_floor.stream_seq, waitingPulls } : undefined);
   }
 
-  async refusedOf(member: LifecycleKey): Promise<Outcome<Refusals | undefined, StoreRefusal>> {
-    const lifecycle = parseLifecycle(member);
-    if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
-    const subject = terminatedSubject(this.#stream, handOverDurable(lifecycle));
-    const { refusals } = this.#o.names.streams;
-    const copies = new Map<number, Refusal>();
-    for (let fromSeq = 1; ; ) {
-      const o = await this.#api.nextOf(refusals, subject, fromSeq);
-      if (o.kind === 'unknown') return o;
-      // A space that was made before there was such a stream has no note of any.
-      if (o.kind === 'refused' || o.value === undefined) return done(copies);
-      const said = refusalIn(o.value.body);
-      // The stream keeps so many a member: this one may have taken the place of a note.
-      if (said === undefined) return done(undefined);
-      copies.set(said.copySeq, { notedNs: rfc3339ToNs(o.value.time), detail: said.detail });
-      fromSeq = o.value.seq + 1;
-    }
+  keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
+    return keptAckOf(this.#api, this.#o.names, copy);
   }
 
   async ensureDurable(
@@ -291,17 +275,6 @@ export class NatsHandOver implements HandOver {
     const member = lifecycleKey(lifecycle);
     return { member, copySeq, storedNs, entryId, storeSeq, handOver, bytes };
   }
-}
-
-const TERMINATED = 'io.nats.jetstream.advisory.v1.terminated';
-
-/** `undefined` for what the broker did not say of a TERM: an agent can aim other answers here. */
-function refusalIn(body: Uint8Array): { copySeq: number; detail: string } | undefined {
-  const json = parseJson(body);
-  if (!json.ok || typeof json.value !== 'object' || json.value === null) return undefined;
-  const { type, stream_seq, reason } = json.value as Record<string, unknown>;
-  if (type !== TERMINATED || !Number.isSafeInteger(stream_seq)) return undefined;
-  return { copySeq: stream_seq as number, detail: typeof reason === 'string' ? reason : '' };
 }
 
 /** A copy's id ends with its entry's place in the member store: for the next daemon. */

@@ -68,7 +68,8 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     sub(`$JS.API.CONSUMER.MSG.NEXT.${dlv}.*`, 'sees that a member pulls'),
     sub(`$JS.EVENT.METRIC.CONSUMER.ACK.${dlv}.*`, 'confirmations, where sampled'),
     sub(terminatedSubject(dlv, '*'), 'refusals of members'),
-    leaderRead(streams.refusals, 'reads the refusals that nobody heard'),
+    leaderRead(streams.acks, 'reads the acknowledgements that nobody heard'),
+    streamInfo(streams.acks, 'sees whether somebody has guessed at one'),
     pub(`${P}.hand.*.*.*`, 'direct hand-over'),
     sub(`${P}.hand-ack.*.*.*`, 'confirmations of direct hand-overs'),
   ];

@@ -1,0 +1,47 @@
+import type { JetStreamApi } from '@plane3/link';
+import {
+  BROKER_HEADERS,
+  done,
+  handOverDurable,
+  type Outcome,
+  parseAck,
+  parseLifecycle,
+  type SpaceNames,
+} from '@plane3/protocol';
+import { type AckSeen, detailOf, payloadOf } from '../confirmation.ts';
+import type { StoredCopy } from '../ports.ts';
+
+const NONE = done(undefined);
+
+/**
+ * The last ack of a copy in the stream that keeps them (ADR 36). An agent can have the broker write
+ * there, and push out what lies there; a space may lack the stream, a credential the right. All that
+ * comes to "none", which costs one more hand-over and loses nothing.
+ */
+export async function keptAckOf(
+  api: JetStreamApi,
+  { streams }: SpaceNames,
+  { member, copySeq, storedNs }: StoredCopy,
+): Promise<Outcome<AckSeen | undefined, never>> {
+  const lifecycle = parseLifecycle(member);
+  if (lifecycle === undefined) return NONE;
+  const durable = handOverDurable(lifecycle);
+  const ofSequence = `$JS.ACK.${streams.dlv}.${durable}.*.${copySeq}`;
+  const last = await api.lastOf(streams.acks, `${ofSequence}.*.${storedNs}.*`);
+  if (last.kind === 'unknown') return last;
+  const m = last.kind === 'done' ? last.value : undefined;
+  const isOfCopy = (subject: string): boolean => parseAck(subject)?.storedNs === storedNs;
+  if (m === undefined || !isOfCopy(m.subject)) return NONE;
+  if (BROKER_HEADERS.some((name) => m.header(name) !== undefined)) return NONE;
+  if (m.body.length === 0) {
+    // Some clients confirm like this, and a status of the broker's looks the same once it is stored.
+    // Only the nanosecond tells them apart, so nobody may have tried another one.
+    const all = await api.streamInfo(streams.acks, { subjectsFilter: `${ofSequence}.>` });
+    if (all.kind === 'unknown') return all;
+    const tried = all.kind === 'done' ? Object.keys(all.value.state.subjects ?? {}) : [];
+    if (tried.length === 0 || !tried.every(isOfCopy)) return NONE;
+  }
+  const ack = { durable, seq: copySeq, storedNs, payload: payloadOf(m.body) };
+  const detail = detailOf(m.body);
+  return done(detail === undefined ? ack : { detail, ...ack });
+}
