@@ -51,10 +51,10 @@ function duration(ns) {
   return hours > 48 ? `${hours / 24} d` : `${hours} h`;
 }
 
-const limitsOf = ({ max_age, max_msgs, max_msgs_per_subject: perSubject }) =>
+const limitsOf = ({ max_age, max_bytes, max_msgs_per_subject: perSubject }) =>
   [
     ...(max_age > 0 ? [duration(max_age)] : []),
-    ...(max_msgs > 0 ? [`${max_msgs} in all`] : []),
+    ...(max_bytes > 0 ? [`${max_bytes / 2 ** 20} MiB`] : []),
     ...(perSubject > 0 ? [`${perSubject} a subject`] : []),
   ].join(', ');
 

@@ -131,7 +131,7 @@ test.each(['+ACK', '+OK', '+NXT'])(
   },
 );
 
-test('an empty ack that was kept proves nothing once somebody has guessed at its time; a worded one does', async () => {
+test('of guesses at the time in an ack only the last one counts, however many and long they are', async () => {
   const dlv = s.handOver();
   const copy = {
     member: BOB,
@@ -151,8 +151,12 @@ test('an empty ack that was kept proves nothing once somebody has guessed at its
   expect(must(await dlv.keptAckOf({ ...copy, member: EVE }))).toBeUndefined();
   say('499', '');
   await expect.poll(kept).toBeUndefined();
-  say('500', '+ACK');
+  for (let i = 0; i < 500; i++) say(`${i}`.padEnd(3_000, 'x'), '');
+  const { inBytes } = s.link.nc.stats();
+  await s.link.nc.flush();
+  say('500', '');
   await expect.poll(kept).toBe('ack');
+  expect(s.link.nc.stats().inBytes - inBytes).toBeLessThan(500_000);
 });
 
 test('the broker refuses every publish that would have its own answer go to an ack subject', async () => {

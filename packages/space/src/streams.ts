@@ -23,7 +23,6 @@ export interface StreamConfig {
   readonly max_msgs: number;
   readonly max_bytes: number;
   readonly max_msgs_per_subject: number;
-  readonly max_msg_size?: number;
   readonly no_ack?: true;
   readonly max_consumers: number;
   readonly duplicate_window: number;
@@ -93,9 +92,8 @@ export const CONSUMERS_MAX = 100_000;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 /** A copy that was answered longer ago has expired, whatever the ack wait is. */
 const ACK_AGE_MS_MAX = 3 * 3_600_000;
-/** A whole window of each of a thousand members. Each has its own subject, which takes the broker's memory. */
-const ACKS_MAX = 65_536;
-const ACK_BYTES_MAX = 4_096;
+/** Some 60,000. In bytes, since members write the subjects, and the broker has each in memory. */
+const ACKS_BYTES_MAX = 8 << 20;
 const TIMER_REQUEST_AGE_MS_MAX = 86_400_000;
 const DUPLICATE_WINDOW_MS = 120_000;
 
@@ -173,8 +171,7 @@ function spaceSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
     make('acks', {
       ...base(streams.acks, [`$JS.ACK.${streams.dlv}.>`]),
       ...aged(ACK_AGE_MS_MAX),
-      max_msgs: ACKS_MAX,
-      max_msg_size: ACK_BYTES_MAX,
+      max_bytes: ACKS_BYTES_MAX,
       no_ack: true,
     }),
     make('timer-requests', {

@@ -26,21 +26,13 @@ export async function keptAckOf(
   const lifecycle = parseLifecycle(member);
   if (lifecycle === undefined) return NONE;
   const durable = handOverDurable(lifecycle);
-  const ofSequence = `$JS.ACK.${streams.dlv}.${durable}.*.${copySeq}`;
-  const last = await api.lastOf(streams.acks, `${ofSequence}.*.${storedNs}.*`);
+  // A stored status of the broker's looks like an empty ack, but for the nanosecond. That is compared
+  // and not searched for: of all guesses at it only the last one counts.
+  const last = await api.lastOf(streams.acks, `$JS.ACK.${streams.dlv}.${durable}.*.${copySeq}.>`);
   if (last.kind === 'unknown') return last;
   const m = last.kind === 'done' ? last.value : undefined;
-  const isOfCopy = (subject: string): boolean => parseAck(subject)?.storedNs === storedNs;
-  if (m === undefined || !isOfCopy(m.subject)) return NONE;
+  if (m === undefined || parseAck(m.subject)?.storedNs !== storedNs) return NONE;
   if (BROKER_HEADERS.some((name) => m.header(name) !== undefined)) return NONE;
-  if (m.body.length === 0) {
-    // Some clients confirm like this, and a status of the broker's looks the same once it is stored.
-    // Only the nanosecond tells them apart, so nobody may have tried another one.
-    const all = await api.streamInfo(streams.acks, { subjectsFilter: `${ofSequence}.>` });
-    if (all.kind === 'unknown') return all;
-    const tried = all.kind === 'done' ? Object.keys(all.value.state.subjects ?? {}) : [];
-    if (tried.length === 0 || !tried.every(isOfCopy)) return NONE;
-  }
   const ack = { durable, seq: copySeq, storedNs, payload: payloadOf(m.body) };
   const detail = detailOf(m.body);
   return done(detail === undefined ? ack : { detail, ...ack });

@@ -69,7 +69,6 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     sub(`$JS.EVENT.METRIC.CONSUMER.ACK.${dlv}.*`, 'confirmations, where sampled'),
     sub(terminatedSubject(dlv, '*'), 'refusals of members'),
     leaderRead(streams.acks, 'reads the acknowledgements that nobody heard'),
-    streamInfo(streams.acks, 'sees whether somebody has guessed at one'),
     pub(`${P}.hand.*.*.*`, 'direct hand-over'),
     sub(`${P}.hand-ack.*.*.*`, 'confirmations of direct hand-overs'),
   ];
