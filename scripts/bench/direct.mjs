@@ -15,7 +15,7 @@ import { writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { IN_STEP } from '../../apps/deliveryd/dist/in-step.js';
+import { keepInStep, READER_IN_STEP } from '../../apps/deliveryd/dist/in-step.js';
 import { FanOut } from '../../packages/fan-out/dist/index.js';
 import {
   BATCH_FROM_SYNCING,
@@ -160,11 +160,7 @@ async function daemonRun(broker, keys, posts) {
       clock,
       timers,
     },
-    {
-      prefix: names.prefix,
-      storeLimits: BIG,
-      limits: flags.sync === 'always' ? {} : IN_STEP.fanOut,
-    },
+    { prefix: names.prefix, storeLimits: BIG },
   );
   const reader = new Reader(
     {
@@ -202,13 +198,14 @@ async function daemonRun(broker, keys, posts) {
     },
     {
       windowEntries: Number(flags.window),
-      ...(flags.sync === 'always' ? READER_ON_SYNCING_BROKER : IN_STEP.reader),
+      ...(flags.sync === 'always' ? READER_ON_SYNCING_BROKER : READER_IN_STEP),
     },
   );
   fanOut.onStored((copy) => {
     incarnation = copy.entry.incarnation;
     reader.noteStored(copy);
   });
+  if (flags.sync !== 'always') keepInStep(fanOut, reader);
   fanOut.onCursor(() => reader.progressed());
   must(await fanOut.start({ fenceSeq: fence.inbox, incarnation: 'bench' }));
   must(await reader.start({ fenceSeq: fence.dlv, incarnation: 'bench' }));

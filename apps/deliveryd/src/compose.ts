@@ -26,6 +26,7 @@ import { refuseForgotten, SeenRevisions } from './forgotten-rows.ts';
 import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
 import { HoldList } from './holds.ts';
+import { goesInStep, keepInStep } from './in-step.ts';
 import { recordInstance, tellContracts } from './instance-record.ts';
 import { must } from './must.ts';
 import { followPresence, presenceOf } from './presence.ts';
@@ -332,6 +333,7 @@ class DeliveryEngine implements Engine {
     const { log, onFenceLost } = this.#p;
     this.#fanOut.onStored((copy) => this.#reader.noteStored(copy));
     this.#fanOut.onCursor(() => this.#reader.progressed());
+    if (goesInStep(this.#p)) keepInStep(this.#fanOut, this.#reader);
     this.#registry.onChange((_channel, member) => {
       this.#reader.progressed();
       void this.#reader.membershipChanged(member);

@@ -19,7 +19,6 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
-import { inStepOf } from './in-step.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -96,7 +95,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
     },
     {
       prefix: names.prefix,
-      limits: { ...limitsOfShard(shard), ...inStepOf(p)?.fanOut },
+      limits: limitsOfShard(shard),
       mentionCopiesMax: settings.mentionsPerMinute,
       storeLimits: {
         entriesMax: settings.memberEntriesMax,

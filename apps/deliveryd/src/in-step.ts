@@ -1,3 +1,5 @@
+import type { FanOut } from '@plane3/fan-out';
+import type { Reader } from '@plane3/reader';
 import type { EngineParts } from './engine.ts';
 
 /**
@@ -5,16 +7,20 @@ import type { EngineParts } from './engine.ts';
  * With more copies than removals what is confirmed piles up, until nothing is handed over from memory
  * any more and all of it has to be read back, at several times the cost (ADR 35).
  */
-export const IN_STEP = {
-  fanOut: { copiesOpenMax: 512 },
-  reader: { removalsOpenMax: 1_024 },
-} as const;
+export const READER_IN_STEP = { removalsOpenMax: 1_024 } as const;
+const COPIES_OPEN_MAX = 512;
+/** Members that are there. Of fewer each leaves by purges, and fan-out is an eighth faster unhindered. */
+const IN_STEP_FROM = 32;
+
+export function keepInStep(fanOut: FanOut, reader: Reader): void {
+  fanOut.onCursor(() =>
+    fanOut.limitCopies(reader.membersThere >= IN_STEP_FROM ? COPIES_OPEN_MAX : undefined),
+  );
+}
 
 /**
  * Not where each write waits for a disk or for other brokers: there many copies share one, and so many
  * removals would not be answered in time. Nor with shards, whose removals meet in one queue of the broker.
  */
-export function inStepOf({ mesh, connections, shard }: EngineParts): typeof IN_STEP | undefined {
-  const isCluster = connections.vault.nc.info?.cluster !== undefined;
-  return mesh.syncsAlways || isCluster || shard.count > 1 ? undefined : IN_STEP;
-}
+export const goesInStep = ({ mesh, connections, shard }: EngineParts): boolean =>
+  !mesh.syncsAlways && connections.vault.nc.info?.cluster === undefined && shard.count === 1;

@@ -20,7 +20,7 @@ import type { EngineParts } from './engine.ts';
 import { failurePorts } from './failure-ports.ts';
 import type { HandOverFence } from './hand-over-fence.ts';
 import type { HoldList } from './holds.ts';
-import { inStepOf } from './in-step.ts';
+import { goesInStep, READER_IN_STEP } from './in-step.ts';
 import { membershipState } from './membership-state.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { ServeKey } from './serve-key.ts';
@@ -49,7 +49,7 @@ export function readerOf(p: EngineParts, n: ReaderNeeds): Reader {
     detachGraceMs: settings.detachGraceMs,
     attemptsMax: settings.attemptsMax,
     ...(p.mesh.syncsAlways ? READER_ON_SYNCING_BROKER : {}),
-    ...inStepOf(p)?.reader,
+    ...(goesInStep(p) ? READER_IN_STEP : {}),
   });
 }
 

@@ -247,7 +247,7 @@ export interface Limits {
 }
 
 export interface State {
-  readonly limits: Limits;
+  limits: Limits;
   readonly counters: Counters;
   phase: Phase;
   reason: Reason | undefined;

@@ -236,6 +236,14 @@ export class FanOut {
     return floor + 1;
   }
 
+  /**
+   * From now on at most so many copies are open, at least 1: others get more of the same connection.
+   * Without a number, and after a start: as many as the settings say.
+   */
+  limitCopies(copiesOpenMax = this.limits.copiesOpenMax): void {
+    this.state.limits = { ...this.limits, copiesOpenMax };
+  }
+
   /** An entry of the member left the store, and there is room for another one. */
   roomMade(member: LifecycleKey): void {
     this.performer.levels.roomMade(member);

@@ -71,6 +71,23 @@ describe('copies', () => {
     expect(openMax).toBeLessThanOrEqual(100);
   });
 
+  test('a window that is narrowed while it runs holds, until it is given back', async () => {
+    const w = new World();
+    for (let i = 0; i < 500; i++) w.directory.join(peer(`m${i}`), 'team', 0, i + 1);
+    const f = await w.started({ settings: { limits: { copiesOpenMax: 100 } } });
+    let openMax = 0;
+    f.onStored(() => {
+      openMax = Math.max(openMax, f.status().copiesOpen);
+    });
+    for (const copies of [10, undefined]) {
+      f.limitCopies(copies);
+      say(w);
+      expect(await w.settle(f)).toBe(true);
+      expect(openMax).toBe(copies ?? 100);
+    }
+    expect(w.inbox.copies).toHaveLength(1_000);
+  });
+
   test('of a large post no more copies are open than their bytes allow', async () => {
     const w = new World();
     for (let i = 0; i < 50; i++) w.directory.join(peer(`m${i}`), 'team', 0, i + 1);

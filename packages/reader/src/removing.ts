@@ -25,7 +25,7 @@ interface Batch {
 }
 
 /**
- * Where a copy lies in the hand-over stream the durable's floor tells the next daemon what was
+ * Where a copy lies in the hand-over stream its kept ack tells the next daemon what was
  * confirmed in order. So those wait longer for others, and fewer go alone.
  */
 const COLLECT_STORED_MS = 100;

@@ -368,6 +368,11 @@ export class Reader {
       : release(term, term.recaller, entry, waitMs);
   }
 
+  /** Attached or lingering. Unlike `status` it costs nothing. */
+  get membersThere(): number {
+    return this.#term?.desks.size ?? 0;
+  }
+
   status(): ReaderStatus {
     const term = this.#term;
     const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0, untold: 0 };
