@@ -6,7 +6,7 @@ import { SpaceBroker } from './support/broker.ts';
 const POSTER = { owner: 'local', actor: 'poster' };
 let broker: SpaceBroker;
 beforeAll(async () => {
-  broker = await SpaceBroker.start('main', { storeBytesMax: 8 << 20 });
+  broker = await SpaceBroker.start('main', { storeBytesMax: 16 << 20 });
   for (const account of ['space', 'vault'] as const) await broker.provision(account);
 });
 afterAll(() => broker.stop());
@@ -23,7 +23,7 @@ test('agents cannot fill the broker so far that no lease is renewed and no membe
   let last = await posting.publish(subject, body, undefined);
   for (; last.kind === 'done'; posts++) last = await posting.publish(subject, body, undefined);
   expect(last).toMatchObject({ kind: 'refused', reason: 'store-full' });
-  expect(posts).toBeGreaterThan(20);
+  expect(posts).toBeGreaterThan(40);
   const row = bucketSubject(names.buckets.state, 'still');
   expect(await deciding.publish(row, body, undefined)).toMatchObject({ kind: 'done' });
 });
