@@ -9,8 +9,11 @@ import type { EngineParts } from './engine.ts';
  */
 export const READER_IN_STEP = { removalsOpenMax: 1_024 } as const;
 const COPIES_OPEN_MAX = 512;
-/** Members that are there. Of fewer each leaves by purges, and fan-out is an eighth faster unhindered. */
-const IN_STEP_FROM = 32;
+/**
+ * Members that are there. Of fewer, fan-out's whole window brings each the eight entries that a purge
+ * takes; a narrow one would have them leave one by one.
+ */
+const IN_STEP_FROM = 256;
 
 export function keepInStep(fanOut: FanOut, reader: Reader): void {
   fanOut.onCursor(() =>
