@@ -13,6 +13,7 @@ import {
 } from '@plane3/protocol';
 import { grantLines, newUid, streamSpec } from '@plane3/space';
 import { Agents } from '@plane3/space/nats';
+import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 import { attemptOf } from './support/probe.ts';
@@ -132,12 +133,18 @@ function destructiveCalls(): string[] {
   return [...calls, ...consumers];
 }
 
-/** Every stream of the agents' account. */
+/**
+ * Every stream of the agents' account. Asked until it is answered: a call whose reply begins with `>`
+ * makes the broker forget whom it owes answers in that account.
+ */
 async function shared(): Promise<Record<string, unknown>> {
-  const api = new JetStreamApi(await broker.links.get('operator'), PATIENT);
+  const api = new JetStreamApi(await broker.links.get('operator'));
   const out: Record<string, unknown> = {};
   for (const { config } of broker.specs.filter((s) => s.account === 'space')) {
-    const o = await api.streamInfo(config.name);
+    const o = await eventually(async () => {
+      const answer = await api.streamInfo(config.name);
+      return answer.kind === 'unknown' ? undefined : answer;
+    }, PATIENT);
     if (o.kind !== 'done') throw new Error(`${config.name}: ${JSON.stringify(o)}`);
     const { created, state, config: have } = o.value;
     out[config.name] = [created, state.last_seq, state.messages, state.consumer_count, have];
