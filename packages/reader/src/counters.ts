@@ -1,3 +1,4 @@
+import type { Decision } from './model.ts';
 /** Counts since this reader was made. Reasons that never came up stand at zero. */
 export interface Counters {
   /** Copies stored in the hand-over stream; `redelivered` of them not for the first time. */
@@ -82,3 +83,10 @@ export const newCounters = (): Counters => ({
 export const add = (record: Record<string, number>, key: string, n = 1): void => {
   record[key] = (record[key] ?? 0) + n;
 };
+
+/** What a member's machine has noticed. */
+export function count(counters: Counters, { what }: Extract<Decision, { kind: 'count' }>): void {
+  if (what === 'watchdog-repair') counters.watchdogRepairs++;
+  else if (what === 'refused-by-member') counters.refusedByMember++;
+  else add(counters.acksIgnored, what === 'ack-of-another-copy' ? 'another-copy' : 'vanished-copy');
+}

@@ -4,7 +4,7 @@ import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
 import { isLaden } from './backlog.ts';
 import { Charges } from './charges.ts';
-import { add, type Counters } from './counters.ts';
+import { add, type Counters, count } from './counters.ts';
 import { CrashWatch } from './crashes.ts';
 import { type Desk, LateAcks, type ReaderEvent, type Term } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
@@ -356,18 +356,11 @@ export class ReaderTerm implements Term {
         add(this.counters.acksIgnored, 'unknown-copy');
         break;
       case 'count':
-        this.#count(d.what);
+        count(this.counters, d);
         break;
       default:
         d satisfies never;
     }
-  }
-
-  #count(what: Extract<Decision, { kind: 'count' }>['what']): void {
-    if (what === 'watchdog-repair') this.counters.watchdogRepairs++;
-    else if (what === 'refused-by-member') this.counters.refusedByMember++;
-    else if (what === 'ack-of-another-copy') add(this.counters.acksIgnored, 'another-copy');
-    else add(this.counters.acksIgnored, 'vanished-copy');
   }
 
   // Turns go round: a member that has more to hand over goes to the end of the queue.
