@@ -147,7 +147,10 @@ async function shared(): Promise<Record<string, unknown>> {
     }, PATIENT);
     if (o.kind !== 'done') throw new Error(`${config.name}: ${JSON.stringify(o)}`);
     const { created, state, config: have } = o.value;
-    out[config.name] = [created, state.last_seq, state.messages, state.consumer_count, have];
+    // Presence and the lease's copy end by themselves within seconds.
+    const endsSoon = config.max_age > 0 && config.max_age / 1e6 < PATIENT.timeoutMs;
+    const messages = endsSoon ? undefined : state.messages;
+    out[config.name] = [created, state.last_seq, messages, state.consumer_count, have];
   }
   return out;
 }
