@@ -49,7 +49,7 @@ export class Cleaner {
     );
   }
 
-  /** Its member refused it: while it lies there it would look like a taken one at a start. */
+  /** Its member refused it: it goes without waiting for others. */
   removeNow(desk: Desk, copySeq: number): void {
     desk.spentCopies.add(copySeq);
     void this.#remove(desk, copySeq);

@@ -1,4 +1,5 @@
 import type { Decision } from './model.ts';
+
 /** Counts since this reader was made. Reasons that never came up stand at zero. */
 export interface Counters {
   /** Copies stored in the hand-over stream; `redelivered` of them not for the first time. */
@@ -8,9 +9,9 @@ export interface Counters {
   confirmed: number;
   /** Of these, confirmed after their copy had been taken back. */
   pulledBefore: number;
-  /** Of these, proved by the durable's floor at start. */
+  /** Of these, proved by the kept ack at start. */
   confirmedAtStart: number;
-  /** Of these, said while the connection was away and told by the durable's floor. */
+  /** Of these, said while the connection was away and told by the kept ack. */
   confirmedUnheard: number;
   /** Entries that left the store because they are owed no more, by reason. */
   readonly disposed: Record<string, number>;

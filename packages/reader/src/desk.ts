@@ -54,7 +54,7 @@ export type ReaderEvent =
 /** What entries' own failures cost them so far. */
 interface KnownCharges {
   get(facts: EntryFacts): Charge | undefined;
-  /** That copy ended by its member's refusal: a floor above it proves nothing. */
+  /** That copy ended by its member's refusal: it is charged already. */
   isRefused(copy: { member: LifecycleKey; entryId: string; copySeq: number }): boolean;
   /** The entry is out of the store. */
   forget(member: LifecycleKey, entryId: string): void;
