@@ -40,7 +40,7 @@ export interface DeliveryOptions {
 }
 
 export interface Delivery {
-  /** Of the daemon of its first shard. */
+  /** Of the daemon of the first shard that it holds, as `onHeld` is told; empty while it only stands by. */
   readonly incarnation: string;
   /** Settles with the reason when the daemon cannot go on; never by `close`. */
   readonly ended: Promise<Plane3Error>;

@@ -11,6 +11,11 @@ export class Identity {
     this.#tell = tell;
   }
 
+  /** Empty while it holds no shard. */
+  get incarnation(): string {
+    return this.#held.get(this.#lowest()) ?? '';
+  }
+
   /** Answers when it is told, if it is to be; rejects as the telling does. */
   held(shard: number, incarnation: string): Promise<void> {
     this.#held.set(shard, incarnation);
@@ -24,8 +29,7 @@ export class Identity {
   async lost(shard: number): Promise<void> {
     const wasLowest = shard === this.#lowest();
     this.#held.delete(shard);
-    const next = this.#held.get(this.#lowest()) ?? '';
-    if (wasLowest) await this.#tellNext(next).catch(() => {});
+    if (wasLowest) await this.#tellNext(this.incarnation).catch(() => {});
   }
 
   /** At the start every shard was served elsewhere. */

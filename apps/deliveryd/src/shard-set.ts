@@ -94,7 +94,7 @@ export class ShardSet {
   }
 
   get incarnation(): string {
-    return this.#first()?.incarnation ?? '';
+    return this.#identity.incarnation;
   }
 
   /** Throws why none of its shards can be served; nothing of it is left then. */
@@ -178,10 +178,6 @@ export class ShardSet {
 
   #inOrder(): ShardDaemon[] {
     return [...this.#daemons].sort(([a], [b]) => a - b).map(([, daemon]) => daemon);
-  }
-
-  #first(): ShardDaemon | undefined {
-    return this.#inOrder()[0];
   }
 
   async #startOne(index: number, orStopped: OrStopped): Promise<void> {

@@ -2,12 +2,12 @@ import { Bucket, incarnationOf, JetStreamApi } from '@plane3/link';
 import { isPlane3Error, leaseKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { encodeClassRow } from '../src/class-history.ts';
-import { createLogger, resolveSettings, startDelivery } from '../src/index.ts';
+import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
 import { makeShard } from '../src/shard.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
-import type { RunningDaemon } from './running-daemon.ts';
+import type { RunningDaemon, WorldSettings } from './running-daemon.ts';
 import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
 
 const SHARDS = 2;
@@ -96,10 +96,29 @@ test('what every shard has a part of is asked of each, not of whoever answers fi
 
 const nobody = () => Promise.all([left.stop(), right.stop()]);
 
+/** Ends with its test: one that fails leaves no lease in the way of the next. */
+async function daemon(settings: WorldSettings = {}): Promise<RunningDaemon> {
+  const running = await world.daemon(settings);
+  onTestFinished(() => running.stop());
+  return running;
+}
+
+/** A host's process for shard 1 that stands by for shard 0; it ends with its test too. */
+async function hosted(onHeld: (incarnation: string) => Promise<void>): Promise<Delivery> {
+  const flags = { space: 'main', root: world.root, shard: '1', standby: '0', standbyMs: 0 };
+  const delivery = await startDelivery({
+    settings: resolveSettings({ flags, env: {} }),
+    log: createLogger({ space: 'main', level: 'info', destination: { write: () => {} } }),
+    onHeld,
+  });
+  onTestFinished(async () => void (await delivery.close()));
+  return delivery;
+}
+
 test('a process ends as a whole when it is drained, and takes nothing over that another one has given back', async () => {
   await nobody();
-  const one = await world.daemon({ shard: '0' });
-  const other = await world.daemon({ shard: '1', standby: '0', standbyMs: 0 });
+  const one = await daemon({ shard: '0' });
+  const other = await daemon({ shard: '1', standby: '0', standbyMs: 0 });
   const busy = await world.agent(namesIn(1, 'busy').next().value);
   const member = await world.foreign(busy);
   await world.joinAs(busy, 'team');
@@ -111,60 +130,52 @@ test('a process ends as a whole when it is drained, and takes nothing over that 
   await other.delivery.drained;
   await other.stop();
 
-  const both = await world.daemon();
+  const both = await daemon();
   const asked = await world.askAs('operator', 'drain', { waitMs: 0 }, 10_000, both.incarnation);
   expect(asked).toMatchObject({ ok: true });
   await both.delivery.drained;
   await both.stop();
 });
 
-test('a daemon whose shards are all served elsewhere says that it is there, and takes them over', async () => {
+test('a daemon whose shards are all served elsewhere says that it is there, and takes them over under the name that it tells', async () => {
   await nobody();
-  const other = await world.daemon();
+  const zero = await daemon({ shard: '0' });
+  const one = await daemon({ shard: '1' });
   const told: string[] = [];
-  const flags = { space: 'main', root: world.root, shard: '1', standby: '0', standbyMs: 0 };
-  const delivery = await startDelivery({
-    settings: resolveSettings({ flags, env: {} }),
-    log: createLogger({ space: 'main', level: 'info', destination: { write: () => {} } }),
-    onHeld: async (incarnation) => void told.push(incarnation),
+  let isAsked = false;
+  const delivery = await hosted(async (incarnation) => {
+    told.push(incarnation);
+    // Shard 0 is held first and serves last.
+    if (incarnation !== '') await eventually(() => isAsked);
   });
   expect(told).toEqual(['']);
-  await other.stop();
+  await zero.stop();
+  await eventually(() => told.at(-1) !== '');
+  await one.stop();
   await delivery.ready();
-  expect(told).toContain(delivery.incarnation);
-  await delivery.close();
+  isAsked = true;
+  expect(delivery.incarnation).toBe(told.at(-1));
+  await eventually(() => delivery.status().incarnation === delivery.incarnation);
 });
 
 test('a process that only stands by ends as well when its broker stays away', async () => {
   await nobody();
-  const other = await world.daemon();
-  const idle = await world.daemon({ shard: '1', standby: '0', brokerGoneMs: 1_000 });
+  await daemon();
+  const idle = await daemon({ shard: '1', standby: '0', brokerGoneMs: 1_000 });
   idle.relay.refuse(true);
   idle.relay.cut();
   expect(await idle.delivery.ended).toMatchObject({ code: 'broker-unreachable' });
-  await Promise.all([other.stop(), idle.stop()]);
 });
 
 test('a stop does not wait for a shard that is just being taken over', async () => {
   await nobody();
-  const one = await world.daemon({ shard: '0' });
-  const flags = { space: 'main', root: world.root, shard: '1', standby: '0', standbyMs: 0 };
-  let takesOver = (): void => {};
-  const takingOver = new Promise<void>((ok) => {
-    takesOver = ok;
-  });
+  const one = await daemon({ shard: '0' });
   let terms = 0;
-  const delivery = await startDelivery({
-    settings: resolveSettings({ flags, env: {} }),
-    log: createLogger({ space: 'main', level: 'info', destination: { write: () => {} } }),
-    onHeld: async () => {
-      if (++terms === 1) return;
-      takesOver();
-      await new Promise(() => {});
-    },
+  const delivery = await hosted(async () => {
+    if (++terms > 1) await new Promise(() => {});
   });
   await one.stop();
-  await takingOver;
+  await eventually(() => terms > 1);
   expect(await delivery.close()).toEqual({ leaseReleased: true });
   const rows = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.lease);
   expect(await rows.get(leaseKey(0))).toEqual({ kind: 'done', value: undefined });
@@ -172,8 +183,8 @@ test('a stop does not wait for a shard that is just being taken over', async () 
 
 test('a process that finds the channel stream without its end when it takes over a shard of its own ends', async () => {
   await nobody();
-  const one = await world.daemon({ shard: '0' });
-  const other = await world.daemon();
+  const one = await daemon({ shard: '0' });
+  const other = await daemon();
   const chat = new JetStreamApi(await world.links.get('delivery'));
   const info = must(await chat.streamInfo(NAMES.streams.chat));
   const changes = [{ was: 'live', throughSeq: info.state.last_seq + 1 }] as const;
@@ -190,14 +201,14 @@ test('where the number of shards is lost no daemon makes up another one', async 
   await nobody();
   const state = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.state);
   must(await state.remove('shards'));
-  expect(await code(world.daemon())).toBe('settings-invalid');
-  expect(await code(world.daemon({ shards: 1 }))).toBe('settings-invalid');
-  await (await world.daemon({ shards: SHARDS })).stop();
+  expect(await code(daemon())).toBe('settings-invalid');
+  expect(await code(daemon({ shards: 1 }))).toBe('settings-invalid');
+  await (await daemon({ shards: SHARDS })).stop();
 });
 
 test('a process that loses all of its shards at once ends, as it does when it loses them one by one', async () => {
   await nobody();
-  const both = await world.daemon({ shard: '0,1' });
+  const both = await daemon({ shard: '0,1' });
   const rows = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.lease);
   const host = { boot: 'elsewhere', pid: 1, start: '1' };
   const other = { holder: 'local.delivery', incarnation: 'other', since: 1, ready: true, host };
