@@ -41,15 +41,24 @@ afterAll(async () => {
   await world.stop();
 });
 
+/** How often the broker's API was asked, by what was asked of which stream. */
+function callsSoFar(relay: Relay): Map<string, number> {
+  const calls = new Map<string, number>();
+  for (const text of relay.capturedApart('toServer'))
+    for (const [, kind = ''] of text.matchAll(
+      /^H?PUB (?:\$JS\.|_)API[^.]*\.((?:[A-Z]+\.)*[^.\s]+)/gm,
+    ))
+      calls.set(kind, (calls.get(kind) ?? 0) + 1);
+  return calls;
+}
+
 function costSoFar(relay: Relay): Cost {
   const cost = { sent: 0, calls: 0, heard: 0, bytes: 0 };
   for (const text of relay.capturedApart('toServer')) {
     cost.bytes += text.length;
-    for (const [, subject = ''] of text.matchAll(/^H?PUB (\S+)/gm)) {
-      cost.sent++;
-      if (/^(\$JS\.|_)API/.test(subject)) cost.calls++;
-    }
+    cost.sent += text.match(/^H?PUB /gm)?.length ?? 0;
   }
+  for (const n of callsSoFar(relay).values()) cost.calls += n;
   for (const text of relay.capturedApart('toClient')) {
     cost.bytes += text.length;
     cost.heard += text.match(/^H?MSG /gm)?.length ?? 0;
@@ -65,24 +74,27 @@ const isCleared = async (): Promise<boolean> => (await world.footprint()).copies
 const IDLE_MS = 15_000;
 
 /**
- * API calls a minute, and a tenth more than was measured: timers alone ask here, so a slow machine asks
- * less. What ten members cause by their arrival is in the second number.
+ * API calls a minute. Timers alone ask here, so a slow machine asks less. The first call of each kind
+ * is not counted: a timer of 2 s beats seven or eight times in 15 s, as the window falls, but has at
+ * most seven periods in it. What ten members cause by their arrival is in the second number.
  */
 test.each([
-  { members: 'absent', most: 440 },
-  { members: 'attached', most: 850 },
+  { members: 'absent', most: 420 },
+  { members: 'attached', most: 800 },
 ] as const)(
   'a daemon whose members are $members and silent asks no more than it did',
   async (c) => {
     const crowd = crowds.get(10) as Crowd;
     if (c.members === 'attached') await crowd.attach('dlv');
     const startMs = performance.now();
-    const before = costSoFar(daemon.relay);
+    const before = callsSoFar(daemon.relay);
     await sleep(IDLE_MS);
     const minutes = (performance.now() - startMs) / 60_000;
-    const calls = (costSoFar(daemon.relay).calls - before.calls) / minutes;
+    let repeats = 0;
+    for (const [kind, n] of callsSoFar(daemon.relay))
+      repeats += Math.max(0, n - (before.get(kind) ?? 0) - 1);
     if (c.members === 'attached') await crowd.detach();
-    expect(calls).toBeLessThan(c.most);
+    expect(repeats / minutes).toBeLessThan(c.most);
   },
 );
 
