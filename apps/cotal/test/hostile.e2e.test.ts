@@ -184,7 +184,13 @@ describe('a mesh that loses its streams and durables', () => {
     const waits = await carol.waitFor(/MSG\.NEXT\.DLV/, 30_000);
     const inbox = waits.split(' ').at(-2) as string; // whoever cannot see it has to guess it
     const next = `$JS.API.CONSUMER.MSG.NEXT.${names.streams.chat}.${name}`;
-    link.publish(next, new TextEncoder().encode('{"batch":1}'), { reply: inbox });
+    // She shows a line before the broker has it, and a pull for an inbox that nobody hears is dropped.
+    await eventually(() => {
+      link.publish(next, new TextEncoder().encode('{"batch":1,"expires":1000000000}'), {
+        reply: inbox,
+      });
+      return carol.stdout.includes('← HMSG');
+    });
     expect(await carol.exit(), carol.stderr).toMatchObject({ code: 0 });
     expect(carol.stdout).toContain(`HMSG ${own} `);
     expect(carol.stdout).not.toContain('surfaced');
