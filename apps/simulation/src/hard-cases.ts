@@ -31,6 +31,8 @@ export const HARD_CASES = [
   'connection cut',
   'answers late',
   'answers twice',
+  'answers lost',
+  'acks forged',
   'partition',
   'slow network',
   'clock jumped',

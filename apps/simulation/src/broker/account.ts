@@ -17,6 +17,8 @@ export class Account implements Home {
   readonly jetstream: JetStream;
   /** One answer in so many comes twice; 0: none. */
   repeatsOneIn = 0;
+  /** One answer in so many does not come; 0: all do. */
+  forgetsOneIn = 0;
   readonly #random: () => number;
   /** Messages that the broker itself sends, in order, after the one in hand. */
   readonly #queue: { readonly to: string; readonly m: Message }[] = [];
@@ -30,10 +32,12 @@ export class Account implements Home {
   ) {
     this.name = name;
     this.#random = random;
+    const oneIn = (n: number): boolean => n > 0 && random() * n < 1;
     const ports = {
       send: (to: string, m: Message) => this.send(to, m),
       isHeard: (subject: string) => this.#interest.has(subject),
-      repeats: () => this.repeatsOneIn > 0 && this.#random() * this.repeatsOneIn < 1,
+      repeats: () => oneIn(this.repeatsOneIn),
+      forgets: () => oneIn(this.forgetsOneIn),
       request: answerApi,
     };
     this.jetstream = new JetStream(clock, ports, watch);

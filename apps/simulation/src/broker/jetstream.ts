@@ -21,6 +21,8 @@ interface Ports {
   isHeard(subject: string): boolean;
   /** Whether this answer arrives a second time. */
   repeats(): boolean;
+  /** Whether this answer never leaves, though the work is done and the connection stands. */
+  forgets(): boolean;
   /** A request to the API; false: nobody answers such a one. */
   request(js: JetStream, operation: string, m: Message): boolean;
 }
@@ -169,6 +171,7 @@ export class JetStream {
 
   reply(to: string, body: object | string, headers?: Buffer): void {
     const text = Buffer.from(typeof body === 'string' ? body : JSON.stringify(body));
+    if (this.#ports.forgets()) return;
     this.answer(to, text, headers);
     if (this.#ports.repeats()) this.answer(to, text, headers);
   }

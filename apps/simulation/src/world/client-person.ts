@@ -116,14 +116,15 @@ export class ClientPerson implements Inhabitant {
   async #receive(member: Member): Promise<void> {
     for (;;) {
       const { items, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      // Before anything is waited for: what the client has given out, no leave takes back.
+      for (const item of items)
+        if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
+        else this.#world.ledger.surfacedByText(this.member, item.text);
       for (const n of notices)
         if (n.reason === 'lost') {
           this.#world.ledger.told(this.member, { channel: n.channel, from: n.from, to: n.to });
           await n.confirm();
         }
-      for (const item of items)
-        if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
-        else this.#world.ledger.surfacedByText(this.member, item.text);
       for (const item of items) await this.#confirm(item);
     }
   }

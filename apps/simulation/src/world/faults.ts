@@ -1,3 +1,5 @@
+import { handOverDurable, parseMemberSubject } from '@plane3/protocol';
+import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Process } from '../host/process.ts';
 import { LEASE_TTL_MS } from './stage.ts';
@@ -23,6 +25,22 @@ function killBroker(world: World, chance: Chance, lose: () => void = () => {}): 
     broker.restart(() => chance.often(0.5));
     network.brokerIsDown = false;
   });
+}
+
+const FLOW_CONTROL = headerBlock('100 FlowControl Request', []);
+
+/** An agent has the broker confirm copies of others. It can guess all of an ack but the stored time. */
+function forgeAcks(world: World, chance: Chance): void {
+  if (world.network.brokerIsDown) return;
+  const { prefix, streams } = world.names;
+  const space = world.account('space');
+  for (const copy of space.jetstream.streams.get(streams.dlv)?.stream.shelf.all() ?? []) {
+    const member = parseMemberSubject(prefix, 'dlv', copy.subject);
+    if (member === undefined || chance.often(0.5)) continue;
+    const subject = `$JS.ACK.${streams.dlv}.${handOverDurable(member)}.1.${copy.seq}.1.1.0`;
+    space.send(subject, { subject, reply: '', headers: FLOW_CONTROL, body: Buffer.alloc(0) });
+  }
+  world.broker.flush();
 }
 
 /** What can go wrong around the daemon, by name. Everything ends by itself within seconds. */
@@ -98,6 +116,20 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.later(chance.next() * 1_500, () => {
       world.torn = undefined;
     });
+  },
+  'answers lost': (world, chance) => {
+    const account = world.account(chance.pick(['space', 'vault'] as const));
+    account.forgetsOneIn = 1 + chance.below(6);
+    world.later(chance.next() * 6_000, () => {
+      account.forgetsOneIn = 0;
+    });
+  },
+  'acks forged': (world, chance) => {
+    // What no daemon hears is judged by what the broker has kept of it.
+    if (chance.often(0.5)) someDaemon(world, chance)?.kill();
+    const everyMs = chance.between(50, 1_000);
+    for (let ms = chance.next() * 12_000; ms >= 0; ms -= everyMs)
+      world.later(ms, () => forgeAcks(world, chance));
   },
 };
 
