@@ -1,16 +1,17 @@
 // Puts faults into the cores, one at a time, and runs the unit tests of their package: every fault has
 // to be caught. A few seconds each.
-//   node scripts/mutants.mjs [--only TEXT] [--jobs N]
+//   node scripts/mutants.mjs [--only TEXT] [--jobs N] [FILE…]
+// With files of `packages/`: in place of the list, each of their conditions is made false.
 // Exit 1: a fault was missed, or its text does not stand in the source any more.
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { MUTANTS } from './mutants/list.mjs';
+import { conditionsOf, isStale, MUTANTS } from './mutants/list.mjs';
 
-const { values: flags } = parseArgs({
+const { values: flags, positionals: files } = parseArgs({
+  allowPositionals: true,
   options: { only: { type: 'string', default: '' }, jobs: { type: 'string', default: '2' } },
 });
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '..');
@@ -21,18 +22,20 @@ const vitest = path.join(
 const config = path.join(root, 'scripts/mutants/vitest.config.mjs');
 const say = (line) => process.stderr.write(`${line}\n`);
 
-const isStale = ({ file, from }) =>
-  readFileSync(path.join(root, file), 'utf8').split(from).length !== 2;
+/** Vitest cannot end a test that spins. The tests of one package take a tenth of this. */
+const RUN_MAX_MS = 180_000;
 
 /** Answers the test that failed, or nothing. */
-function caughtBy(index, off = '0') {
+function caughtBy(mutant) {
   return new Promise((ok) => {
-    const env = { ...process.env, PLANE3_MUTANT: String(index), PLANE3_MUTANT_OFF: off };
+    const env = { ...process.env, PLANE3_MUTANT: JSON.stringify(mutant) };
     const args = [vitest, 'run', '--config', config];
     const child = spawn(process.execPath, args, {
       cwd: root,
       env,
       stdio: ['ignore', 'pipe', 'ignore'],
+      timeout: RUN_MAX_MS,
+      killSignal: 'SIGKILL',
     });
     let out = '';
     child.stdout.on('data', (piece) => {
@@ -40,6 +43,7 @@ function caughtBy(index, off = '0') {
     });
     child.on('close', (code) => {
       if (code === 0) return ok(undefined);
+      if (child.killed) return ok('the tests do not end');
       const json = out.slice(out.indexOf('{'));
       const failed = /"status":"failed","title":"((?:[^"\\]|\\.)*)"/.exec(json)?.[1];
       ok(failed ?? 'the tests do not run');
@@ -47,13 +51,13 @@ function caughtBy(index, off = '0') {
   });
 }
 
-const wanted = [...MUTANTS.entries()].filter(([, m]) => `${m.file} ${m.what}`.includes(flags.only));
+const all = files.length === 0 ? MUTANTS : files.flatMap(conditionsOf);
+const wanted = all.filter((m) => `${m.file} ${m.what}`.includes(flags.only));
 const missed = [];
 async function work() {
-  for (let next = wanted.shift(); next !== undefined; next = wanted.shift()) {
-    const [index, mutant] = next;
+  for (let mutant = wanted.shift(); mutant !== undefined; mutant = wanted.shift()) {
     const name = `${mutant.file}: ${mutant.what}`;
-    const test = isStale(mutant) ? undefined : await caughtBy(index);
+    const test = isStale(mutant) ? undefined : await caughtBy(mutant);
     if (test === undefined)
       missed.push(`${name}${isStale(mutant) ? ' (text not found once)' : ''}`);
     say(
@@ -62,9 +66,8 @@ async function work() {
   }
 }
 const count = wanted.length;
-const packages = new Map(wanted.map(([index, { pkg }]) => [pkg, index]));
-for (const [pkg, index] of packages) {
-  const failed = await caughtBy(index, '1');
+for (const pkg of new Set(wanted.map((m) => m.pkg))) {
+  const failed = await caughtBy({ pkg });
   if (failed === undefined) continue;
   say(`the tests of ${pkg} fail without any fault: ${failed}`);
   process.exit(1);

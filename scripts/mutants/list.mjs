@@ -1,5 +1,22 @@
 // Faults to put into the cores, one at a time. Each is one piece of text that stands exactly once in
 // its file, and what takes its place. `npm run mutants` says which of them the fast tests miss.
+import { readFileSync } from 'node:fs';
+
+const textOf = (file) => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
+
+/** Its text does not stand exactly once in its file. */
+export const isStale = ({ file, from }) => textOf(file).split(from).length !== 2;
+
+/** One fault for each `if` of a file in `packages/`: it is never taken. */
+export function conditionsOf(file) {
+  const text = textOf(file);
+  return [...text.matchAll(/^ *(?:\} )?(?:else )?if \((?=(.*))/gm)].map((m) => {
+    const from = text.slice(0, m.index + m[0].length);
+    const what = `line ${from.split('\n').length}, if (${m[1]}`;
+    return { pkg: file.split('/')[1], file, what, from, to: `${from}true ? false : ` };
+  });
+}
+
 const of = (pkg, file, faults) =>
   faults.map(([what, from, to]) => ({ pkg, file: `packages/${pkg}/src/${file}`, what, from, to }));
 
@@ -19,7 +36,7 @@ export const MUTANTS = [
     ['own posts come back', 'isOwn(entry.entry.member, entry.from)', 'false'],
   ]),
   ...of('reader', 'confirmation.ts', [
-    ["the broker's own answers confirm", "if (ack.hasHeaders) return 'foreign';", ''],
+    ["the broker's own answers confirm", "return 'forged';", "return 'confirm';"],
     ['busy counts as confirmed', "return 'busy';", "return 'confirm';"],
   ]),
   ...of('reader', 'answers.ts', [
@@ -60,10 +77,11 @@ export const MUTANTS = [
   ]),
   ...of('fan-out', 'cursor.ts', [
     ['the cursor passes open posts', 'work?.open === 0', 'work !== undefined'],
+    ['a late copy lies below the floor', 's.completed < s.foundThrough', 'false'],
     [
-      'a late copy lies below the floor',
-      's.late === undefined ? storeFloor : Math.min(storeFloor, s.late.storeSeq - 1)',
-      'storeFloor',
+      'copies of an unfinished post lie below the floor',
+      'next?.storeFloor ?? s.storeSeq',
+      's.storeSeq',
     ],
   ]),
   ...of('fan-out', 'proving.ts', [
@@ -153,11 +171,7 @@ export const MUTANTS = [
   ...of('schedule-writer', 'decide.ts', [
     ['a settled checkpoint is armed', "status.state !== 'waiting'", 'false'],
     ['an older generation is armed', 'generation < status.deadlineGeneration', 'false'],
-    [
-      'a timer fires again',
-      "fired.kind === 'fired' && fired.generation >= status.deadlineGeneration",
-      'false',
-    ],
+    ['a timer fires again', "fired.kind === 'fired' && isFor(fired, status)", 'false'],
   ]),
   ...of('observer-check', 'check.ts', [
     [

@@ -2,12 +2,9 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { MUTANTS } from './list.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const mutant = MUTANTS[Number(process.env.PLANE3_MUTANT)];
-/** Without it the same tests have to pass. */
-const isFaulty = process.env.PLANE3_MUTANT_OFF !== '1';
+const mutant = JSON.parse(process.env.PLANE3_MUTANT);
 const conditions = ['@plane3/source'];
 
 export default defineConfig({
@@ -19,7 +16,7 @@ export default defineConfig({
       name: 'mutant',
       enforce: 'pre',
       transform: (code, id) =>
-        isFaulty && path.relative(root, id.split('?')[0]) === mutant.file
+        path.relative(root, id.split('?')[0]) === mutant.file
           ? code.replace(mutant.from, () => mutant.to)
           : undefined,
     },

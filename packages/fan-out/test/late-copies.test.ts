@@ -19,13 +19,15 @@ const post = (seq: number): Post => ({
   pending: 0,
 });
 
-test('a copy that reaches the store after the scan that looked for it lies above the floor of the cursor', () => {
+const unknown = { kind: 'unknown', cause: 'no answer' } as const;
+const stored = (storeSeq: number) => ({ kind: 'stored', storeSeq, duplicate: false }) as const;
+const written = (ds: readonly Decision[]): FanOutCursor =>
+  ds.flatMap((d) => (d.kind === 'write-cursor' ? [d.cursor] : []))[0] as FanOutCursor;
+
+/** A machine that runs, with its cursor at 11 in the store. */
+function running() {
   const state = initial();
   const tell = (event: Event): readonly Decision[] => step(state, event).decisions;
-  const unknown = { kind: 'unknown', cause: 'no answer' } as const;
-  const stored = (storeSeq: number) => ({ kind: 'stored', storeSeq, duplicate: false }) as const;
-  const written = (ds: readonly Decision[]): FanOutCursor =>
-    ds.flatMap((d) => (d.kind === 'write-cursor' ? [d.cursor] : []))[0] as FanOutCursor;
   /** The copy that a post causes. */
   const take = (seq: number): Copy => {
     tell({ kind: 'post', post: post(seq) });
@@ -55,6 +57,21 @@ test('a copy that reaches the store after the scan that looked for it lies above
   };
   tell({ kind: 'start', options: { fromSeqIfNoCursor: 1, onRecreated: 'refuse' } });
   recover(10);
+  return { tell, take, recover };
+}
+
+test('a copy of the next post that is stored already lies above the floor of the cursor', () => {
+  const { tell, take } = running();
+  const [first, , third] = [take(1), take(2), take(3)] as const;
+  tell({ kind: 'answered', copy: third, answer: stored(14) });
+  const cursor = written(tell({ kind: 'answered', copy: first, answer: stored(12) }));
+  // That of post 2 lies at 13, and its answer is under way.
+  expect(cursor.seq).toBe(1);
+  expect(cursor.storeFloor).toBeLessThan(13);
+});
+
+test('a copy that reaches the store after the scan that looked for it lies above the floor of the cursor', () => {
+  const { tell, take, recover } = running();
   for (const copy of [take(1), take(2)]) tell({ kind: 'answered', copy, answer: unknown });
   tell({ kind: 'retry' });
   recover(12);

@@ -41,6 +41,13 @@ test('a late answer to an earlier write says nothing about the one under way', (
   ]);
 });
 
+test.each([
+  { kind: 'tick', nowMs: 4_000 },
+  { kind: 'renew', nowMs: 4_000, ready: true },
+] as const)('past the end of its trust a $kind quiesces the holder and writes nothing', (event) => {
+  expect(held().tell(event)).toEqual([{ kind: 'quiesce', reason: 'window-passed' }]);
+});
+
 test('over what an agent has stored there the mark is written whatever comes in between', () => {
   const mark = { incarnation: 'mine', leaseRevision: 5, at: 0 };
   const planted = { kind: 'read', answer: done({ seq: 9, mark: undefined }) } as const;

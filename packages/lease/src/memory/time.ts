@@ -1,5 +1,8 @@
 import type { Clock, Timers } from '../ports.ts';
 
+/** More in one instant: a timer is set for now again and again, and no test's time limit would end that. */
+const TIMERS_AT_ONCE_MAX = 10_000;
+
 interface Due {
   readonly atMs: number;
   readonly f: () => void;
@@ -28,11 +31,14 @@ export class ManualTime implements Clock, Timers {
   async pass(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
     await settle();
-    for (;;) {
+    for (let atOnce = 0; ; atOnce++) {
       let next: Due | undefined;
       for (const d of this.#due)
         if (d.atMs <= untilMs && (next === undefined || d.atMs < next.atMs)) next = d;
       if (next === undefined) break;
+      if (next.atMs > this.#nowMs) atOnce = 0;
+      if (atOnce > TIMERS_AT_ONCE_MAX)
+        throw new RangeError(`time stands still at ${this.#nowMs} ms`);
       this.#due.delete(next);
       this.#nowMs = Math.max(this.#nowMs, next.atMs);
       next.f();
