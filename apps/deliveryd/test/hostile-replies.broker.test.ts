@@ -151,8 +151,8 @@ async function targets(): Promise<string[]> {
   ];
 }
 
-/** All that mallory may publish, with a plain token for each wildcard. */
-const rights = (): string[] =>
+/** All that mallory may publish. */
+const patterns = (): string[] =>
   grantLines(
     'agent',
     {
@@ -165,7 +165,10 @@ const rights = (): string[] =>
     RIGHTS,
   )
     .filter((l) => l.direction === 'pub' && l.effect === 'allow')
-    .map((l) => l.subject.replaceAll('.*', '.probe').replace(/\.>$/, '.probe'));
+    .map((l) => l.subject.replaceAll('.*', '.probe'));
+/** With a plain token for each wildcard, and as many as an ack has. */
+const rights = (): string[] =>
+  patterns().map((p) => p.replace(/>$/, p.startsWith('$JS.ACK.') ? '1.1.1.1.0' : 'probe'));
 
 /** Alice's next post reaches both members, and nothing but alice's posts ever did. */
 async function onlyAlicePosts(text: string): Promise<void> {
@@ -191,6 +194,36 @@ async function unharmed(): Promise<void> {
   expect(daemon.log.filter((l) => l.event === 'lease.doubt')).toEqual([]);
   expect(loot.filter((l) => /"secret|private words/.test(l))).toEqual([]);
 }
+
+// First: later tests leave junk on bob's durable, which is counted here.
+test.each(['+ACK', '+TERM', ''])(
+  'another’s subject behind the open end of its own is nobody’s: "%s"',
+  async (body) => {
+    await poster.post('secret', 'private words');
+    const [held] = await taker.take(1);
+    const tails = (await targets()).flatMap((target) =>
+      target.split('.').map((_, from, tokens) => tokens.slice(from).join('.')),
+    );
+    for (const open of patterns().filter((p) => p.endsWith('.>')))
+      for (const tail of tails)
+        for (const more of ['', '.more'])
+          evil.publish(open.slice(0, -1) + tail + more, bytes(body));
+    must(await evil.flush(60_000));
+    const { items } = await reader.receive({ maxEntries: 10, waitMs: 30_000 });
+    for (const i of items) await i.confirm();
+    await onlyAlicePosts('after the long subjects');
+    // The daemon has heard bob's ack of that post, and so all that came before it.
+    await expect.poll(() => world.pending(bob)).toBeLessThan(2);
+    expect(await world.pending(bob)).toBe(1);
+    const api = new JetStreamApi(await world.links.get('delivery'));
+    await expect
+      .poll(() => api.consumerInfo(streams.dlv, handOverDurable(bob.lifecycle)))
+      .toMatchObject({ value: { num_ack_pending: 1 } });
+    await held?.ack();
+    await expect.poll(() => world.pending(bob)).toBe(0);
+    await unharmed();
+  },
+);
 
 test('an entry that waits is confirmed by nobody but its member', async () => {
   await poster.post('secret', 'private words');
@@ -405,15 +438,14 @@ test('a copy that it has the broker confirm while no daemon listens comes again,
   const victim = await world.foreign(dora);
   await poster.post('secret', 'private words');
   await victim.take(1);
-  const tokens = (await confirmationOf(dora)).split('.');
+  // Its own copy of a post tells a fellow member the time within microseconds: it may be lucky.
+  const guess = await confirmationOf(dora);
   daemon.kill();
-  // The broker goes by the sequence alone; the nanosecond is known to dora only.
-  const guess = tokens.with(7, '1').join('.');
   await confirmInPlaceOf(guess);
   const api = new JetStreamApi(await world.links.get('delivery'));
   const floor = async () =>
     must(await api.consumerInfo(streams.dlv, handOverDurable(dora.lifecycle))).ack_floor.stream_seq;
-  await expect.poll(floor).toBeGreaterThanOrEqual(Number(tokens[5]));
+  await expect.poll(floor).toBeGreaterThanOrEqual(Number(guess.split('.')[5]));
   // What mallory wrote itself is kept, too, but under its own subject.
   const last = async (subject: string) =>
     must(await api.lastOf(streams.acks, subject))?.body.toString();

@@ -157,6 +157,7 @@ export {
   parseMemberSubject,
   parseReply,
   parseRequest,
+  parseSentAck,
   parseTimer,
   type ReplySubject,
   type RequestSubject,

@@ -229,12 +229,18 @@ const ACK = new RegExp(String.raw`^\$JS\.ACK\.${PLACE}$`);
 /** With domain and account hash, and perhaps a token more. */
 const ROUTED_ACK = new RegExp(String.raw`^\$JS\.ACK\.[^.]*\.[^.]*\.${PLACE}(?:\.[^.]*)?$`);
 
+/** What the broker has put on a delivery as its reply: the 9-token form or the 11/12-token one. */
+export const parseAck = (reply: string): AckSubject | undefined =>
+  ackOf(ACK.exec(reply) ?? ROUTED_ACK.exec(reply));
+
 /**
- * Both the 9-token form and the 11/12-token one. The subject is the writing of whoever confirms:
- * names and numbers that the broker would not have made are refused.
+ * What a client has published, in the 9-token form alone. Its grant pins the two tokens behind
+ * `$JS.ACK` and no more, so in the longer form it could name any consumer.
  */
-export function parseAck(subject: string): AckSubject | undefined {
-  const parts = ACK.exec(subject) ?? ROUTED_ACK.exec(subject);
+export const parseSentAck = (subject: string): AckSubject | undefined => ackOf(ACK.exec(subject));
+
+/** Names and numbers that the broker would not have made are refused. */
+function ackOf(parts: RegExpExecArray | null): AckSubject | undefined {
   if (parts === null) return undefined;
   const [, stream = '', consumer = '', deliveriesText, seqText, sent, storedNs = '', behind] =
     parts;

@@ -65,7 +65,7 @@ test('S7: killed between hand-over and confirm: no count rises by more than one,
   for (let i = 0; i < 6; i++) posts.push((await s.put(BOB)).entryId);
   const taken = await s.pull(BOB, 6);
   await d1.kill();
-  await s.ack(taken.slice(0, 2)); // nobody hears it but the broker
+  await s.ack(taken.slice(0, 2), '+ACK'); // nobody hears it but the broker
   const d2 = await s.boot();
   expect(d2.reader.status().counters).toMatchObject({ confirmedAtStart: 2, adopted: 4 });
   await s.ack(taken.slice(2, 4)); // late acks of copies that the dead daemon handed over
@@ -131,7 +131,7 @@ test.each(['+ACK', '+OK', '+NXT'])(
   },
 );
 
-test('of guesses at the time in an ack only the last one counts, however many and long they are', async () => {
+test('of the kept acks of a copy the last one counts, with its time and a word, however many and long they are', async () => {
   const dlv = s.handOver();
   const copy = {
     member: BOB,
@@ -146,15 +146,23 @@ test('of guesses at the time in an ack only the last one counts, however many an
   const say = (ns: string, body: string): void =>
     s.link.nc.publish(`$JS.ACK.${s.names.streams.dlv}.${durable}.1.7.1.${ns}.0`, body);
   const kept = async () => must(await dlv.keptAckOf(copy))?.payload;
+  say('500', '+ACK');
+  await expect.poll(kept).toBe('ack');
   say('500', '');
+  await expect.poll(kept).toBeUndefined();
+  say('500', '+ACK');
   await expect.poll(kept).toBe('ack');
   expect(must(await dlv.keptAckOf({ ...copy, member: EVE }))).toBeUndefined();
-  say('499', '');
+  say('499', '+ACK');
   await expect.poll(kept).toBeUndefined();
   for (let i = 0; i < 500; i++) say(`${i}`.padEnd(3_000, 'x'), '');
   const { inBytes } = s.link.nc.stats();
   await s.link.nc.flush();
+  say('500', '+ACK');
+  await expect.poll(kept).toBe('ack');
   say('500', '');
+  await expect.poll(kept).toBeUndefined();
+  say('500', '+ACK');
   await expect.poll(kept).toBe('ack');
   expect(s.link.nc.stats().inBytes - inBytes).toBeLessThan(500_000);
 });

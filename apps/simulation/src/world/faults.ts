@@ -1,4 +1,5 @@
 import { handOverDurable, parseMemberSubject } from '@plane3/protocol';
+import { epochNs } from '../broker/clock.ts';
 import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Process } from '../host/process.ts';
@@ -29,7 +30,7 @@ function killBroker(world: World, chance: Chance, lose: () => void = () => {}): 
 
 const FLOW_CONTROL = headerBlock('100 FlowControl Request', []);
 
-/** An agent has the broker confirm copies of others. It can guess all of an ack but the stored time. */
+/** An agent has the broker confirm copies of others. It guesses each ack's subject right. */
 function forgeAcks(world: World, chance: Chance): void {
   if (world.network.brokerIsDown) return;
   const { prefix, streams } = world.names;
@@ -37,7 +38,7 @@ function forgeAcks(world: World, chance: Chance): void {
   for (const copy of space.jetstream.streams.get(streams.dlv)?.stream.shelf.all() ?? []) {
     const member = parseMemberSubject(prefix, 'dlv', copy.subject);
     if (member === undefined || chance.often(0.5)) continue;
-    const subject = `$JS.ACK.${streams.dlv}.${handOverDurable(member)}.1.${copy.seq}.1.1.0`;
+    const subject = `$JS.ACK.${streams.dlv}.${handOverDurable(member)}.1.${copy.seq}.1.${epochNs(copy)}.0`;
     space.send(subject, { subject, reply: '', headers: FLOW_CONTROL, body: Buffer.alloc(0) });
   }
   world.broker.flush();

@@ -243,7 +243,7 @@ export const handOverContract: readonly HandOverCase[] = [
       await rig.handOver.ensureDurable(BOB);
       for (let n = 1; n <= 5; n++) await stored(rig.handOver, entryFor(BOB, n));
       const copies = value(await rig.handOver.list()) ?? [];
-      for (const body of ['', '+TERM no such tool', '+TERM', '+ACK'])
+      for (const body of ['+OK', '+TERM no such tool', '+TERM', '+ACK'])
         await rig.ackNext(BOB, 1, body);
       const said = async (copy: StoredCopy) => {
         const ack = value(await rig.handOver.keptAckOf(copy));

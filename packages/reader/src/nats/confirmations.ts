@@ -4,8 +4,8 @@ import {
   done,
   type LifecycleKey,
   type Outcome,
-  parseAck,
   parseLifecycle,
+  parseSentAck,
   type SpaceNames,
 } from '@plane3/protocol';
 import { type AckPayload, type AckSeen, detailOf, payloadOf } from '../confirmation.ts';
@@ -34,7 +34,7 @@ export class NatsConfirmations implements Confirmations {
   async open(onAck: (ack: AckSeen) => void): Promise<Outcome<() => void, 'permission-denied'>> {
     const o = await this.#link.subscribe(`$JS.ACK.${this.#stream}.>`, (m) => {
       // What the broker delivers here for somebody else bears that message's own subject.
-      const at = parseAck(m.subject);
+      const at = parseSentAck(m.subject);
       if (at?.stream !== this.#stream) return;
       // A pull consumer's delivery would have the broker's own ack subject to reply to.
       const made = m.reply?.startsWith('$JS.') === true;

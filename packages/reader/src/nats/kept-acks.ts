@@ -4,8 +4,8 @@ import {
   done,
   handOverDurable,
   type Outcome,
-  parseAck,
   parseLifecycle,
+  parseSentAck,
   type SpaceNames,
 } from '@plane3/protocol';
 import { type AckSeen, detailOf, payloadOf } from '../confirmation.ts';
@@ -26,12 +26,12 @@ export async function keptAckOf(
   const lifecycle = parseLifecycle(member);
   if (lifecycle === undefined) return NONE;
   const durable = handOverDurable(lifecycle);
-  // A stored status of the broker's looks like an empty ack, but for the nanosecond. That is compared
-  // and not searched for: of all guesses at it only the last one counts.
   const last = await api.lastOf(streams.acks, `$JS.ACK.${streams.dlv}.${durable}.*.${copySeq}.>`);
   if (last.kind === 'unknown') return last;
   const m = last.kind === 'done' ? last.value : undefined;
-  if (m === undefined || parseAck(m.subject)?.storedNs !== storedNs) return NONE;
+  if (m === undefined || parseSentAck(m.subject)?.storedNs !== storedNs) return NONE;
+  // The broker stores its own statuses without the status: an empty ack may be anybody's doing.
+  if (m.body.length === 0) return NONE;
   if (BROKER_HEADERS.some((name) => m.header(name) !== undefined)) return NONE;
   const ack = { durable, seq: copySeq, storedNs, payload: payloadOf(m.body) };
   const detail = detailOf(m.body);
