@@ -11,7 +11,16 @@ import {
 } from '@plane3/protocol';
 import { type Minted, userKeyOf } from '@plane3/space';
 import { AdminLinks, type Agent, Agents, listChannels, setChannel } from '@plane3/space/nats';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest';
 import { PLAIN, SpaceBroker } from './support/broker.ts';
 
 let broker: SpaceBroker;
@@ -407,4 +416,29 @@ test('without a broker nothing is claimed', async () => {
   await expect(new Agents(dead).add(ask('x'))).rejects.toMatchObject({
     code: 'broker-unreachable',
   });
+});
+
+test.each([
+  ['retire', 'consumerDelete'],
+  ['retire', 'purge'],
+  ['retire', 'call'],
+  ['revoke', 'consumerDelete'],
+  ['set', 'consumerDelete'],
+  ['set', 'purge'],
+] as const)('%s is finished though the first answer to each %s is lost', async (act, method) => {
+  const who = local(`${act}_${method}`);
+  value(await agents.add(ask(who.actor)));
+  const real = JetStreamApi.prototype[method];
+  const lost = new Set<string>();
+  const spy = vi.spyOn(JetStreamApi.prototype, method);
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: JetStreamApi, ...args: [string, unknown?]) {
+    const answer = await Reflect.apply(real, this, args);
+    const [what] = args;
+    if (lost.has(what) || (method === 'call' && !what.startsWith('CONSUMER.LIST'))) return answer;
+    lost.add(what);
+    return { kind: 'unknown', cause: 'timeout' };
+  });
+  value<unknown>(await agents[act](who, { read: [] }));
+  expect(lost.size).toBeGreaterThan(0);
 });

@@ -60,6 +60,8 @@ interface RightsChange {
   readonly write?: readonly string[];
 }
 
+/** Tries of a step that clears up behind a revocation. */
+const UNANSWERED_MAX = 3;
 const encoder = new TextEncoder();
 
 /**
@@ -157,10 +159,10 @@ export class Agents {
     const cut = await this.#cutOff(retired, keysOf(retired));
     if (cut.kind !== 'done') return cut;
     for (const { lifecycle } of retired) {
-      const removed = await removeDurables(this.#links, lifecycle);
+      const removed = await insisting(() => removeDurables(this.#links, lifecycle));
       if (removed.kind !== 'done') return removed;
     }
-    const strays = await endStrays(this.#links);
+    const strays = await insisting(() => endStrays(this.#links));
     return strays.kind === 'done' ? done(retired) : strays;
   }
 
@@ -241,7 +243,7 @@ export class Agents {
       const older = row.keys.filter((k) => k.key !== key.publicKey);
       const cut = await this.#cutOff([agent], older);
       if (cut.kind !== 'done') return cut;
-      const purged = await takeBack(this.#links, lifecycle, 'operator');
+      const purged = await insisting(() => takeBack(this.#links, lifecycle, 'operator'));
       if (purged.kind !== 'done') return purged;
     }
     return this.#equip({ lifecycle, row, revision: written.value, minted });
@@ -301,10 +303,8 @@ export class Agents {
     for (const k of living) trust.revoke('space', k.key, k.expiresAt);
     const told = await pushAccount(await this.#links.get('claims-pusher'), trust, 'space');
     if (told.kind !== 'done') return told;
-    return endReads(
-      this.#links,
-      agents.map((a) => a.lifecycle),
-    );
+    const members = agents.map((a) => a.lifecycle);
+    return insisting(() => endReads(this.#links, members));
   }
 
   async #write(
@@ -321,6 +321,16 @@ export class Agents {
     if (put.kind === 'refused' && put.reason === 'wrong-sequence')
       return refused('conflict', put.detail);
     return put;
+  }
+}
+
+/** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
+async function insisting(
+  step: () => Promise<Outcome<void, ApiRefusal>>,
+): Promise<Outcome<void, ApiRefusal>> {
+  for (let attempt = 1; ; attempt++) {
+    const answer = await step();
+    if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
   }
 }
 
