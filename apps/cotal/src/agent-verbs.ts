@@ -124,9 +124,7 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
     retired: gone.map((a) => a.lifecycle.uid),
   };
   mesh.out.data(value, () =>
-    isNew
-      ? `${actor}: retired ${value.retired.join(', ')}`
-      : `${actor}: retired before, nothing to do`,
+    isNew ? `${actor}: retired ${value.retired.join(', ')}` : `${actor}: retired before`,
   );
 }
 

@@ -45,6 +45,7 @@ const WELL: Facts = {
   broker: { kind: 'serves', address: 'nats://127.0.0.1:4222', version: '2.14.0', external: false },
   refused: undefined,
   unread: undefined,
+  loudest: { principal: 'local.alice', messagesPerS: 999 },
   seat: serves,
   leaseTtlMs: 30_000,
   daemonPid: 12,
@@ -288,6 +289,15 @@ test('under a service a daemon is made anew by whoever follows the mesh', () => 
   expect(repairs(false)).toEqual([
     'cotal down --keep-broker && cotal up',
     'cotal down && cotal up',
+  ]);
+});
+
+test('a flood is told before the repairs that it would turn into an outage', () => {
+  const loudest = { principal: 'local.mallory', messagesPerS: 1_000 };
+  const stale = ofPart('views', { facts: { presence: 'stale: silent' } });
+  expect(findingsOf({ ...WELL, ...stale, loudest }).map((f) => f.id)).toEqual([
+    'flood',
+    'stale-views',
   ]);
 });
 

@@ -1,3 +1,4 @@
+export { sendingRates } from '@plane3/observer-check/nats';
 export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
 export { fingerprintOf, storeProof } from './fingerprint.ts';

@@ -44,6 +44,8 @@ export interface Facts {
   readonly refused: { readonly code: ErrorCode; readonly detail: string } | undefined;
   /** Why streams and durables are unknown. */
   readonly unread: string | undefined;
+  /** The agent that sends most; looked for only where answers are missing, since it takes a while. */
+  readonly loudest: { readonly principal: string; readonly messagesPerS: number } | undefined;
   readonly seat: Seat | undefined;
   readonly leaseTtlMs: number;
   /** A daemon of this root, as its process record says, unless it serves other shards than the first. */

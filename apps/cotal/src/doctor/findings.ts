@@ -13,6 +13,8 @@ const FULL_SHARE = 0.98;
 const NEARLY_FULL_SHARE = 0.9;
 /** The broker ends a row within its tick; more than this over the time to live is no delay. */
 const EXPIRY_SLACK_MS = 5_000;
+/** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
+const FLOOD_MESSAGES_PER_S = 1_000;
 const NAMED_MAX = 5;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
 const DRAINED = 'cotal drain';
@@ -36,6 +38,7 @@ export function findingsOf(f: Facts): Finding[] {
   const isFull = f.rooms.some((r) => r.isOfAgents !== true && shareOf(r) >= FULL_SHARE);
   const found = [
     ...broker,
+    ...floodFindings(f),
     ...rooms,
     ...streamFindings(isFull ? { ...f, durables: [] } : f),
     ...observerFindings(f),
@@ -49,6 +52,20 @@ export function findingsOf(f: Facts): Finding[] {
   return found
     .map((x) => (f.supervised && x.repair === NEW_DAEMON ? { ...x, repair: DRAINED } : x))
     .sort((a, b) => order[a.level] - order[b.level]);
+}
+
+/** No repair: only a person knows whether that agent is meant to send so much. */
+function floodFindings({ loudest }: Facts): Finding[] {
+  if (loudest === undefined || loudest.messagesPerS < FLOOD_MESSAGES_PER_S) return [];
+  const { principal, messagesPerS } = loudest;
+  return [
+    fault(
+      'flood',
+      `${principal} sends ${Math.round(messagesPerS)} messages a second, which may be the cause of the rest`,
+      null,
+      `stop no daemon meanwhile, the next one may not start; to keep that agent out: cotal evict ${principal} --revoke`,
+    ),
+  ];
 }
 
 function brokerFindings({ broker, refused, unread, streams }: Facts): Finding[] {

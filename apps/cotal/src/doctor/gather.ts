@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises';
-import { judgePair } from '@plane3/deliveryd';
+import { judgePair, sendingRates } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import { handOverDurable, handOverDurableConfig, isPlane3Error } from '@plane3/protocol';
 import { fixedDifferences, storeBytesAllowed, streamSpecs } from '@plane3/space';
@@ -14,6 +14,7 @@ import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
 import { roomsOf, type StoreRoom } from '../store-room.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
+import { staleViews } from './part-findings.ts';
 
 /** Agents whose durables are looked at, one question each. */
 const AGENTS_MAX = 200;
@@ -45,6 +46,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
       unread: asked.unread,
+      loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
       seat: answer?.seat,
       leaseTtlMs: mesh.record.leaseTtlMs,
       daemonPid: process.kind === 'running' && isOfSeat(process, answer) ? process.pid : undefined,
@@ -73,6 +75,25 @@ const isOfSeat = (
   ('incarnation' in answer.seat
     ? answer.seat.incarnation === incarnation
     : incarnation !== '' && !answer.shards.some((s) => s.incarnation === incarnation));
+
+const getsAnswers = ({ unread }: Asked, status: Facts['status']): boolean =>
+  unread === undefined && status !== undefined && staleViews(status).length === 0;
+
+async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
+  try {
+    const link = await links.get('membership-observer');
+    const rates = await sendingRates({ link, account: links.trust.accountKey('space') });
+    if (rates.kind !== 'done') return undefined;
+    const agents = [...rates.value].flatMap(([name, messagesPerS]) => {
+      const [profile, principal = ''] = name.split(' ');
+      return profile === 'agent' ? [{ principal, messagesPerS }] : [];
+    });
+    return agents.sort((a, b) => b.messagesPerS - a.messagesPerS)[0];
+  } catch (e) {
+    if (!isPlane3Error(e)) throw e;
+    return undefined; // the other findings stand without it
+  }
+}
 
 async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
   const external = mesh.record.broker === 'external';

@@ -10,7 +10,7 @@ export function partFindings({ status, streams }: Facts): Finding[] {
   const parts = status?.parts ?? {};
   const count = (part: string, counter: string): number => parts[part]?.counters?.[counter] ?? 0;
   const found: Finding[] = [];
-  const stale = Object.entries(parts['views']?.facts ?? {}).filter(([, v]) => v !== 'current');
+  const stale = staleViews(status);
   if (stale.length > 0)
     found.push(
       fault(
@@ -80,3 +80,7 @@ export function partFindings({ status, streams }: Facts): Finding[] {
     );
   return found;
 }
+
+/** Name and state of each view that is not proved current. */
+export const staleViews = (status: Facts['status']): [string, unknown][] =>
+  Object.entries(status?.parts['views']?.facts ?? {}).filter(([, v]) => v !== 'current');

@@ -14,6 +14,8 @@ interface ConnectionsQuery {
   readonly auth: true;
   readonly offset: number;
   readonly limit: number;
+  /** Default: by their numbers. */
+  readonly sort?: 'msgs_from';
 }
 
 interface PagesRequest<C extends ListedConnection> {

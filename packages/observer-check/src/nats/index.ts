@@ -7,3 +7,4 @@ export {
   type NatsConnectionListingOptions,
   NatsSubscriptionListing,
 } from './listing.ts';
+export { sendingRates } from './senders.ts';

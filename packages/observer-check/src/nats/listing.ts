@@ -50,7 +50,7 @@ export class NatsSubscriptionListing implements ConnectionListing<SubscribedConn
 }
 
 /** The token is the broker's word for who it is. */
-function connectionOf(c: Json): ListedConnection | undefined {
+export function connectionOf(c: Json): ListedConnection | undefined {
   const { cid, jwt } = c;
   if (!isCount(cid) || typeof jwt !== 'string') return undefined;
   const identity = identityInToken(jwt);
