@@ -85,3 +85,17 @@ test('a copy that reaches the store after the scan that looked for it lies above
   const last = written(tell({ kind: 'answered', copy: take(2), answer: stored(22) }));
   expect(last).toMatchObject({ seq: 2, storeFloor: 22 });
 });
+
+test.each([
+  { present: true, next: ['announce', 'write-cursor'] },
+  { present: false, next: ['publish'] },
+  { present: undefined, next: [] },
+] as const)('a duplicate is what it reads back as: $present', ({ present, next }) => {
+  const { tell, take } = running();
+  const copy = take(1);
+  tell({ kind: 'answered', copy, answer: { ...stored(12), duplicate: true } });
+  const kinds = tell({ kind: 'verified', copy, storeSeq: 12, present, cause: '' }).map(
+    (d) => d.kind,
+  );
+  expect(kinds.filter((k) => ['announce', 'write-cursor', 'publish'].includes(k))).toEqual(next);
+});

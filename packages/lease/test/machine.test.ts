@@ -1,13 +1,5 @@
-import {
-  type Decision,
-  initial,
-  type LeaseEvent,
-  startFence,
-  step,
-  stepFence,
-  timingOf,
-} from '@plane3/lease';
-import { done, refused } from '@plane3/protocol';
+import { type Decision, initial, type LeaseEvent, step, timingOf } from '@plane3/lease';
+import { done, refused, unknown } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 
 const host = { boot: 'b', pid: 1, start: '1' };
@@ -48,20 +40,48 @@ test.each([
   expect(held().tell(event)).toEqual([{ kind: 'quiesce', reason: 'window-passed' }]);
 });
 
-test('over what an agent has stored there the mark is written whatever comes in between', () => {
-  const mark = { incarnation: 'mine', leaseRevision: 5, at: 0 };
-  const planted = { kind: 'read', answer: done({ seq: 9, mark: undefined }) } as const;
-  const { decision } = stepFence(startFence(mark).state, planted);
-  expect(decision).toEqual({ kind: 'write', mark, expectedSeq: undefined });
+test('a renewal that is confirmed after its own time is over gives no trust', () => {
+  const { tell, asked } = held();
+  const request = asked(tell({ kind: 'tick', nowMs: 1_400 }));
+  expect(tell({ kind: 'written', nowMs: 5_400, request, answer: done(2) })).toEqual([
+    { kind: 'quiesce', reason: 'window-passed' },
+  ]);
 });
 
-test('a mark of a later term is written over only after the lease was proved anew', () => {
-  const mark = { incarnation: 'mine', leaseRevision: 5, at: 0 };
-  const later = { seq: 9, mark: { incarnation: 'other', leaseRevision: 6, at: 0 } };
-  const seen = stepFence(startFence(mark).state, { kind: 'read', answer: done(later) });
-  expect(seen.decision).toEqual({ kind: 'prove' });
-  expect(stepFence(seen.state, { kind: 'proved', held: false }).decision).toMatchObject({
-    kind: 'refused',
-    reason: 'superseded',
-  });
+test('a renewal that is wanted while one is under way goes behind it', () => {
+  const { tell, asked } = held();
+  const request = asked(tell({ kind: 'tick', nowMs: 1_400 }));
+  expect(tell({ kind: 'renew', nowMs: 1_410, ready: true })).toEqual([]);
+  expect(tell({ kind: 'written', nowMs: 1_420, request, answer: done(2) })).toMatchObject([
+    { kind: 'renewed' },
+    { kind: 'write-row', expectedRevision: 2, row: { ready: true } },
+  ]);
+});
+
+test.each([
+  { incarnation: 'mine', revision: 1, next: { kind: 'write-row', expectedRevision: 1 } },
+  { incarnation: 'mine', revision: 2, next: { kind: 'renewed', revision: 2 } },
+  { incarnation: 'other', revision: 2, next: { kind: 'quiesce', reason: 'row-taken' } },
+])(
+  'after an unanswered renewal the row decides: $incarnation at $revision',
+  ({ incarnation, revision, next }) => {
+    const { tell, asked } = held();
+    const renewal = asked(tell({ kind: 'tick', nowMs: 1_400 }));
+    const request = asked(
+      tell({ kind: 'written', nowMs: 1_500, request: renewal, answer: unknown('timeout') }),
+    );
+    const row = { ...identity, incarnation, ready: false, attemptMs: 1_400 };
+    const answer = done({ revision, row, ageMs: 0 });
+    expect(tell({ kind: 'read', nowMs: 1_510, request, answer })).toMatchObject([next]);
+  },
+);
+
+test('a doubt that the broker never answers ends as a loss', () => {
+  const { tell, asked } = held();
+  tell({ kind: 'fence-refused', nowMs: 0 });
+  const request = asked(tell({ kind: 'quiesced', nowMs: 0 }));
+  const nowMs = timingOf(4_000).doubtMaxMs;
+  expect(tell({ kind: 'read', nowMs, request, answer: unknown('timeout') })).toMatchObject([
+    { kind: 'lost', reason: 'unreachable' },
+  ]);
 });

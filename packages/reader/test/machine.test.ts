@@ -10,7 +10,7 @@ import {
   settingsOf,
   step,
 } from '@plane3/reader';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { memberKey } from './world.ts';
 
 const member = memberKey('bob');
@@ -200,4 +200,47 @@ test('a copy whose sequence another one is given later is gone, and its entry is
   expect(tell({ kind: 'turn', nowMs: 0, budget: 9 })).toMatchObject([
     { kind: 'publish', entry: { storeSeq: 1 }, handOver: 2 },
   ]);
+});
+
+describe.each([
+  { kind: 'late', facts: entry(1), nowMs: 1 },
+  { kind: 'left', storeSeq: 1, entryId: entry(1).entryId },
+] as const)('an entry that is told $kind', (over) => {
+  const published = {
+    kind: 'published',
+    storeSeq: 1,
+    copySeq: 7,
+    storedNs: '1',
+    nowMs: 1,
+  } as const;
+  function issuing() {
+    const driven = drive();
+    driven.tell({ kind: 'attach', nowMs: 0, untilMs: 9 });
+    driven.tell({ kind: 'read', readId: 1, entries: [entry(1)], nextSeq: 2, complete: true });
+    driven.tell({ kind: 'turn', nowMs: 0, budget: 1 });
+    return driven;
+  }
+
+  test.each([
+    { answer: published, copySeq: 7 },
+    { answer: { kind: 'burnt', storeSeq: 1 }, copySeq: undefined },
+    { answer: { kind: 'not-published', storeSeq: 1, nowMs: 1 }, copySeq: undefined },
+  ] as const)(
+    'while its copy is under way leaves once that is $answer.kind',
+    ({ answer, copySeq }) => {
+      const { state, tell } = issuing();
+      expect(tell(over)).toEqual([]);
+      expect(tell(answer)).toMatchObject([{ kind: 'leave', copySeq }]);
+      expect(tell(answer)).toEqual([]);
+      expect(state).toMatchObject({ openEntries: 0, issuing: 0 });
+    },
+  );
+
+  test('while its copy lies there takes that along, once, and frees its place', () => {
+    const { state, tell } = issuing();
+    tell(published);
+    expect(tell(over)).toMatchObject([{ copySeq: 7 }]);
+    expect(tell(over)).toEqual([]);
+    expect(state.openEntries).toBe(0);
+  });
 });

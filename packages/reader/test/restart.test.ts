@@ -1,4 +1,4 @@
-import { done } from '@plane3/protocol';
+import { done, refused } from '@plane3/protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { World } from './world.ts';
 
@@ -407,3 +407,22 @@ test('a start that is given up in its last moments leaves nothing open', async (
   await expect(w.boot()).rejects.toThrow('ended while it began');
   expect(opened).toBe(0);
 });
+
+test.each(['floorOf', 'keptAckOf', 'read'] as const)(
+  'no daemon serves beside copies that it could not take over: %s is refused',
+  async (call) => {
+    w.handOver.makeDurable(bob);
+    await w.attach(bob);
+    const post = w.post(bob);
+    await w.time.settle();
+    for (const copy of w.handOver.of(bob)) w.handOver.ack(copy, { heard: false });
+    const refuse = async () => refused('permission-denied', call);
+    if (call === 'read') w.store.read = refuse;
+    else w.handOver[call] = refuse;
+    await Promise.all([
+      expect(w.boot()).rejects.toThrow('permission-denied'),
+      w.time.advance(15_000),
+    ]);
+    expect(w.store.of(bob)).toEqual([post]);
+  },
+);
