@@ -1,5 +1,7 @@
 import type { Msg, NatsConnection } from '@nats-io/nats-core';
+import { Kind, MsgHdrsImpl, Parser, type ParserEvent } from '@nats-io/nats-core/internal';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
+import { FrameReader } from './frame-reader.ts';
 
 /**
  * The one place that reaches into the client, whose version is pinned exactly. Its public
@@ -28,6 +30,39 @@ const { close } = NodeTransport.prototype;
 NodeTransport.prototype.close = function closeAlways(this: NodeTransport, error?: Error) {
   if (!this.connected) this.discard();
   return close.call(this, error);
+};
+
+/** The client's parser would take what a peer has put into a subject for messages of the broker's. */
+const { parse } = Parser.prototype;
+Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameReader }, chunk) {
+  this.frames ??= new FrameReader({
+    message: (msg, data) => this.dispatcher.push({ kind: Kind.MSG, msg, data } as ParserEvent),
+    other: (line) => parse.call(this, line),
+  });
+  this.frames.read(chunk);
+};
+
+/** A header block up to this size has too few lines to be dear. */
+const SHORT_BLOCK_BYTES = 1_024;
+/** Of a longer one so many lines are read at each end: the broker adds its own behind the sender's. */
+const END_LINES = 64;
+const HEADER_LINE = /^[!-9;-~]+:[^\r\n]*$/;
+
+/**
+ * The broker passes on any header block. The client throws at a line that it would not have written,
+ * which ends whoever reads, and takes minutes for a megabyte of lines. Those are left out.
+ */
+const { decode } = MsgHdrsImpl;
+MsgHdrsImpl.decode = (block) => {
+  try {
+    if (block.length <= SHORT_BLOCK_BYTES) return decode(block);
+  } catch {
+    // Line by line, then.
+  }
+  const [status, ...all] = new TextDecoder().decode(block).split('\r\n');
+  const lines = all.filter((line) => HEADER_LINE.test(line));
+  lines.splice(END_LINES, lines.length - 2 * END_LINES);
+  return decode(Buffer.from([status, ...lines].join('\r\n')));
 };
 
 /**
