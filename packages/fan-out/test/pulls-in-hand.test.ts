@@ -85,6 +85,8 @@ test('in a quiet hour no more is asked for than before it, however the ends of p
     api,
     stream: STREAM,
     consumer: CONSUMER,
+    fromSeq: 1,
+    isPublic: true,
     created: CREATED,
     sink: {
       post: ({ seq }) => {

@@ -37,6 +37,8 @@ export class JetStreamApi implements ReplySink<Settle> {
   readonly #replies: Replies;
   readonly #privateHead: string;
   readonly #timeoutMs: number;
+  /** Last sequences that `isBehindEnd` has seen, by stream: a thousand idle consumers cost one call. */
+  readonly #ends = new Map<string, number>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
     this.#replies = repliesOf(link);
@@ -175,6 +177,33 @@ export class JetStreamApi implements ReplySink<Settle> {
     const now = await this.consumerInfo(stream, name);
     if (now.kind !== 'done') return now; // the broker takes a missing setting for its default
     return this.#consumer(stream, { ...now.value.config, ...config, name }, 'update');
+  }
+
+  /**
+   * Whether a consumer, as it was seen just now, stands behind the end of its stream and so gives
+   * nothing out. An agent can move one there (ADR 37), which also sets its own count back.
+   */
+  async isBehindEnd({
+    stream_name,
+    delivered,
+    config,
+  }: ConsumerInfo): Promise<Outcome<boolean, ApiRefusal>> {
+    if (delivered.consumer_seq > 0 || delivered.stream_seq < (config.opt_start_seq ?? 1))
+      return done(false);
+    if (delivered.stream_seq <= (this.#ends.get(stream_name) ?? 0)) return done(false);
+    const stream = await this.streamInfo(stream_name);
+    if (stream.kind !== 'done') return stream;
+    this.#ends.set(stream_name, stream.value.state.last_seq);
+    return done(delivered.stream_seq > stream.value.state.last_seq);
+  }
+
+  /** It gives out anew all that is stored from its beginning on. From nats-server 2.14. */
+  consumerRewind({
+    stream_name,
+    name,
+    config,
+  }: ConsumerInfo): Promise<Outcome<unknown, ApiRefusal>> {
+    return this.call(`CONSUMER.RESET.${stream_name}.${name}`, { seq: config.opt_start_seq ?? 1 });
   }
 
   /** False: there was none. */

@@ -80,8 +80,8 @@ function nobodysRights(): Attempt[] {
 
 /** The calls on JetStream's API that nobody answers; what they answer is no matter. */
 async function unservedOf(link: Link, subjects: readonly string[]): Promise<string[]> {
-  // A pull waits for messages, and is taken by the consumer itself: there is none here.
-  const asked = subjects.filter((s) => !s.includes('.MSG.NEXT.'));
+  // A pull and a reset are taken by the consumer itself: there is none here.
+  const asked = subjects.filter((s) => !/\.CONSUMER\.(MSG\.NEXT|RESET)\./.test(s));
   const answered = await Promise.all(
     asked.map((s) =>
       link.nc.request(s, 'probe', { timeout: 30_000 }).then(

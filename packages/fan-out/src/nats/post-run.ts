@@ -30,6 +30,12 @@ export interface RunOptions {
   /** Creation time of the consumer: another one under this name is not this run's. */
   readonly created: string;
   readonly sink: PostSink;
+  readonly fromSeq: number;
+  /**
+   * Agents know its name and can move it, so what it leaps over is not proved gone: a leap ends the
+   * run, and the next one tells.
+   */
+  readonly isPublic: boolean;
 }
 
 /**
@@ -42,8 +48,8 @@ export class NatsPostRun implements PostRun {
   private inbox: PullInbox | undefined;
   private closed = false;
   private consumerSeq = 0;
-  /** The last post that was handed out. */
-  private seq = 0;
+  /** The last post that was handed out, or the sequence before the run. */
+  private seq: number;
   /** What was not handed out up to here is proved gone. */
   private passedSeq = 0;
   /** Posts asked for and not come yet. */
@@ -68,6 +74,7 @@ export class NatsPostRun implements PostRun {
 
   private constructor(o: RunOptions) {
     this.o = o;
+    this.seq = o.fromSeq - 1;
   }
 
   static async open(o: RunOptions): Promise<Outcome<NatsPostRun, 'permission-denied'>> {
@@ -148,6 +155,10 @@ export class NatsPostRun implements PostRun {
       this.breakOff(`post ${m.post.seq} came after it was proved gone`);
       return;
     }
+    if (this.o.isPublic && m.post.seq > Math.max(this.seq, this.passedSeq) + 1) {
+      this.breakOff(`the consumer has leapt to post ${m.post.seq}`);
+      return;
+    }
     this.seq = m.post.seq;
     const bytes = m.post.body.length;
     this.bytesAhead += bytes;
@@ -212,7 +223,8 @@ export class NatsPostRun implements PostRun {
     }
     this.missing = handedOut > this.consumerSeq ? handedOut : undefined;
     this.renewPulls(info.num_waiting === 0);
-    return info.num_pending === 0 && handedOut === this.consumerSeq;
+    // One that was moved counts from 0 again.
+    return info.num_pending === 0 && handedOut <= this.consumerSeq;
   }
 
   /**
@@ -231,7 +243,10 @@ export class NatsPostRun implements PostRun {
     const seen = this.consumerSeq;
     const next = await api.nextOf(stream, '>', from + 1);
     if (this.closed || next.kind !== 'done' || seen !== this.consumerSeq) return;
-    if (next.value !== undefined && next.value.seq <= last) return;
+    if (next.value !== undefined && next.value.seq <= last) {
+      if (this.o.isPublic) this.breakOff(`the consumer has leapt over post ${next.value.seq}`);
+      return;
+    }
     this.passedSeq = last;
     sink.passedOver?.(last);
   }

@@ -39,7 +39,7 @@ const msOf = (time: string): number => Number(BigInt(rfc3339ToNs(time)) / BigInt
 
 /**
  * The stream `CHAT` of the space account through the durable `fanout` (wire contract section 4).
- * An agent can have the broker end a consumer whose name it knows, or pull from it. So each run
+ * An agent can have the broker end a consumer whose name it knows, move it, or pull from it. So each run
  * after the first one has a name that nobody knows: `fanout_<128 bits>`.
  */
 export class NatsPostSource implements PostSource {
@@ -112,6 +112,8 @@ export class NatsPostSource implements PostSource {
       consumer,
       created: String(created),
       sink,
+      fromSeq,
+      isPublic: isFirst,
     });
   }
 
@@ -142,7 +144,7 @@ export class NatsPostSource implements PostSource {
     filter: string,
     range: { readonly fromSeq: number; readonly toSeq: number; readonly postsMax: number },
   ): Promise<Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>> {
-    const name = `catchup_${crypto.randomUUID().slice(0, 8)}`;
+    const name = `catchup_${crypto.randomUUID().replaceAll('-', '')}`;
     const made = await this.api.consumerCreate(this.stream, {
       name,
       filter_subject: filter,

@@ -1,4 +1,5 @@
 import {
+  type ConsumerInfo,
   headerOf,
   JetStreamApi,
   type Lane,
@@ -231,7 +232,7 @@ export class NatsHandOver implements HandOver {
     const found = await this.#api.consumerInfo(this.#stream, name);
     if (found.kind === 'done') {
       const wrong = differenceOf(found.value, wanted);
-      if (wrong === undefined) return done('present');
+      if (wrong === undefined) return this.#bringBack(found.value, beforeMade);
       if (!wrong.changeable) return refused('rejected', `${name}: ${wrong.texts.join('; ')}`);
       const config = corrected(found.value, wanted);
       const o = await this.#api.consumerUpdate(this.#stream, name, config);
@@ -241,6 +242,19 @@ export class NatsHandOver implements HandOver {
     if (!(await beforeMade())) return unknown('not to be made yet');
     const o = await this.#api.consumerCreate(this.#stream, wanted);
     return o.kind === 'done' ? done('made') : inOurWords(o);
+  }
+
+  /** One that was moved less far has passed copies over, which are handed over anew at their age. */
+  async #bringBack(
+    durable: ConsumerInfo,
+    before: () => Promise<boolean>,
+  ): Promise<Outcome<'present' | 'repaired', StoreRefusal>> {
+    const isAway = await this.#api.isBehindEnd(durable);
+    if (isAway.kind !== 'done') return inOurWords(isAway);
+    if (!isAway.value) return done('present');
+    if (!(await before())) return unknown('not to be brought back yet');
+    const o = await this.#api.consumerRewind(durable);
+    return o.kind === 'done' ? done('repaired') : inOurWords(o);
   }
 
   async incarnation(): Promise<Outcome<string, StoreRefusal>> {

@@ -60,6 +60,8 @@ export const consumerCreate = (
 ): GrantLine => api(`CONSUMER.CREATE.${stream}.${name}.${filter}`, reason);
 export const consumerInfo = (stream: string, name: string, reason: string): GrantLine =>
   api(`CONSUMER.INFO.${stream}.${name}`, reason);
+export const consumerRewind = (stream: string): GrantLine =>
+  api(`CONSUMER.RESET.${stream}.*`, 'brings back a durable that an agent has moved');
 export const consumerDelete = (stream: string, name: string, reason: string): GrantLine =>
   api(`CONSUMER.DELETE.${stream}.${name}`, reason);
 

@@ -18,6 +18,7 @@ import {
   consumerCreate,
   consumerDelete,
   consumerInfo,
+  consumerRewind,
   type GrantLine,
   leaderRead,
   ownInbox,
@@ -120,6 +121,7 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
     consumerInfo(streams.dm, '*', 'reads it back'),
     consumerCreate(streams.task, '*', `${P}.svc.*.*.*`, 'makes the durable of a role'),
     consumerInfo(streams.task, '*', 'reads it back'),
+    ...[streams.dlv, streams.dm, streams.task].map(consumerRewind),
   ];
 }
 
