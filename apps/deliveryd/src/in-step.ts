@@ -5,9 +5,10 @@ import type { EngineParts } from './engine.ts';
 /**
  * Copies and removals share one connection, so in each round trip each gets as far as it has open.
  * With more copies than removals what is confirmed piles up, until nothing is handed over from memory
- * any more and all of it has to be read back, at several times the cost (ADR 35).
+ * any more and all of it has to be read back, at several times the cost (ADR 35). More hand-overs
+ * under way only fill the memory; fewer have a hundred direct members read back.
  */
-export const READER_IN_STEP = { removalsOpenMax: 1_024 } as const;
+export const READER_IN_STEP = { removalsOpenMax: 1_024, publishesOpenMax: 2_048 } as const;
 const COPIES_OPEN_MAX = 512;
 /**
  * Members that are there. Of fewer, fan-out's whole window brings each the eight entries that a purge

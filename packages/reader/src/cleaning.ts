@@ -44,7 +44,7 @@ export class Cleaner {
   #share(): number {
     const { settings, desks } = this.#term;
     return Math.max(
-      settings.windowEntries,
+      settings.turnEntries,
       (PART * settings.sharedEntriesMax) / Math.max(1, desks.size),
     );
   }
