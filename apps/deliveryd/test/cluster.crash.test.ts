@@ -9,6 +9,8 @@ import {
   HEADER,
   handOverFenceSubject,
   handOverSubject,
+  type Lifecycle,
+  requestSubject,
   spaceNames,
 } from '@plane3/protocol';
 import { serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
@@ -20,10 +22,11 @@ import {
   requireWhole,
 } from '@plane3/space/nats';
 import { eventually, type NatsProc, startNats } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
 import { ForeignAgent } from './foreign-agent.ts';
-import { writeRoot } from './world.ts';
+import { leaveOf, writeRaw } from './forging.ts';
+import { must, writeRoot } from './world.ts';
 
 const PLAIN = { kind: 'plain' } as const;
 const NODES = 3;
@@ -164,11 +167,45 @@ async function present(actor: string): Promise<{ link: Link; at: ForeignAgent }>
   return { link, at: new ForeignAgent(link, issued.lifecycle) };
 }
 
+test('a request whose subject an agent has had a route replace is nobody’s', async () => {
+  // At the hub: every agent is behind a route.
+  await writeRoot({ root, trust, server: nodes[0]?.url ?? '', leaseTtlMs: LEASE_TTL_MS, port: 1 });
+  const settings = resolveSettings({ flags: { space: 'main', root }, env: {} });
+  const log = createLogger({ space: 'main', level: 'fatal' });
+  const daemon = await eventually(() => startDelivery({ settings, log }));
+  onTestFinished(async () => void (await daemon.close()));
+  const { prefix } = names;
+  const calling = async (actor: string) => {
+    const { link, at } = await present(actor);
+    onTestFinished(() => link.close());
+    const caller = must(await Caller.open({ link, prefix, caller: at.lifecycle }));
+    return { link, caller, lifecycle: at.lifecycle };
+  };
+  const [bob, mallory] = [await calling('bob'), await calling('mallory')];
+  await eventually(async () => (await bob.caller.call('join', { channel: 'team' })).ok);
+
+  const leave = (caller: Lifecycle): string =>
+    requestSubject(prefix, {
+      endpoint: 'delivery',
+      command: 'leave',
+      caller,
+      nonce: 'n'.repeat(24),
+    });
+  const body = JSON.stringify(leaveOf(bob.lifecycle));
+  const reply = `\r$JS.ACK.a.b.1.1.1.1.1@${leave(bob.lifecycle)}`;
+  writeRaw(mallory.link, `PUB ${leave(mallory.lifecycle)} ${reply} ${body.length}\r\n${body}\r\n`);
+  await eventually(async () => (await mallory.caller.call('list', {})).ok);
+  await eventually(() => daemon.status().parts['endpoint']?.counters?.['running'] === 0);
+  await expect
+    .poll(() => bob.caller.call('list', {}))
+    .toMatchObject({ data: { memberships: [{ channel: 'team' }] } });
+});
+
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   await writeRoot({ root, trust, server: servers.join(','), leaseTtlMs: LEASE_TTL_MS, port: 1 });
   const settings = resolveSettings({ flags: { space: 'main', root, ackWaitMs: 4_000 }, env: {} });
   const log = createLogger({ space: 'main', level: 'fatal' });
-  let daemon: Delivery | undefined = await startDelivery({ settings, log });
+  let daemon: Delivery | undefined = await eventually(() => startDelivery({ settings, log }));
   const reader = await present('reader');
   const poster = await present('poster');
   const post = (text: string): Promise<number> =>

@@ -1,4 +1,3 @@
-import { DELIVERY_COMMANDS } from '@plane3/endpoint';
 import { JetStreamApi, type Link } from '@plane3/link';
 import {
   bucketSubject,
@@ -13,6 +12,8 @@ import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
+import { leaveOf, writeRaw } from './forging.ts';
+import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
 
 /** Mallory writes what no client library would, and moves the consumers of others (ADR 37). */
@@ -21,6 +22,7 @@ const { prefix: P, streams, buckets, durables } = NAMES;
 const SUBSCRIPTIONS = 60;
 
 let world: World;
+let daemon: RunningDaemon;
 let alice: IssuedAgent;
 let bob: IssuedAgent;
 let mallory: IssuedAgent;
@@ -28,7 +30,7 @@ let evil: Link;
 let poster: ForeignAgent;
 beforeEach(async () => {
   world = await World.start();
-  await world.daemon({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
+  daemon = await world.daemon({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
   alice = await world.agent('alice', { read: ['secret'] });
   bob = await world.agent('bob', { read: ['secret', 'open.>'] });
   mallory = await world.agent('mallory', { read: ['open.>'] });
@@ -42,8 +44,7 @@ afterEach(() => world.stop());
 function write(to: string, header = 'NATS/1.0'): void {
   const block = `${header}\r\n\r\n`;
   const bytes = Buffer.byteLength(block);
-  const { protocol } = evil.nc as unknown as { protocol: { sendCommand(text: string): void } };
-  protocol.sendCommand(`HPUB ${to} ${bytes} ${bytes + 2}\r\n${block}{}\r\n`);
+  writeRaw(evil, `HPUB ${to} ${bytes} ${bytes + 2}\r\n${block}{}\r\n`);
 }
 const toItself = (): string => directSubject(P, mallory.lifecycle, mallory.lifecycle);
 const ownAck = (): string =>
@@ -81,17 +82,7 @@ async function withstands(attack: () => void): Promise<void> {
 test.each([ownAck, ownPost])(
   'what it hides in the destination of a trace is no message: %o',
   (own) => {
-    const { inputDigest, outputDigest } = DELIVERY_COMMANDS.get('leave') as never;
-    const leave = JSON.stringify({
-      v: 1,
-      id: 'forged',
-      op: { endpoint: 'delivery', command: 'leave', inputDigest, outputDigest },
-      class: 'ephemeral',
-      replyExpected: true,
-      args: { channel: 'secret' },
-      from: { id: 'local.bob', name: 'bob' },
-      deadlineMs: 5_000,
-    });
+    const leave = JSON.stringify(leaveOf(bob.lifecycle, 'secret'));
     return withstands(() => {
       for (let sid = 1; sid <= SUBSCRIPTIONS; sid++) {
         const hidden = `MSG ${request('leave', bob)} ${sid} ${leave.length}\n${leave}  \n`;
@@ -162,4 +153,16 @@ test('so is that of direct messages, by a renewal of its agent', async () => {
   must(await world.agents.renew(bob.lifecycle));
   const { items } = await (await world.member(bob)).receive({ waitMs: 30_000 });
   expect(items).toMatchObject([{ text: 'said' }]);
+});
+
+test('and that of timer requests, by the next daemon', async () => {
+  const api = new JetStreamApi(await world.links.get('delivery'));
+  const position = async () =>
+    must(await api.consumerInfo(streams.timerRequests, durables.timers)).delivered.stream_seq;
+  await expect.poll(position).toBe(0);
+  await move(streams.timerRequests, durables.timers, 1e9);
+  await expect.poll(position).toBeGreaterThan(0);
+  await daemon.stop();
+  await world.daemon();
+  await expect.poll(position).toBe(0);
 });

@@ -1,4 +1,3 @@
-import { DELIVERY_COMMANDS } from '@plane3/endpoint';
 import { NatsFence } from '@plane3/lease/nats';
 import { JetStreamApi, type Link } from '@plane3/link';
 import type { Member } from '@plane3/member';
@@ -14,7 +13,6 @@ import {
   handSubject,
   historyDurable,
   inboxSubject,
-  type Lifecycle,
   leaseKey,
   lifecycleKey,
   principalId,
@@ -26,6 +24,7 @@ import { grantLines } from '@plane3/space';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
+import { leaveOf } from './forging.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
 
@@ -78,21 +77,6 @@ beforeAll(async () => {
 afterAll(() => world.stop());
 
 const nonce = (): string => `n${Math.random().toString(36).slice(2).padEnd(24, '0')}`;
-
-/** A whole and valid request of somebody else: only its way to the daemon is wrong. */
-function leaveOf(victim: Lifecycle): unknown {
-  const { inputDigest, outputDigest } = DELIVERY_COMMANDS.get('leave') as never;
-  return {
-    v: 1,
-    id: 'forged',
-    op: { endpoint: 'delivery', command: 'leave', inputDigest, outputDigest },
-    class: 'ephemeral',
-    replyExpected: false,
-    args: { channel: 'team' },
-    from: { id: principalId(victim), name: victim.actor },
-    deadlineMs: 5_000,
-  };
-}
 
 const forgedPost = {
   id: 'forged',

@@ -37,7 +37,7 @@ export class JetStreamApi implements ReplySink<Settle> {
   readonly #replies: Replies;
   readonly #privateHead: string;
   readonly #timeoutMs: number;
-  /** Last sequences that `isBehindEnd` has seen, by stream: a thousand idle consumers cost one call. */
+  /** Last sequences that `consumerBringBack` has seen, by stream: a thousand idle consumers cost one call. */
   readonly #ends = new Map<string, number>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
@@ -180,30 +180,25 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /**
-   * Whether a consumer, as it was seen just now, stands behind the end of its stream and so gives
-   * nothing out. An agent can move one there (ADR 37), which also sets its own count back.
+   * A consumer, as it was seen just now, that stands behind the end of its stream gives nothing out; an
+   * agent can move one there (ADR 37). Nobody knows where it stood, so it gives out anew all from its
+   * beginning on, once `before` has said yes. False: it was not there.
    */
-  async isBehindEnd({
-    stream_name,
-    delivered,
-    config,
-  }: ConsumerInfo): Promise<Outcome<boolean, ApiRefusal>> {
-    if (delivered.consumer_seq > 0 || delivered.stream_seq < (config.opt_start_seq ?? 1))
-      return done(false);
-    if (delivered.stream_seq <= (this.#ends.get(stream_name) ?? 0)) return done(false);
-    const stream = await this.streamInfo(stream_name);
-    if (stream.kind !== 'done') return stream;
-    this.#ends.set(stream_name, stream.value.state.last_seq);
-    return done(delivered.stream_seq > stream.value.state.last_seq);
-  }
-
-  /** It gives out anew all that is stored from its beginning on. From nats-server 2.14. */
-  consumerRewind({
-    stream_name,
-    name,
-    config,
-  }: ConsumerInfo): Promise<Outcome<unknown, ApiRefusal>> {
-    return this.call(`CONSUMER.RESET.${stream_name}.${name}`, { seq: config.opt_start_seq ?? 1 });
+  async consumerBringBack(
+    { stream_name: stream, name, delivered, config }: ConsumerInfo,
+    before: () => Promise<boolean> = async () => true,
+  ): Promise<Outcome<boolean, ApiRefusal>> {
+    const seq = config.opt_start_seq ?? 1;
+    const within = Math.max(seq - 1, this.#ends.get(stream) ?? 0);
+    // A move sets its own count back, too.
+    if (delivered.consumer_seq > 0 || delivered.stream_seq <= within) return done(false);
+    const now = await this.streamInfo(stream);
+    if (now.kind !== 'done') return now;
+    this.#ends.set(stream, now.value.state.last_seq);
+    if (delivered.stream_seq <= now.value.state.last_seq) return done(false);
+    if (!(await before())) return unknown('not to be brought back yet');
+    const reset = await this.call(`CONSUMER.RESET.${stream}.${name}`, { seq });
+    return reset.kind === 'done' ? done(true) : reset;
   }
 
   /** False: there was none. */

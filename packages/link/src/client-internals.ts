@@ -46,6 +46,7 @@ Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameRea
 const SHORT_BLOCK_BYTES = 1_024;
 /** Of a longer one so many lines are read at each end: the broker adds its own behind the sender's. */
 const END_LINES = 64;
+const shortened = new WeakSet<object>();
 const HEADER_LINE = /^[!-9;-~]+:[^\r\n]*$/;
 
 /**
@@ -62,8 +63,14 @@ MsgHdrsImpl.decode = (block) => {
   const [status, ...all] = new TextDecoder().decode(block).split('\r\n');
   const lines = all.filter((line) => HEADER_LINE.test(line));
   lines.splice(END_LINES, lines.length - 2 * END_LINES);
-  return decode(Buffer.from([status, ...lines].join('\r\n')));
+  const headers = decode(Buffer.from([status, ...lines].join('\r\n')));
+  if (lines.length < all.filter((line) => line !== '').length) shortened.add(headers);
+  return headers;
 };
+
+/** Whether lines of its header block were left out. */
+export const hasUnreadHeaders = ({ headers }: Msg): boolean =>
+  headers !== undefined && shortened.has(headers);
 
 /**
  * Ends the dial in progress without sending another byte. The client goes on as after any failed

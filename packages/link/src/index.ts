@@ -5,6 +5,7 @@ export { type ApiRefusal, JetStreamApi, type NamedConsumerConfig } from './api.t
 export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './atomic-batches.ts';
 export { Bucket, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';
+export { hasUnreadHeaders } from './client-internals.ts';
 export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
 export type { BatchRead } from './direct-batch.ts';

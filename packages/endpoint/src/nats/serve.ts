@@ -180,6 +180,11 @@ export class EndpointServer {
 
   #arrived(m: Msg, onClassRail: boolean): void {
     this.#counts.received++;
+    // No client may name such a reply. With one, a route gives a message any subject (ADR 37).
+    if (m.reply?.startsWith('$JS.ACK.') === true) {
+      this.#counts.ignored++;
+      return;
+    }
     const verdict = judgeRequest(this.#settings, this.#nonces, {
       subject: m.subject,
       headerNames: m.headers?.keys() ?? [],

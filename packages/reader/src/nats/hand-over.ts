@@ -249,12 +249,8 @@ export class NatsHandOver implements HandOver {
     durable: ConsumerInfo,
     before: () => Promise<boolean>,
   ): Promise<Outcome<'present' | 'repaired', StoreRefusal>> {
-    const isAway = await this.#api.isBehindEnd(durable);
-    if (isAway.kind !== 'done') return inOurWords(isAway);
-    if (!isAway.value) return done('present');
-    if (!(await before())) return unknown('not to be brought back yet');
-    const o = await this.#api.consumerRewind(durable);
-    return o.kind === 'done' ? done('repaired') : inOurWords(o);
+    const o = await this.#api.consumerBringBack(durable, before);
+    return o.kind === 'done' ? done(o.value ? 'repaired' : 'present') : inOurWords(o);
   }
 
   async incarnation(): Promise<Outcome<string, StoreRefusal>> {

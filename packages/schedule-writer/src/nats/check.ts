@@ -96,9 +96,9 @@ export async function ensureDurable(
     made = await api.consumerUpdate(wish.stream, wish.name, config);
   if (made.kind !== 'done') return translated(made, `${wish.stream} ${wish.name}`);
   const fault = durableFault(made.value, wish);
-  return fault === undefined
-    ? done(undefined)
-    : refused('stream-mismatch', `durable ${wish.name}: ${fault}`);
+  if (fault !== undefined) return refused('stream-mismatch', `durable ${wish.name}: ${fault}`);
+  const back = await api.consumerBringBack(made.value);
+  return back.kind === 'done' ? done(undefined) : translated(back, `${wish.stream} ${wish.name}`);
 }
 
 function durableFault({ config }: ConsumerInfo, wish: DurableWish): string | undefined {

@@ -1,12 +1,9 @@
-import type { Msg } from '@plane3/link';
+import { hasUnreadHeaders, type Msg } from '@plane3/link';
 import type { RequestFacts } from '../model.ts';
 
-/** Headers are read when they are asked for, and the client throws for what no client writes. */
-export function factsOf(m: Msg): RequestFacts {
-  const { subject, data: body } = m;
-  try {
-    return { subject, headerNames: m.headers?.keys() ?? [], body };
-  } catch {
-    return { subject, headerNames: undefined, body };
-  }
-}
+/** Of headers that were not all read nobody can say that none is forbidden. */
+export const factsOf = (m: Msg): RequestFacts => ({
+  subject: m.subject,
+  headerNames: hasUnreadHeaders(m) ? undefined : (m.headers?.keys() ?? []),
+  body: m.data,
+});

@@ -106,6 +106,7 @@ function timers({ prefix: P, streams, durables }: SpaceNames): GrantLine[] {
     pub(`$JS.API.CONSUMER.CREATE.${timerRequests}.${durables.timers}`, 'makes its durable'),
     consumerCreate(timerRequests, durables.timers, request, 'makes its durable with its filter'),
     consumerInfo(timerRequests, durables.timers, 'looks at its durable'),
+    consumerRewind(timerRequests),
     ...consume(timerRequests, durables.timers, 'timer requests'),
     streamInfo(armed, 'checks that schedules are allowed'),
     leaderRead(armed, 'reads what is armed'),

@@ -105,23 +105,16 @@ async function ensureDurable(
   config: DurableConfig,
 ): Promise<Outcome<void, ApiRefusal>> {
   const known = await api.consumerInfo(stream, config.durable_name);
-  if (known.kind === 'done') return bringBack(api, known.value);
+  if (known.kind === 'done') {
+    const back = await api.consumerBringBack(known.value);
+    return back.kind === 'done' ? done(undefined) : back;
+  }
   if (known.kind === 'unknown' || known.reason !== 'not-found') return known;
   const made = await api.consumerCreate(stream, config as NamedConsumerConfig);
   if (made.kind === 'done') return done(undefined);
   // The daemon makes missing ones too, and may have been first, with settings of its own.
   const now = await api.consumerInfo(stream, config.durable_name);
   return now.kind === 'done' ? done(undefined) : made;
-}
-
-/** Nobody knows where one stood that an agent has moved: what was taken comes once more. */
-async function bringBack(
-  api: JetStreamApi,
-  durable: ConsumerInfo,
-): Promise<Outcome<void, ApiRefusal>> {
-  const isAway = await api.isBehindEnd(durable);
-  const o = isAway.kind === 'done' && isAway.value ? await api.consumerRewind(durable) : isAway;
-  return o.kind === 'done' ? done(undefined) : o;
 }
 
 /**
