@@ -91,6 +91,8 @@ async function daemonOf(load, mode, members, bytes) {
 }
 
 const GROWTH_MEMBERS = 10;
+/** Fan-out is faster than members are, and what is beyond their 10,000 entries would never be confirmed. */
+const BURST_POSTS_MAX = 9_600;
 const GROWTH = { channels: [1, 10, 100], posts: [1, 4, 16], backlog: [0.1, 1, 9] };
 
 /** Ten members, directly: as many copies over more channels, more posts, more that waits for each. */
@@ -107,8 +109,9 @@ async function growth(load) {
     note('channels', count, await load.measured('confirmed', COPIES, some));
   }
   for (const times of GROWTH.posts) {
-    const more = () => load.post(channels.slice(0, 20), posts * times);
-    note('posts', posts * times, await load.measured('confirmed', COPIES * times, more));
+    const count = times * Math.min(posts, BURST_POSTS_MAX / Math.max(...GROWTH.posts));
+    const more = () => load.post(channels.slice(0, 20), count);
+    note('posts', count, await load.measured('confirmed', count * GROWTH_MEMBERS, more));
   }
   await crowd.detach();
   for (const times of GROWTH.backlog) {
