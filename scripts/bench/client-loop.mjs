@@ -20,6 +20,7 @@ class Window {
       this.#open--;
       this.#free();
     });
+    done.catch(() => {}); // the last ones are still open when the connection closes
     if (this.max === 1) await done;
     while (this.#open >= this.max)
       await new Promise((ok) => {
