@@ -1,4 +1,4 @@
-import type { ApiRefusal, JetStreamApi } from '@plane3/link';
+import type { ApiRefusal, JetStreamApi, StreamInfo } from '@plane3/link';
 import { done, type Outcome, parseChat } from '@plane3/protocol';
 import type { Suspects } from '../ports.ts';
 
@@ -6,6 +6,13 @@ import type { Suspects } from '../ports.ts';
 const SUBJECTS_AT_LIMIT_MAX = 256;
 /** Leader reads open at a time. */
 const READS_OPEN_MAX = 32;
+/** Of all subjects of a list together: some 100,000 senders and channels. */
+const LIST_LENGTH_MAX = 8 << 20;
+/** After so many a list is not asked for during a pause. */
+const LISTS_FAILED_MAX = 3;
+const LIST_PAUSE_MS = 600_000;
+/** Of which that is remembered. */
+const FILTERS_MAX = 1_024;
 
 interface Oldest {
   readonly subject: string;
@@ -23,15 +30,55 @@ export interface AtLimit {
 
 type Result<T> = Outcome<T, ApiRefusal>;
 
-/** Which subjects of `filter` may have lost messages to the limit of messages per subject. */
-export async function subjectsAtLimit(
+/**
+ * Asks the channel stream for lists of its subjects, as long as that does no harm. Any agent can have
+ * subjects stored there, so many or so long that the broker cuts off who asks for them (ADR 39).
+ */
+export class SubjectLists {
+  readonly #api: JetStreamApi;
+  readonly #stream: string;
+  /** By filter: lists in a row that did not come or were too long, and when the last one was. */
+  readonly #failed = new Map<string, { readonly times: number; readonly atMs: number }>();
+
+  constructor(api: JetStreamApi, stream: string) {
+    this.#api = api;
+    this.#stream = stream;
+  }
+
+  /** Which subjects of `filter` may have lost messages to the limit of messages per subject. */
+  async atLimit(filter: string): Promise<Result<AtLimit>> {
+    const { times = 0, atMs = 0 } = this.#failed.get(filter) ?? {};
+    if (times > 0) {
+      // A broker that answers nothing says nothing about the list.
+      const plain = await this.#api.streamInfo(this.#stream);
+      if (plain.kind !== 'done') return plain;
+      if (times >= LISTS_FAILED_MAX && performance.now() - atMs < LIST_PAUSE_MS)
+        return done(withoutList(plain.value));
+    }
+    const info = await this.#api.streamInfo(this.#stream, { subjectsFilter: filter });
+    this.#failed.delete(filter);
+    if (info.kind !== 'done' || isTooLong(info.value))
+      this.#failed.set(filter, { times: times + 1, atMs: performance.now() });
+    const [first = ''] = this.#failed.keys();
+    if (this.#failed.size > FILTERS_MAX) this.#failed.delete(first);
+    return info.kind === 'done' ? byList(this.#api, this.#stream, info.value) : info;
+  }
+}
+
+const isTooLong = ({ state }: StreamInfo): boolean =>
+  Object.keys(state.subjects ?? {}).reduce((n, subject) => n + subject.length, 0) > LIST_LENGTH_MAX;
+
+/** Where the stream has a hole, anybody may have lost something. */
+function withoutList({ state }: StreamInfo): AtLimit {
+  const isWhole = state.messages === state.last_seq - state.first_seq + 1;
+  return { oldest: isWhole ? [] : undefined, firstSeq: state.first_seq, onlyLimit: false };
+}
+
+async function byList(
   api: JetStreamApi,
   stream: string,
-  filter: string,
+  { state, config }: StreamInfo,
 ): Promise<Result<AtLimit>> {
-  const info = await api.streamInfo(stream, { subjectsFilter: filter });
-  if (info.kind !== 'done') return info;
-  const { state, config } = info.value;
   const limit = config.max_msgs_per_subject;
   const others = [config.max_msgs, config.max_bytes, config.max_age].some((n) => n > 0);
   const onlyLimit =

@@ -19,7 +19,7 @@ import type {
   Suspects,
 } from '../ports.ts';
 import { toRead } from './answers.ts';
-import { subjectsAtLimit, suspectsOf } from './evictions.ts';
+import { SubjectLists, suspectsOf } from './evictions.ts';
 import { NatsPostRun } from './post-run.ts';
 import { PullInbox } from './pull.ts';
 
@@ -48,6 +48,7 @@ export class NatsPostSource implements PostSource {
   private readonly prefix: string;
   private readonly stream: string;
   private readonly durable: string;
+  private readonly lists: SubjectLists;
   /** Of the last run. */
   private consumer: string | undefined;
 
@@ -61,6 +62,7 @@ export class NatsPostSource implements PostSource {
     this.prefix = o.names.prefix;
     this.stream = o.names.streams.chat;
     this.durable = o.names.durables.fanout;
+    this.lists = new SubjectLists(o.api, this.stream);
   }
 
   async state(): Promise<Outcome<SourceState, ReadRefusal>> {
@@ -203,7 +205,7 @@ export class NatsPostSource implements PostSource {
     filter: string,
     range: { readonly fromSeq: number; readonly toSeq: number },
   ): Promise<Outcome<number, ReadRefusal>> {
-    const o = await subjectsAtLimit(this.api, this.stream, filter);
+    const o = await this.lists.atLimit(filter);
     if (o.kind !== 'done') return toRead(o);
     const { oldest, firstSeq } = o.value;
     if (oldest === undefined) return done(range.toSeq);
@@ -213,7 +215,7 @@ export class NatsPostSource implements PostSource {
   }
 
   async suspects(fromSeq: number, toSeq: number): Promise<Outcome<Suspects, ReadRefusal>> {
-    const o = await subjectsAtLimit(this.api, this.stream, `${this.prefix}.chat.>`);
+    const o = await this.lists.atLimit(`${this.prefix}.chat.>`);
     if (o.kind !== 'done') return toRead(o);
     return done(suspectsOf(this.prefix, o.value, { fromSeq, toSeq }));
   }

@@ -1,0 +1,54 @@
+import type { JetStreamApi } from '@plane3/link';
+import { done, unknown } from '@plane3/protocol';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { SubjectLists } from '../src/nats/evictions.ts';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+/** A stream of ten sequences, whose list of `bad` is as given. */
+function scene(list: 'lost' | 'long', messages = 9) {
+  const broker = { isAway: false, listed: 0 };
+  const streamInfo = async (_: string, o?: { subjectsFilter: string }) => {
+    const isBad = o?.subjectsFilter === 'bad';
+    if (o !== undefined) broker.listed++;
+    if (broker.isAway || (isBad && list === 'lost')) return unknown('connection lost');
+    const subjects = { ['x'.repeat(isBad ? 9 << 20 : 1)]: 1 };
+    const state = { first_seq: 1, last_seq: 10, messages, subjects };
+    return done({ state, config: { max_msgs_per_subject: 1_000 } });
+  };
+  const lists = new SubjectLists({ streamInfo } as unknown as JetStreamApi, 'CHAT');
+  const lastOfFive = async (filter: string) => {
+    for (let n = 1; n < 5; n++) await lists.atLimit(filter);
+    return lists.atLimit(filter);
+  };
+  return { broker, lastOfFive };
+}
+const EXACT = { value: { oldest: [], onlyLimit: true } };
+
+test.each(['lost', 'long'] as const)(
+  'a list that is %s is asked for three times, then once in ten minutes; others as ever',
+  async (list) => {
+    const { broker, lastOfFive } = scene(list);
+    expect(await lastOfFive('bad')).toEqual(
+      done({ oldest: undefined, firstSeq: 1, onlyLimit: false }),
+    );
+    expect(broker.listed).toBe(3);
+    vi.advanceTimersByTime(600_000);
+    await lastOfFive('bad');
+    expect(broker.listed).toBe(4);
+    expect(await lastOfFive('good')).toMatchObject(EXACT);
+  },
+);
+
+test('without a list, a stream that has no hole has lost nothing behind its beginning', async () => {
+  expect(await scene('lost', 10).lastOfFive('bad')).toMatchObject({ value: { oldest: [] } });
+});
+
+test('an outage is not held against a list', async () => {
+  const { broker, lastOfFive } = scene('lost');
+  broker.isAway = true;
+  expect(await lastOfFive('good')).toMatchObject({ kind: 'unknown' });
+  broker.isAway = false;
+  expect(await lastOfFive('good')).toMatchObject(EXACT);
+});
