@@ -57,6 +57,10 @@ export class Leaver {
     return this.#remover.isBehind || this.#cleaner.isBehind;
   }
 
+  get spentCopies(): number {
+    return this.#cleaner.waiting;
+  }
+
   get parked(): number {
     return this.#parked.size;
   }
