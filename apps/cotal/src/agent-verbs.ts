@@ -9,7 +9,7 @@ import {
   Plane3Error,
   principalId,
 } from '@plane3/protocol';
-import { ensureSecretFolder, writeSecretFile } from '@plane3/space';
+import { canDamagePosts, ensureSecretFolder, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
@@ -26,6 +26,7 @@ export interface AgentFlags {
   readonly write?: readonly string[];
   readonly role?: string;
   readonly name?: string;
+  readonly smallMessages?: boolean;
 }
 
 const who = (actor: string): { owner: string; actor: string } => {
@@ -60,6 +61,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     write: f.write ?? [],
     ...(f.role === undefined ? {} : { role: f.role }),
     ...(f.name === undefined ? {} : { name: f.name }),
+    ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
   };
   const issued = await withAdmin(mesh, async (links) => {
     // Of two at once each would find none and make its own.
@@ -88,6 +90,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
       await new Agents(links).set(who(actor), {
         ...(f.read === undefined ? {} : { read: f.read }),
         ...(f.write === undefined ? {} : { write: f.write }),
+        ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
       }),
     ),
   );
@@ -137,6 +140,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     read: a.row.allowSubscribe,
     issued_read: a.row.issuedAllowSubscribe,
     write: a.row.allowPublish,
+    small_messages: a.row.smallMessages === true,
     retired_at: isoOf(a.row.retiredAt),
   }));
   mesh.out.data(value, () =>
@@ -146,7 +150,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
         a.principal,
         a.uid,
         a.read.join(' '),
-        a.write.join(' '),
+        [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),
         a.retired_at === null ? 'living' : 'retired',
       ]),
     ),
@@ -197,4 +201,9 @@ function report(mesh: MeshContext, issued: IssuedAgent): void {
   const creds = writeCredential(mesh, issued);
   const value = { principal: principalId(issued.lifecycle), uid: issued.lifecycle.uid, creds };
   mesh.out.data(value, () => `${value.principal}  uid ${value.uid}\ncredential ${creds}`);
+  const { actor } = issued.lifecycle;
+  if (canDamagePosts(issued.row))
+    mesh.out.warn(
+      `with a wildcard to write to, ${actor} could make the broker lose posts of others; unless it is trusted, keep its messages below 64 KiB: cotal agent set ${actor} --small-messages`,
+    );
 }

@@ -8,6 +8,10 @@ import { makeGivenFolder } from './given-folder.ts';
 const ROUTE_PORT_ABOVE = 2_000;
 const CLIENT_PORT = 4_222;
 
+/** Until nats-server is mended (ADR 37). */
+export const CLUSTER_WARNING =
+  'on a cluster an agent can post as another one and stop delivery, by faults of nats-server: use one only where all agents are trusted';
+
 export interface ClusterFlags {
   readonly node: readonly string[];
   readonly sync?: 'interval' | 'always';
@@ -67,4 +71,5 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
       `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas 3 --server ${server}`,
     ].join('\n'),
   );
+  ctx.out.warn(CLUSTER_WARNING);
 }

@@ -3,6 +3,7 @@ import { ERRORS } from '@plane3/protocol';
 import { type MeshRecord, serversOf, streamSpecs } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { decideRecord, ensureBroker, type UpFlags } from './broker-step.ts';
+import { CLUSTER_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
 import { type DaemonWishes, SERVE_TIMEOUT_MS } from './daemon-step.ts';
 import { inForeground } from './foreground.ts';
@@ -114,6 +115,7 @@ function report({ mesh, broker, repaired, manager, daemon }: WholeMesh): boolean
         : ['nothing to do: all of it runs']),
     ].join('\n'),
   );
+  if (daemon.started && broker.record.replicas > 1) mesh.out.warn(CLUSTER_WARNING);
   if (!serves)
     mesh.out.note(`not all serves: ${daemon.status.reason ?? ''}; what repairs it: cotal doctor`);
   return serves;

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TrustStore } from '@plane3/space';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { clusterConfig } from '../src/cluster-config.ts';
 import { openContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
@@ -12,7 +12,8 @@ const root = mkdtempSync(path.join(tmpdir(), 'cluster-'));
 afterEach(() => rmSync(root, { recursive: true }));
 
 it('a node that is made again is taken by the others', async () => {
-  const out = Object.assign(new Output({ json: true, quiet: true }), { data: () => {} });
+  const warn = vi.fn();
+  const out = Object.assign(new Output({ json: true, quiet: true }), { data: () => {}, warn });
   const ctx = openContext({ root, space: 'main' }, out);
   const passwords = [];
   for (const folder of ['first', 'again']) {
@@ -24,6 +25,7 @@ it('a node that is made again is taken by the others', async () => {
   }
   expect(passwords[0]).toMatch(/password: "[0-9a-f]{64}"/);
   expect(new Set(passwords).size).toBe(1);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('all agents are trusted'));
   // The private head stands in credentials that leave this machine.
   const { privateHead } = new TrustStore(root).open('main');
   const known = createHmac('sha256', privateHead).update('routes').digest('hex');

@@ -33,6 +33,8 @@ export interface Credential {
   readonly expiresMs: number;
   /** Where JetStream answers calls that destroy, see `apiSubject`. */
   readonly privateHead: string;
+  /** Of what its user sends; `Infinity` where the token sets no limit. */
+  readonly payloadBytesMax: number;
   /** Signs the broker's challenge. */
   authenticate(nonce: string | undefined): Auth;
 }
@@ -45,18 +47,14 @@ const credentials = new Kept<Omit<Credential, 'authenticate'> & { readonly signe
  */
 export function readCredential(source: CredentialSource): Credential {
   const bytes = bytesOf(source);
-  const { signer, userKey, expiresMs, privateHead } = credentials.get(bytes, () => checked(bytes));
+  const { signer, ...facts } = credentials.get(bytes, () => checked(bytes));
+  const { userKey, expiresMs } = facts;
   if (expiresMs - EXPIRY_MARGIN_MS <= Date.now())
     throw new Plane3Error('credential-expired', {
       detail: `since ${new Date(expiresMs).toISOString()}`,
       context: { userKey },
     });
-  return {
-    userKey,
-    expiresMs,
-    privateHead,
-    authenticate: (nonce) => signer.authenticate(nonce),
-  };
+  return { authenticate: (nonce) => signer.authenticate(nonce), ...facts };
 }
 
 function bytesOf(source: CredentialSource): Uint8Array {
@@ -75,13 +73,15 @@ function bytesOf(source: CredentialSource): Uint8Array {
 function checked(bytes: Uint8Array): Omit<Credential, 'authenticate'> & { signer: Signer } {
   try {
     const signer = signerOf(bytes);
-    const claims = decode<{ tags?: string[] }>(signer.jwt);
+    const claims = decode<{ tags?: string[]; payload?: number }>(signer.jwt);
+    const { payload = -1 } = claims.nats;
     if (signer.userKey !== claims.sub) throw new TypeError('of two users');
     return {
       signer,
       userKey: claims.sub,
       expiresMs: claims.exp === undefined || claims.exp === 0 ? Infinity : claims.exp * 1000,
       privateHead: privateHeadOf(claims.nats.tags),
+      payloadBytesMax: payload < 0 ? Infinity : payload,
     };
   } catch {
     // The cause's message may quote the content, and the content is secret.

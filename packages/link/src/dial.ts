@@ -28,6 +28,7 @@ export interface Dialled {
   readonly userKey: string;
   readonly inboxPrefix: string;
   readonly privateHead: string;
+  readonly payloadBytesMax: number;
 }
 
 /** The first connect, with all that later dials of the same connection need. */
@@ -61,7 +62,8 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   });
   dialler.adopt(nc);
   const privateHead = credential?.privateHead ?? API_HEAD;
-  return { nc, dialler, userKey, inboxPrefix, privateHead };
+  const payloadBytesMax = credential?.payloadBytesMax ?? Infinity;
+  return { nc, dialler, userKey, inboxPrefix, privateHead, payloadBytesMax };
 }
 
 /**

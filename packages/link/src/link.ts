@@ -32,6 +32,8 @@ export class Link {
   readonly inboxPrefix: string;
   /** Where JetStream answers calls that destroy, see `apiSubject`. */
   readonly privateHead: string;
+  /** By the credential. The broker tells it only some moments after the connect. */
+  readonly #payloadBytesMax: number;
   readonly #dialler: Dialler;
   readonly #events = new Set<(e: LinkEvent) => void>();
   readonly #denials = new Set<(d: Denial) => void>();
@@ -64,6 +66,7 @@ export class Link {
       readonly userKey: string;
       readonly inboxPrefix: string;
       readonly privateHead: string;
+      readonly payloadBytesMax: number;
       readonly onEvent: ((e: LinkEvent) => void) | undefined;
     },
   ) {
@@ -71,6 +74,7 @@ export class Link {
     this.userKey = o.userKey;
     this.inboxPrefix = o.inboxPrefix;
     this.privateHead = o.privateHead;
+    this.#payloadBytesMax = o.payloadBytesMax;
     this.#dialler = dialler;
     if (o.onEvent !== undefined) this.#events.add(o.onEvent);
     dialler.onUnavailable = (e) => this.#emit('credential-unavailable', { detail: e.message });
@@ -97,7 +101,7 @@ export class Link {
   get credentialTrouble(): Plane3Error | undefined {
     return this.#connected ? undefined : this.#dialler.trouble;
   }
-  /** Bytes of headers and body together that the broker takes. */
+  /** Bytes of headers and body together that the broker takes from this user. */
   get maxPayload(): number {
     return this.#maxPayload;
   }
@@ -292,7 +296,7 @@ export class Link {
 
   #readServerInfo(): void {
     const { info } = this.nc;
-    this.#maxPayload = info?.max_payload ?? this.#maxPayload;
+    this.#maxPayload = Math.min(info?.max_payload ?? this.#maxPayload, this.#payloadBytesMax);
     this.#serverVersion = info?.version ?? this.#serverVersion;
   }
 

@@ -1,6 +1,7 @@
 import {
   type DurableConfig,
   isActor,
+  isChannel,
   isOwner,
   Plane3Error,
   type Principal,
@@ -18,6 +19,7 @@ import { AGENT_LIFETIME_MS } from './grants.ts';
 export const agentRowSchema = rightsRowSchema.extend({
   allowPublish: z.array(z.string()).default([]),
   role: z.string().optional(),
+  smallMessages: z.boolean().optional(),
   /** When the lifecycle was minted: the newest answers to a name. */
   mintedAt: z.number().default(0),
   /** Keys of credentials that may still be valid, the current one last. */
@@ -33,7 +35,19 @@ export interface AgentRequest extends Principal {
   readonly role?: string;
   /** What mentions call it; default the actor. Kept in lower case. */
   readonly name?: string;
+  /** It sends no message above 64 KiB: only so is a wildcard in `write` safe. It receives any. */
+  readonly smallMessages?: boolean;
 }
+
+/** What is not named stays. */
+export type RightsChange = Partial<Pick<AgentRequest, 'read' | 'write' | 'smallMessages'>>;
+
+/** No header in so many names a subject that is too long for a record of the broker's store (ADR 39). */
+export const SMALL_MESSAGE_BYTES_MAX = 65_536;
+
+/** Whether it could have such a subject stored among the posts. */
+export const canDamagePosts = (row: AgentRow): boolean =>
+  row.smallMessages !== true && !row.allowPublish.every(isChannel);
 
 /** @throws Plane3Error `settings-invalid` before anything is written */
 export function checkedRequest(request: AgentRequest): AgentRequest {
@@ -57,6 +71,7 @@ export function firstRow(r: AgentRequest, key: CredentialKey, nowMs: number): Ag
     issuedAllowSubscribe: [...r.read],
     allowPublish: [...r.write],
     ...(r.role === undefined ? {} : { role: r.role }),
+    smallMessages: r.smallMessages,
     revision: 1,
     mintedAt: nowMs,
     updatedAt: nowMs,
@@ -70,7 +85,7 @@ export function firstRow(r: AgentRequest, key: CredentialKey, nowMs: number): Ag
  */
 export function changedRow(
   row: AgentRow,
-  change: { readonly read?: readonly string[]; readonly write?: readonly string[] },
+  change: RightsChange,
   key: CredentialKey,
   nowMs: number,
 ): AgentRow {
@@ -81,6 +96,7 @@ export function changedRow(
     allowSubscribe: [...read],
     issuedAllowSubscribe: [...read],
     allowPublish: [...(change.write ?? row.allowPublish)],
+    smallMessages: change.smallMessages ?? row.smallMessages,
     revision: row.revision + 1,
     updatedAt: nowMs,
     keys: [
@@ -109,6 +125,7 @@ export const sameRights = (row: AgentRow, r: AgentRequest): boolean =>
   (r.name === undefined || row.name === r.name.toLowerCase()) &&
   sameSet(row.issuedAllowSubscribe, r.read) &&
   sameSet(row.allowPublish, r.write) &&
+  (r.smallMessages === undefined || r.smallMessages === (row.smallMessages ?? false)) &&
   row.role === r.role;
 
 const sameSet = (a: readonly string[], b: readonly string[]): boolean =>

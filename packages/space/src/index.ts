@@ -1,7 +1,9 @@
 export {
   type AgentRequest,
   type AgentRow,
+  canDamagePosts,
   fixedDifferences,
+  type RightsChange,
 } from './agents.ts';
 export {
   type BackupSet,

@@ -75,6 +75,8 @@ export interface MintRequest<P extends ProfileName> {
   /** Default: the profile's. Tests and short demos shrink it. */
   readonly lifetimeMs?: number;
   readonly userKey?: UserKey;
+  /** Of headers and body of what it sends; the broker cuts off who sends more. Default: the broker's. */
+  readonly payloadBytesMax?: number;
 }
 
 export interface Minted {
@@ -129,6 +131,7 @@ export async function mint<P extends ProfileName>(r: MintRequest<P>): Promise<Mi
         ...tagsOf(lifecycle),
         ...(profile.destroys === true ? [privateHeadTag(context.privateHead)] : []),
       ],
+      ...(r.payloadBytesMax === undefined ? {} : { payload: r.payloadBytesMax }),
       bearer_token: false,
       allowed_connection_types: ['STANDARD'],
     },

@@ -22,7 +22,9 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
   const rights = (c: Command): Command =>
     c
       .option('--read <channels>', 'channels or patterns it may read, comma separated', list)
-      .option('--write <channels>', 'channels or patterns it may post to', list);
+      .option('--write <channels>', 'channels or patterns it may post to', list)
+      .option('--small-messages', 'it sends 64 KiB at most: makes a wildcard in --write safe')
+      .option('--no-small-messages', 'it sends as much as the broker takes');
   rights(verb(agent, 'add <name>', 'a principal: lifecycle, rights, durables, credential'))
     .option('--role <role>', 'answers anycasts to this role')
     .option('--name <name>', 'what mentions call it')

@@ -19,7 +19,9 @@ import {
   changedRow,
   checkedRequest,
   firstRow,
+  type RightsChange,
   retiredRow,
+  SMALL_MESSAGE_BYTES_MAX,
   sameRights,
 } from '../agents.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
@@ -53,11 +55,6 @@ export interface AgentSettings {
    * lifecycle keeps it: a running client takes up a credential of its own key only.
    */
   readonly keyOf?: (agent: Lifecycle) => Promise<UserKey | undefined>;
-}
-
-interface RightsChange {
-  readonly read?: readonly string[];
-  readonly write?: readonly string[];
 }
 
 /** Tries of a step that clears up behind a revocation. */
@@ -129,7 +126,7 @@ export class Agents {
       read: change.read ?? row.issuedAllowSubscribe,
       write: change.write ?? row.allowPublish,
     });
-    return this.#reissue(agent, newUserKey(), { read, write });
+    return this.#reissue(agent, newUserKey(), { ...change, read, write });
   }
 
   /**
@@ -259,6 +256,7 @@ export class Agents {
       lifecycle,
       userKey,
       lifetimeMs: this.#lifetimeMs,
+      ...(row.smallMessages === true ? { payloadBytesMax: SMALL_MESSAGE_BYTES_MAX } : {}),
       args: {
         allowSubscribe: row.issuedAllowSubscribe,
         allowPublish: row.allowPublish,
