@@ -6,6 +6,7 @@ import type { Marker } from './marking.ts';
 import type { AdoptedCopy, EntryFacts } from './model.ts';
 import type { StoredCopy, StoreRefusal } from './ports.ts';
 import type { Recaller } from './recalling.ts';
+import { answeredThrough } from './reconciling.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
@@ -63,6 +64,10 @@ async function adoptMember(
   const matched = await matchEntries(term, member, copies);
   if (matched.kind !== 'done') return matched;
   const floorSeq = floor.value?.floor ?? 0;
+  const upTo = answeredThrough(
+    floor.value,
+    copies.map((c) => c.copySeq),
+  );
   const adopted: AdoptedCopy[] = [];
   const desk = parts.deskOf(member);
   const confirmed = (facts: EntryFacts, copySeq: number): void => {
@@ -80,13 +85,13 @@ async function adoptMember(
       parts.leaver.dropCopy(desk, copy.copySeq);
     } else if (parts.marker.isMarked(facts)) confirmed(facts, copy.copySeq);
     else if (term.charges.isRefused(copy)) parts.leaver.dropCopy(desk, copy.copySeq);
-    else if (copy.copySeq <= floorSeq) {
+    else if (copy.copySeq <= upTo) {
       const kept = await answered(() => handOver.keptAckOf(copy));
       if (kept.kind !== 'done') return kept;
       if (kept.value?.payload === 'ack') confirmed(facts, copy.copySeq);
       else {
         adopted.push({ facts, ...copy });
-        parts.listener.passed(copy, kept.value);
+        parts.listener.makeUp(copy, kept.value, floorSeq);
       }
     } else adopted.push({ facts, ...copy });
   }

@@ -17,7 +17,7 @@ export class Listener {
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
   #before: AckSeen[] | undefined = [];
-  #passedBefore: (() => void)[] = [];
+  #keptBefore: (() => void)[] = [];
 
   constructor(
     term: Term,
@@ -30,12 +30,12 @@ export class Listener {
   }
 
   /**
-   * Its durable gives the copy out no more. What was kept of its member's words counts as if it were
-   * heard; without a last word it is handed over anew.
+   * What was kept of its member's words counts as if it were heard. Without a last word a copy up to
+   * the floor is handed over anew: its durable gives it out no more.
    */
-  passed(copy: StoredCopy, kept: AckSeen | undefined): void {
+  makeUp(copy: StoredCopy, kept: AckSeen | undefined, floor: number): void {
     if (this.#before !== undefined) {
-      this.#passedBefore.push(() => this.passed(copy, kept));
+      this.#keptBefore.push(() => this.makeUp(copy, kept, floor));
       return;
     }
     const { member, copySeq, storedNs } = copy;
@@ -44,7 +44,7 @@ export class Listener {
     this.#term.tell(desk, { kind: 'learnt', copySeq, storedNs, nowMs: this.#term.nowMs() });
     if (!desk.state.byCopy.has(copySeq)) return; // it was heard after all
     if (kept?.payload === 'ack' || kept?.payload === 'term') this.hear(kept);
-    else this.#handOverAnew(member, copySeq);
+    else if (copySeq <= floor) this.#handOverAnew(member, copySeq);
   }
 
   /** The copies of an earlier daemon are known now. What was heard comes first: it is kept a moment later. */
@@ -52,7 +52,7 @@ export class Listener {
     const before = this.#before ?? [];
     this.#before = undefined;
     for (const a of before) this.hear(a);
-    for (const tell of this.#passedBefore.splice(0)) tell();
+    for (const tell of this.#keptBefore.splice(0)) tell();
   }
 
   hear(ack: AckSeen): void {

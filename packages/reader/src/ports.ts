@@ -91,6 +91,9 @@ export type HandOverAnswer = Outcome<
 export interface FloorSeen {
   /** Everything that was handed out up to here was acked, or ended by a TERM. */
   readonly floor: number;
+  /** The last copy that it has given out, and how many of those up to there have no answer. */
+  readonly givenThrough: number;
+  readonly unanswered: number;
   /** Pulls that wait at the durable now; none of senders that are gone. */
   readonly waitingPulls: number;
 }

@@ -2,6 +2,7 @@ import { type Desk, eachOf, readCopyOf, type Term, untilAnswered } from './desk.
 import type { ModalHandOver } from './direct/modal.ts';
 import type { Listener } from './listening.ts';
 import type { HandedOver, Issuing } from './model.ts';
+import type { FloorSeen } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 
 /** Members looked at together. */
@@ -10,8 +11,19 @@ const LOOKS_AT_ONCE = 8;
 const SWEEPS_PER_LOOK = 3;
 
 /**
+ * Up to which of a member's copies kept acks are worth reading. One that is still in work holds the floor
+ * back; that some behind it were answered shows only in their number.
+ */
+export function answeredThrough(seen: FloorSeen | undefined, copySeqs: readonly number[]): number {
+  if (seen === undefined) return 0;
+  const { floor, givenThrough, unanswered } = seen;
+  const given = copySeqs.filter((seq) => seq > floor && seq <= givenThrough);
+  return given.length > unanswered ? givenThrough : floor;
+}
+
+/**
  * What was said while the connection was away. Acks on a durable were heard by the broker alone:
- * its floor tells of them, also while earlier copies are confirmed, and it has kept what they said.
+ * the durable tells of them, and the broker has kept what they said.
  * A direct copy or its confirmation left no trace: it is handed over again, and a member that has
  * confirmed it says so once more without showing it.
  */
@@ -84,7 +96,7 @@ export class Reconciler {
     const { handOver } = this.#term.ports;
     const floor = await handOver.floorOf(desk.member);
     if (floor.kind !== 'done' || floor.value === undefined) return;
-    const upTo = floor.value.floor;
+    const upTo = answeredThrough(floor.value, [...desk.state.byCopy.keys()]);
     const passed = this.#doubted(desk, returnedMs).filter((h) => h.copySeq <= upTo);
     for (const { copySeq, facts } of passed) {
       if (this.#term.ended) return;
@@ -96,7 +108,7 @@ export class Reconciler {
       const kept = await handOver.keptAckOf(still.value);
       if (kept.kind !== 'done') return; // until the next look
       if (kept.value?.payload === 'ack') this.#term.counters.confirmedUnheard++;
-      this.#listener.passed(still.value, kept.value);
+      this.#listener.makeUp(still.value, kept.value, floor.value.floor);
     }
   }
 

@@ -31,7 +31,7 @@ interface Batch {
 const COLLECT_STORED_MS = 100;
 /** So many of one member go at once, however short they have waited. */
 const COLLECT_MAX = 64;
-/** What no purge may take, because something below it stays, goes alone after this. */
+/** What no purge may take, because fan-out does not vouch for all below it yet, goes alone after this. */
 const ALONE_AFTER_MS = 500;
 
 /**
@@ -113,7 +113,7 @@ export class Remover {
     for (const { departure } of batch.waiting.values())
       if (departure.facts.storeSeq < bound) below.push(departure);
     const purges = below.length >= this.#term.settings.purgeFrom;
-    this.#sendAlone(batch, bound, purges);
+    this.#sendAlone(batch, purges ? bound : 0, proved);
     if (!purges) return;
     batch.purging = true;
     void this.#purge(batch, below).then(() => {
@@ -143,17 +143,16 @@ export class Remover {
     }
   }
 
-  /** Too few for a purge, or too long above something that stays. */
-  #sendAlone(batch: Batch, bound: number, purges: boolean): void {
+  /** Too few for a purge, or above something that stays: who waited for that would hold its member up. */
+  #sendAlone(batch: Batch, purgedBelow: number, proved: number): void {
     const nowMs = this.#term.nowMs();
     const directMs = this.#term.settings.collectMs;
     const storedMs = Math.max(COLLECT_STORED_MS, directMs);
     for (const { departure, sinceMs } of batch.waiting.values()) {
       const { storeSeq } = departure.facts;
-      const isBelow = storeSeq < bound;
-      if (isBelow && purges) continue;
+      if (storeSeq < purgedBelow) continue;
       const collectMs = departure.copySeq === undefined ? directMs : storedMs;
-      const waitMs = isBelow ? collectMs : ALONE_AFTER_MS;
+      const waitMs = storeSeq < proved ? collectMs : ALONE_AFTER_MS;
       if (!this.#isLast && nowMs - sinceMs < waitMs) continue;
       batch.waiting.delete(storeSeq);
       this.#removeAlone(departure);

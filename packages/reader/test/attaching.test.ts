@@ -39,6 +39,35 @@ test('an attached member gets its backlog directly and in order, and its tokens 
   expect(w.reader.status()).toMatchObject({ direct: 1, handedOver: 0 });
 });
 
+test('a kill repeats four windows at most, however far removals are behind (ADR 40)', async () => {
+  const { w, bob } = await world();
+  w.mayLeave = () => false;
+  for (let n = 0; n < 1_000; n++) w.post(bob);
+  await attach(w, bob);
+  for (let round = 0; round < 16; round++) {
+    w.direct.confirm(bob, tokens(w, bob).slice(round * 64));
+    await w.time.advance(100);
+  }
+  expect(ids(w, bob)).toHaveLength(4 * 64);
+});
+
+test.each(['in work', 'withheld'])(
+  'what is confirmed behind an entry that is %s leaves the store as soon as anything does',
+  async (why) => {
+    const { w } = await world();
+    w.removesMany = true;
+    await w.boot();
+    const ann = w.member('ann', ['general', 'other']);
+    if (why === 'withheld') w.rights.set(ann, ['general']);
+    const stays = w.post(ann, { channel: 'other' });
+    for (let n = 0; n < 20; n++) w.post(ann);
+    await attach(w, ann);
+    w.direct.confirm(ann, tokens(w, ann).slice(-20));
+    await w.time.advance(40);
+    expect(w.store.of(ann)).toEqual([stays]);
+  },
+);
+
 test('window and bytes of the attach bound what is unconfirmed, and the settings bound both', async () => {
   const { w, bob } = await world({ windowEntries: 10 });
   for (let i = 0; i < 30; i++) w.post(bob, { bytes: 100 });

@@ -94,6 +94,24 @@ test.each(['no daemon listened', 'the connection was away'])(
   },
 );
 
+test.each(['no daemon listened', 'the connection was away'])(
+  'I17: what was said while %s counts also behind a copy that is still in work',
+  async (when) => {
+    w.handOver.makeDurable(bob);
+    await w.attach(bob);
+    const [inWork, good, bad, untaken] = Array.from({ length: 4 }, () => w.post(bob));
+    await w.time.settle();
+    for (const c of w.handOver.of(bob).slice(1, 3))
+      w.handOver.ack(c, { payload: c.entryId === good?.entryId ? 'ack' : 'term', heard: false });
+    if (when === 'no daemon listened') await w.boot();
+    else w.handOver.comesBack();
+    await w.attach(bob);
+    await w.time.advance(3_000);
+    expect(w.store.of(bob)).toEqual([inWork, bad, untaken]);
+    expect(w.handOver.history.slice(4).map((c) => c.entryId)).toEqual([bad?.entryId]);
+  },
+);
+
 test.each(['a daemon listens', 'the next one starts'])(
   'what somebody has the broker confirm in a member’s place while %s comes again',
   async (when) => {

@@ -231,6 +231,10 @@ export const handOverContract: readonly HandOverCase[] = [
       await rig.ackNext(BOB, 2);
       const floor = value(await rig.handOver.floorOf(BOB))?.floor ?? 0;
       assert.ok(floor >= (seqs[1] ?? 0) && floor < (seqs[2] ?? 0), `floor ${floor} of ${seqs}`);
+      const behind = await stored(rig.handOver, entryFor(BOB, 4));
+      for (const body of ['+WPI', '+ACK']) await rig.ackNext(BOB, 1, body);
+      const seen = value(await rig.handOver.floorOf(BOB));
+      assert.deepEqual(seen, { ...seen, floor, givenThrough: behind, unanswered: 1 });
       await rig.handOver.close();
     },
   },

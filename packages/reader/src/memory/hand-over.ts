@@ -172,9 +172,14 @@ export class MemoryHandOver implements HandOver {
   floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
     return this.#call('floorOf', () => {
       if (!this.#durables.has(member)) return undefined;
-      const open = this.of(member).find((c) => !this.#endedOf(member).has(c.copySeq));
-      const floor = open === undefined ? this.#next - 1 : open.copySeq - 1;
-      return { floor, waitingPulls: this.waitingPulls.get(member) ?? 0 };
+      const open = this.of(member).filter((c) => !this.#endedOf(member).has(c.copySeq));
+      const floor = (open[0]?.copySeq ?? this.#next) - 1;
+      return {
+        floor,
+        givenThrough: this.#next - 1,
+        unanswered: open.length,
+        waitingPulls: this.waitingPulls.get(member) ?? 0,
+      };
     });
   }
 

@@ -211,10 +211,17 @@ export class NatsHandOver implements HandOver {
     const o = await this.#api.consumerInfo(this.#stream, handOverDurable(lifecycle));
     if (o.kind === 'refused' && o.reason === 'not-found') return done(undefined);
     if (o.kind !== 'done') return inOurWords(o);
-    const { config, ack_floor, num_waiting: waitingPulls } = o.value;
+    const {
+      config,
+      ack_floor,
+      delivered,
+      num_ack_pending: unanswered,
+      num_waiting: waitingPulls,
+    } = o.value;
     // A durable that began elsewhere has a floor that nobody acked.
     const proves = config.deliver_policy === 'all' && config.ack_policy === 'explicit';
-    return done(proves ? { floor: ack_floor.stream_seq, waitingPulls } : undefined);
+    const [floor, givenThrough] = [ack_floor.stream_seq, delivered.stream_seq];
+    return done(proves ? { floor, givenThrough, unanswered, waitingPulls } : undefined);
   }
 
   keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
