@@ -19,6 +19,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Caller } from '../packages/endpoint/dist/nats/index.js';
+import { limitsOf, settingsOf } from '../packages/reader/dist/index.js';
 import { AdminLinks, Agents, setChannel } from '../packages/space/dist/nats/index.js';
 import { buildBundles } from './bundles.mjs';
 import { CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
@@ -39,8 +40,8 @@ const ROAMING = ['bob', 'gus', 'old'];
 const DRAIN_IDLE_MAX_MS = 60_000;
 /** The next fault strikes while the last one is being mended, this often. */
 const IMPATIENCE = 0.5;
-/** Unconfirmed copies of a member at most: what a fault may repeat. */
-const WINDOW = 64;
+/** A fault may repeat what is unconfirmed, and what is confirmed and still in the store (ADR 40). */
+const { windowEntries: WINDOW, heldMax: HELD_MAX } = limitsOf(settingsOf());
 
 /** Of the one broker that a mesh starts itself, or only on demand. */
 const NOT_IN_CLUSTER = ['credential-lifetime', 'broker-kill', 'broker-stall', 'both-kill'];
@@ -363,7 +364,7 @@ async function report(world, people, posters, soak) {
     result.expiry_disconnects +
     result.standing_credentials_refused +
     (soak?.faults.length ?? 0);
-  process.exitCode = bad === 0 && result.duplicates_max_per_kill <= WINDOW ? 0 : 1;
+  process.exitCode = bad === 0 && result.duplicates_max_per_kill <= HELD_MAX ? 0 : 1;
 }
 
 const tally = (list) => {

@@ -198,7 +198,7 @@ function repeated(m, receipts) {
   return sorted.flatMap((r, n) => {
     const before = sorted
       .slice(0, n)
-      .find((b) => b.confirmed === true && b.seq !== undefined && b.confirmedAt < r.at);
+      .findLast((b) => b.confirmed === true && b.seq !== undefined && b.confirmedAt < r.at);
     return before === undefined
       ? []
       : [

@@ -179,6 +179,9 @@ export class ClientPerson extends Person {
 }
 
 export class ForeignPerson extends Person {
+  /** Receipts whose acks are sent, and may not have reached the broker. */
+  #unproved = [];
+
   async session(forMs, drain) {
     const { world } = this;
     const { prefix, streams } = world.mesh.names;
@@ -194,9 +197,11 @@ export class ForeignPerson extends Person {
       let reading = true;
       const reader = (async () => {
         while (reading) {
+          const { generation } = link;
           const pulled = await handOver.pull({ batch: 16, waitMs: 400 }, (m) =>
             this.#copy(link, m, drain),
           ).answer;
+          void this.#prove(link, generation);
           if (pulled.kind !== 'done') {
             this.note(`pull: ${pulled.reason ?? pulled.cause}`);
             await sleep(200);
@@ -241,6 +246,14 @@ export class ForeignPerson extends Person {
       : { why: `${answer.code}: ${answer.message}` };
   }
 
+  /** Only what the broker has heard counts as a duplicate when it comes again. */
+  async #prove(link, generation) {
+    const receipts = this.#unproved.splice(0);
+    if (receipts.length === 0) return;
+    const isHeard = (await link.flush(3_000)).kind === 'done' && link.generation === generation;
+    for (const receipt of receipts) receipt.confirmed = isHeard;
+  }
+
   #copy(link, m, drain) {
     const { world } = this;
     const frame = decodeFrame(m.data);
@@ -260,6 +273,7 @@ export class ForeignPerson extends Person {
     if (dice >= 0.08) receipt.confirmedAt = nowMs();
     try {
       link.publish(m.reply, dice < 0.08 ? NAK : ACK);
+      if (dice >= 0.08) this.#unproved.push(receipt);
     } catch {
       receipt.confirmedAt = undefined;
     }
