@@ -15,16 +15,11 @@ const COPIES_OPEN_MAX = 512;
  * takes; a narrow one would have them leave one by one.
  */
 const IN_STEP_FROM = 256;
-/** By the durable a copy has two removals, and the second is the slowest step of its way. */
-const WHILE_SPENT = { from: 1_024, copiesOpenMax: 64 };
-
-function copiesOpenMax({ membersThere, spentCopies }: Reader): number | undefined {
-  if (membersThere < IN_STEP_FROM) return undefined;
-  return spentCopies >= WHILE_SPENT.from ? WHILE_SPENT.copiesOpenMax : COPIES_OPEN_MAX;
-}
 
 export function keepInStep(fanOut: FanOut, reader: Reader): void {
-  fanOut.onCursor(() => fanOut.limitCopies(copiesOpenMax(reader)));
+  fanOut.onCursor(() =>
+    fanOut.limitCopies(reader.membersThere >= IN_STEP_FROM ? COPIES_OPEN_MAX : undefined),
+  );
 }
 
 /**

@@ -3,7 +3,6 @@ import { noCounts } from './counters.ts';
 import { writeCursor, writeCursorIfBehind } from './cursor.ts';
 import { end, fenceLost, goOnWhenDrained, halt, trouble } from './ending.ts';
 import type { Counters, Decision, Event, Limits, State, Stepped } from './model.ts';
-import { onRoomMade } from './pace.ts';
 import {
   onAnswered,
   onBuried,
@@ -63,7 +62,6 @@ export const initial = (
   decided: undefined,
   window: new Fifo(),
   finished: 0,
-  postsPaced: 0,
   waiting: new Fifo(),
   issuing: undefined,
   deciding: false,
@@ -161,9 +159,6 @@ function apply(s: State, event: Event, out: Decision[]): void {
     case 'caught-up':
       s.storeSeq = Math.max(s.storeSeq, event.storeSeq);
       s.counters.caughtUp++;
-      break;
-    case 'room-made':
-      onRoomMade(s);
       break;
     case 'fence-lost':
       fenceLost(s, event.detail, out);

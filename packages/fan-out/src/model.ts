@@ -267,8 +267,6 @@ export interface State {
   window: Fifo<InWork>;
   /** How many at the head of `window` are finished. */
   finished: number;
-  /** So many of the next posts go few at a time (`pace.ts`). */
-  postsPaced: number;
   waiting: Fifo<Post>;
   /** The one post whose copies are not all issued, and the next of them. */
   issuing: { readonly work: PostInWork; next: number } | undefined;
@@ -392,8 +390,6 @@ export type Event =
   | { readonly kind: 'settle'; readonly member: LifecycleKey }
   | { readonly kind: 'rechecked'; readonly copy: Copy; readonly owed: boolean }
   | { readonly kind: 'caught-up'; readonly storeSeq: number }
-  /** An entry of a crowded member left the store. */
-  | { readonly kind: 'room-made' }
   | { readonly kind: 'fence-lost'; readonly detail: string }
   | { readonly kind: 'stop' };
 

@@ -11,7 +11,6 @@ import { type CatchUpRefusal, type CatchUpRequest, type CaughtUp, catchUp } from
 import { Waiters } from './listeners.ts';
 import { DEFAULT_LIMITS, initial, step } from './machine.ts';
 import type { Event, FanOutCursor, Limits, StartOptions, State } from './model.ts';
-import { CROWDED_PART } from './pace.ts';
 import { Performer, type Term } from './perform.ts';
 import { isClosed } from './taking.ts';
 
@@ -247,9 +246,7 @@ export class FanOut {
 
   /** An entry of the member left the store, and there is room for another one. */
   roomMade(member: LifecycleKey): void {
-    const { levels } = this.performer;
-    levels.roomMade(member);
-    if (levels.takes(member, CROWDED_PART)) this.dispatch({ kind: 'room-made' });
+    this.performer.levels.roomMade(member);
   }
 
   /**

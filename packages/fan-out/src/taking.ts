@@ -13,7 +13,6 @@ import type {
   State,
   Verdict,
 } from './model.ts';
-import { givesWay } from './pace.ts';
 
 /** How posts become written copies: law E of `machine.ts`. */
 
@@ -31,7 +30,7 @@ export function pump(s: State, out: Decision[]): void {
   issue(s, out);
   if (s.waiting.length === 0 && s.passedOver > s.passed) hole(s, s.passedOver, out);
   const next = s.waiting.at(0);
-  const room = mayIssue(s) && s.window.length < s.limits.postsOpenMax && !givesWay(s);
+  const room = mayIssue(s) && s.window.length < s.limits.postsOpenMax;
   if (next !== undefined && s.issuing === undefined && !s.deciding && s.directoryCurrent && room) {
     s.deciding = true;
     out.push({ kind: 'decide', post: next });
@@ -95,7 +94,6 @@ export function onDecided(s: State, plan: Plan, out: Decision[]): void {
   s.deciding = false;
   if (s.phase !== 'running' || s.waiting.at(0) !== plan.post) return;
   s.waiting.shift();
-  if (s.postsPaced > 0) s.postsPaced--;
   const seq = plan.post.seq;
   // The source proves its order, so what it passes over is not in the stream any more.
   if (seq > s.passed + 1) hole(s, seq - 1, out);

@@ -88,27 +88,6 @@ describe('copies', () => {
     expect(w.inbox.copies).toHaveLength(1_000);
   });
 
-  test.each([
-    ['is crowded and makes much room', 16, { stored: 600, removed: 50, later: 200 }],
-    ['is crowded and has just made a little', 16, { stored: 600, removed: 5, later: 0 }],
-    ['is crowded and made a little, 40 posts ago', 100, { stored: 600, removed: 5, later: 40 }],
-    ['is crowded and makes none', 100, { stored: 600, removed: 0, later: 0 }],
-    ['makes room and has enough', 100, { stored: 400, removed: 50, later: 0 }],
-  ])('beside a member that %s, %d of 100 posts go at once', async (_, open, o) => {
-    const w = team();
-    const f = await w.started({ settings: { storeLimits: { entriesMax: 1_000 } } });
-    const sayMany = (posts: number): Promise<boolean> => {
-      for (let n = 0; n < posts; n++) say(w);
-      return w.settle(f);
-    };
-    await sayMany(o.stored);
-    for (let n = 0; n < o.removed; n++) f.roomMade(key('bob'));
-    expect(await sayMany(o.later)).toBe(true);
-    w.store.put = () => {}; // no answer comes
-    await sayMany(100);
-    expect(f.decided()).toBe(o.stored + o.later + open);
-  });
-
   test('of a large post no more copies are open than their bytes allow', async () => {
     const w = new World();
     for (let i = 0; i < 50; i++) w.directory.join(peer(`m${i}`), 'team', 0, i + 1);

@@ -18,7 +18,6 @@ export class Cleaner {
   readonly #term: Term;
   #waiting: { readonly desk: Desk; readonly copySeq: number }[] = [];
   readonly #held = new Set<Desk>();
-  #going = 0;
   #cleaning = false;
   #endCollecting: () => void = () => {};
 
@@ -40,11 +39,6 @@ export class Cleaner {
   /** Whether some member waits for this. */
   get isBehind(): boolean {
     return this.#held.size > 0;
-  }
-
-  /** Copies that wait for their removal, or for the end of the round that they go in. */
-  get waiting(): number {
-    return this.#waiting.length + this.#going;
   }
 
   #share(): number {
@@ -72,9 +66,7 @@ export class Cleaner {
         });
       const copies = this.#waiting;
       this.#waiting = [];
-      this.#going = copies.length;
       await eachOf(this.#term, copies, openMax, (c) => this.#remove(c.desk, c.copySeq));
-      this.#going = 0;
     }
     this.#cleaning = false;
   }

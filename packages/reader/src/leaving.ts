@@ -57,10 +57,6 @@ export class Leaver {
     return this.#remover.isBehind || this.#cleaner.isBehind;
   }
 
-  get spentCopies(): number {
-    return this.#cleaner.waiting;
-  }
-
   get parked(): number {
     return this.#parked.size;
   }

@@ -373,11 +373,6 @@ export class Reader {
     return this.#term?.desks.size ?? 0;
   }
 
-  /** Copies in the hand-over stream that only wait for their removal. As cheap. */
-  get spentCopies(): number {
-    return this.#term?.leaver.spentCopies ?? 0;
-  }
-
   status(): ReaderStatus {
     const term = this.#term;
     const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0, untold: 0 };

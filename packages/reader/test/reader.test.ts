@@ -277,7 +277,6 @@ test('spent copies that the broker is slow to remove do not pile up: their membe
   await w.attach(quiet);
   await w.confirmAll(busy);
   expect(w.handOver.copies.size).toBeLessThan(50);
-  expect(w.reader.spentCopies).toBe(w.handOver.copies.size);
   const { entryId } = w.post(quiet);
   await w.time.settle();
   expect(await w.confirmAll(quiet)).toEqual([entryId]);
@@ -288,7 +287,6 @@ test('spent copies that the broker is slow to remove do not pile up: their membe
     await w.confirmAll(busy);
   }
   expect(counters()).toMatchObject({ confirmed: 301, redelivered: 0 });
-  expect(w.reader.spentCopies).toBe(0);
 });
 
 test('cleaning up behind confirmed copies leaves those in between that are not confirmed', async () => {
