@@ -191,7 +191,7 @@ async function daemonRun(broker, keys, posts) {
           const cursor = fanOut.cursor();
           return cursor !== undefined && entry.seq <= cursor.seq;
         },
-        storedBelow: () => fanOut.storedBelow(),
+        storedBelow: (member) => fanOut.storedBelow(member),
       },
       clock,
       timers,

@@ -32,7 +32,7 @@ export class Progress {
   /** While a join is not activated its catch-up may have written what nobody was told of. */
   storedBelow(member: LifecycleKey): number {
     const { fanOut, registry, letters } = this.#parts();
-    return letters.isWriting(member) || registry.isJoining(member) ? 0 : fanOut.storedBelow();
+    return letters.isWriting(member) || registry.isJoining(member) ? 0 : fanOut.storedBelow(member);
   }
 
   /** The cursor has passed the post; a copy of a join's catch-up waits for the activation too. */

@@ -225,14 +225,14 @@ export class FanOut {
   }
 
   /**
-   * Below this sequence of the member store lies no copy that the listeners were not told of. What
+   * Below this sequence of the store lies no copy for the member that the listeners were not told of. What
    * a catch-up that ended without an answer may have left there is not in this: until the next one
    * for that membership has ended well, nobody can say.
    */
-  storedBelow(): number {
+  storedBelow(member: LifecycleKey): number {
     const { cursor, incarnation } = this.state;
     let floor = cursor?.incarnation === incarnation ? cursor.storeFloor : 0;
-    for (const c of this.catchUps) floor = Math.min(floor, c.storeFloor);
+    for (const c of this.catchUps) if (c.member === member) floor = Math.min(floor, c.storeFloor);
     return floor + 1;
   }
 

@@ -88,6 +88,16 @@ describe('copies', () => {
     expect(w.inbox.copies).toHaveLength(1_000);
   });
 
+  test('a catch-up leaves open what lies in the store for its member, and for no other', async () => {
+    const w = team();
+    const f = await w.started();
+    void f.catchUp({ member: key('bob'), channel: 'ops', generation: 3, from: 0, to: 99 });
+    for (let n = 0; n < 3; n++) say(w);
+    expect(await w.settle(f)).toBe(true);
+    expect(f.storedBelow(key('bob'))).toBeLessThanOrEqual(w.inbox.copies[0]?.storeSeq ?? 0);
+    expect(f.storedBelow(key('carol'))).toBeGreaterThan(w.inbox.copies.at(-1)?.storeSeq ?? 0);
+  });
+
   test('of a large post no more copies are open than their bytes allow', async () => {
     const w = new World();
     for (let i = 0; i < 50; i++) w.directory.join(peer(`m${i}`), 'team', 0, i + 1);
