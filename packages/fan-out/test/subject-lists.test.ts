@@ -13,11 +13,11 @@ function scene(list: 'lost' | 'long', messages = 9) {
     const isBad = o?.subjectsFilter === 'bad';
     if (o !== undefined) broker.listed++;
     if (broker.isAway || (isBad && list === 'lost')) return unknown('connection lost');
-    const subjects = { ['x'.repeat(isBad ? 9 << 20 : 1)]: 1 };
+    const subjects = { [(isBad ? '<' : 'x').repeat(200)]: 1 };
     const state = { first_seq: 1, last_seq: 10, messages, subjects };
     return done({ state, config: { max_msgs_per_subject: 1_000 } });
   };
-  const lists = new SubjectLists({ streamInfo } as unknown as JetStreamApi, 'CHAT');
+  const lists = new SubjectLists({ streamInfo } as unknown as JetStreamApi, 'CHAT', 1_000);
   const lastOfFive = async (filter: string) => {
     for (let n = 1; n < 5; n++) await lists.atLimit(filter);
     return lists.atLimit(filter);

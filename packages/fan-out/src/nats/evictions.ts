@@ -6,8 +6,6 @@ import type { Suspects } from '../ports.ts';
 const SUBJECTS_AT_LIMIT_MAX = 256;
 /** Leader reads open at a time. */
 const READS_OPEN_MAX = 32;
-/** Of all subjects of a list together: some 100,000 senders and channels. */
-const LIST_LENGTH_MAX = 8 << 20;
 /** After so many a list is not asked for during a pause. */
 const LISTS_FAILED_MAX = 3;
 const LIST_PAUSE_MS = 600_000;
@@ -37,10 +35,12 @@ type Result<T> = Outcome<T, ApiRefusal>;
 export class SubjectLists {
   readonly #api: JetStreamApi;
   readonly #stream: string;
+  readonly #bytesMax: number;
   /** By filter: lists in a row that did not come or were too long, and when the last one was. */
   readonly #failed = new Map<string, { readonly times: number; readonly atMs: number }>();
 
-  constructor(api: JetStreamApi, stream: string) {
+  constructor(api: JetStreamApi, stream: string, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#api = api;
     this.#stream = stream;
   }
@@ -57,7 +57,7 @@ export class SubjectLists {
     }
     const info = await this.#api.streamInfo(this.#stream, { subjectsFilter: filter });
     this.#failed.delete(filter);
-    if (info.kind !== 'done' || isTooLong(info.value))
+    if (info.kind !== 'done' || bytesOfList(info.value) > this.#bytesMax)
       this.#failed.set(filter, { times: times + 1, atMs: performance.now() });
     const [first = ''] = this.#failed.keys();
     if (this.#failed.size > FILTERS_MAX) this.#failed.delete(first);
@@ -65,8 +65,9 @@ export class SubjectLists {
   }
 }
 
-const isTooLong = ({ state }: StreamInfo): boolean =>
-  Object.keys(state.subjects ?? {}).reduce((n, subject) => n + subject.length, 0) > LIST_LENGTH_MAX;
+/** At most, as the broker wrote them: a sign that no name has may be six bytes in JSON. */
+const bytesOfList = ({ state }: StreamInfo): number =>
+  Object.keys(state.subjects ?? {}).reduce((n, s) => n + s.length * (/[^\w.-]/.test(s) ? 6 : 1), 0);
 
 /** Where the stream has a hole, anybody may have lost something. */
 function withoutList({ state }: StreamInfo): AtLimit {

@@ -33,6 +33,8 @@ const READ_WAIT_MS = 5_000;
 const READ_INACTIVE_MS = 30_000;
 /** So does one with a name of its own, after a daemon that was killed. */
 const RUN_INACTIVE_MS = 300_000;
+/** Some 15,000 senders, read with each page of a catch-up; some 100,000 senders and channels. */
+const LIST_BYTES_MAX = { ofChannel: 1 << 20, ofAll: 8 << 20 };
 
 /** As the posts' own times: whole milliseconds, cut off. */
 const msOf = (time: string): number => Number(BigInt(rfc3339ToNs(time)) / BigInt(NS_PER_MS));
@@ -48,7 +50,7 @@ export class NatsPostSource implements PostSource {
   private readonly prefix: string;
   private readonly stream: string;
   private readonly durable: string;
-  private readonly lists: SubjectLists;
+  private readonly lists: { readonly ofChannel: SubjectLists; readonly ofAll: SubjectLists };
   /** Of the last run. */
   private consumer: string | undefined;
 
@@ -62,7 +64,10 @@ export class NatsPostSource implements PostSource {
     this.prefix = o.names.prefix;
     this.stream = o.names.streams.chat;
     this.durable = o.names.durables.fanout;
-    this.lists = new SubjectLists(o.api, this.stream);
+    this.lists = {
+      ofChannel: new SubjectLists(o.api, this.stream, LIST_BYTES_MAX.ofChannel),
+      ofAll: new SubjectLists(o.api, this.stream, LIST_BYTES_MAX.ofAll),
+    };
   }
 
   async state(): Promise<Outcome<SourceState, ReadRefusal>> {
@@ -205,7 +210,7 @@ export class NatsPostSource implements PostSource {
     filter: string,
     range: { readonly fromSeq: number; readonly toSeq: number },
   ): Promise<Outcome<number, ReadRefusal>> {
-    const o = await this.lists.atLimit(filter);
+    const o = await this.lists.ofChannel.atLimit(filter);
     if (o.kind !== 'done') return toRead(o);
     const { oldest, firstSeq } = o.value;
     if (oldest === undefined) return done(range.toSeq);
@@ -215,7 +220,7 @@ export class NatsPostSource implements PostSource {
   }
 
   async suspects(fromSeq: number, toSeq: number): Promise<Outcome<Suspects, ReadRefusal>> {
-    const o = await this.lists.atLimit(`${this.prefix}.chat.>`);
+    const o = await this.lists.ofAll.atLimit(`${this.prefix}.chat.>`);
     if (o.kind !== 'done') return toRead(o);
     return done(suspectsOf(this.prefix, o.value, { fromSeq, toSeq }));
   }
