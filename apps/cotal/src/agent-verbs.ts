@@ -9,7 +9,7 @@ import {
   Plane3Error,
   principalId,
 } from '@plane3/protocol';
-import { canDamagePosts, ensureSecretFolder, writeSecretFile } from '@plane3/space';
+import { ensureSecretFolder, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
@@ -73,6 +73,10 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     }
   });
   report(mesh, issued);
+  if (issued.row.smallMessages === undefined)
+    mesh.out.note(
+      `a hostile agent can damage the broker's store with large messages; unless this one is trusted: cotal agent set ${actor} --small-messages`,
+    );
 }
 
 export const renewed = (mesh: MeshContext, actor: string): Promise<IssuedAgent> =>
@@ -201,9 +205,4 @@ function report(mesh: MeshContext, issued: IssuedAgent): void {
   const creds = writeCredential(mesh, issued);
   const value = { principal: principalId(issued.lifecycle), uid: issued.lifecycle.uid, creds };
   mesh.out.data(value, () => `${value.principal}  uid ${value.uid}\ncredential ${creds}`);
-  const { actor } = issued.lifecycle;
-  if (canDamagePosts(issued.row))
-    mesh.out.warn(
-      `with a wildcard to write to, ${actor} could make the broker lose posts of others; unless it is trusted, keep its messages below 64 KiB: cotal agent set ${actor} --small-messages`,
-    );
 }

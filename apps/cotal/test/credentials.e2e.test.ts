@@ -103,16 +103,16 @@ test('a fresh credential is for the key that a running agent has, except where r
   expect(await keyIn(readFileSync(file, 'utf8'))).not.toBe(key);
 });
 
-test('a wildcard to write to is warned of until its agent sends only small messages', async () => {
+test('who adds an agent is told of small messages, and they hold until they are taken back', async () => {
   const said = async (...args: string[]) => (await mesh.run('agent', ...args)).stderr;
-  const large = async () => (await mesh.run('post', 'w.a', 'x'.repeat(70_000), '--as', 'wil')).code;
+  const large = async () => (await mesh.run('post', 'w.a', 'x'.repeat(17_000), '--as', 'wil')).code;
   const remedy = 'agent set wil --small-messages';
-  expect(await said('add', 'wil', '--read', 'w.>', '--write', 'w.a')).not.toContain(remedy);
-  expect(await said('set', 'wil', '--write', 'w.*')).toContain(remedy);
-  expect(await said('set', 'wil', '--small-messages')).not.toContain(remedy);
+  expect(await said('add', 'wil')).toContain(remedy);
+  await mesh.ok(...remedy.split(' '));
+  expect(await said('add', 'wil')).not.toContain(remedy);
   await mesh.ok('agent', 'set', 'wil', '--write', 'w.>');
   expect(await large()).not.toBe(0);
-  expect(await said('set', 'wil', '--no-small-messages')).toContain(remedy);
+  await mesh.ok('agent', 'set', 'wil', '--no-small-messages');
   expect(await large()).toBe(0);
 });
 

@@ -7,9 +7,10 @@ import type { ForeignAgent } from './foreign-agent.ts';
 import { must, NAMES, World } from './world.ts';
 
 /** Mallory has the broker store subjects that are too long for it (ADR 39). */
-const { prefix: P, streams } = NAMES;
+const { prefix: P, streams, buckets } = NAMES;
 /** One more than a record of the store can say. */
 const LONG = 'x'.repeat(2 ** 16);
+const FITS = 'x'.repeat(14_000);
 const EMPTY = new Uint8Array();
 
 let world: World;
@@ -54,7 +55,7 @@ test.each([
     must(await world.agents.set(mallory.lifecycle, { write: ['open.>'], smallMessages: true }));
     const small = must(await world.agents.renew(mallory.lifecycle));
     const link = await world.link(small);
-    trace(link, to.replace('%', LONG.slice(200)));
+    trace(link, to.replace('%', FITS));
     await holds(stream, 1);
     trace(link, to.replace('%', LONG));
     await link.flush(5_000); // or is cut off; the broker may trace that, to as much as it has read
@@ -65,11 +66,38 @@ test.each([
   },
 );
 
+test('so do posts behind the heartbeats of its consumer, whose subject the broker makes three times as long', async () => {
+  const link = await world.link(
+    must(await world.agents.set(mallory.lifecycle, { smallMessages: true })),
+  );
+  const [stream, keys] = [`KV_${buckets.presence}`, `$KV.${buckets.presence}.>`];
+  const push = (to: string, group: string): Promise<unknown> => {
+    const beating = { durable_name: 'x', ack_policy: 'none', idle_heartbeat: 1e8 };
+    const config = { ...beating, filter_subject: keys, deliver_subject: to, deliver_group: group };
+    const body = Buffer.from(JSON.stringify({ stream_name: stream, config }), 'latin1');
+    return link.nc.request(`$JS.API.CONSUMER.CREATE.${stream}.x.${keys}`, body, {
+      timeout: 30_000,
+    });
+  };
+  // With another group the broker forgets to stop watching the first subject for a listener.
+  const own = `${link.inboxPrefix}.first`;
+  await push(own, '');
+  await push(own, 'group');
+  // No UTF-8: each of these bytes is replaced by three.
+  await push(`${P}.chat.a.${'\xff'.repeat(link.maxPayload - 300)}.open`, 'group');
+  link.nc.subscribe(own);
+  await eventually(async () => (await storedIn(streams.chat)) > 0);
+  await link.close();
+  const seq = await poster.post('team', 'behind');
+  await world.restartBroker();
+  expect(await storedIn(streams.chat)).toBeGreaterThanOrEqual(seq);
+});
+
 test('our client refuses what is too large for its agent, stays connected, and receives any', async () => {
   const small = must(await world.agents.set(bob.lifecycle, { smallMessages: true }));
   const member = await world.member(small);
   expect(await member.post('team', LONG)).toMatchObject({ kind: 'refused', reason: 'too-large' });
-  must(await member.post('team', LONG.slice(8_000)));
+  must(await member.post('team', FITS));
   must(await (await world.member(mallory)).direct(bob.lifecycle, LONG.repeat(15)));
   expect((await member.receive({ waitMs: 30_000 })).items).toHaveLength(1);
 });

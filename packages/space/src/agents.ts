@@ -1,7 +1,6 @@
 import {
   type DurableConfig,
   isActor,
-  isChannel,
   isOwner,
   Plane3Error,
   type Principal,
@@ -35,19 +34,18 @@ export interface AgentRequest extends Principal {
   readonly role?: string;
   /** What mentions call it; default the actor. Kept in lower case. */
   readonly name?: string;
-  /** It sends no message above 64 KiB: only so is a wildcard in `write` safe. It receives any. */
+  /** It sends no message above 16 KiB. Without that it can damage the broker's store. */
   readonly smallMessages?: boolean;
 }
 
 /** What is not named stays. */
 export type RightsChange = Partial<Pick<AgentRequest, 'read' | 'write' | 'smallMessages'>>;
 
-/** No header in so many names a subject that is too long for a record of the broker's store (ADR 39). */
-export const SMALL_MESSAGE_BYTES_MAX = 65_536;
-
-/** Whether it could have such a subject stored among the posts. */
-export const canDamagePosts = (row: AgentRow): boolean =>
-  row.smallMessages !== true && !row.allowPublish.every(isChannel);
+/**
+ * In so many no subject can be named that is too long for a record of the broker's store, 65,535 bytes,
+ * although the broker makes three of each byte that is no UTF-8 (ADR 39).
+ */
+export const SMALL_MESSAGE_BYTES_MAX = 16_384;
 
 /** @throws Plane3Error `settings-invalid` before anything is written */
 export function checkedRequest(request: AgentRequest): AgentRequest {

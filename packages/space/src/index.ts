@@ -1,7 +1,6 @@
 export {
   type AgentRequest,
   type AgentRow,
-  canDamagePosts,
   fixedDifferences,
   type RightsChange,
 } from './agents.ts';

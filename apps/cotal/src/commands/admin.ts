@@ -23,7 +23,7 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
     c
       .option('--read <channels>', 'channels or patterns it may read, comma separated', list)
       .option('--write <channels>', 'channels or patterns it may post to', list)
-      .option('--small-messages', 'it sends 64 KiB at most: makes a wildcard in --write safe')
+      .option('--small-messages', 'it sends 16 KiB at most: for an agent that is not trusted')
       .option('--no-small-messages', 'it sends as much as the broker takes');
   rights(verb(agent, 'add <name>', 'a principal: lifecycle, rights, durables, credential'))
     .option('--role <role>', 'answers anycasts to this role')
