@@ -1,9 +1,10 @@
 import { JetStreamApi, type Link } from '@plane3/link';
-import { directSubject } from '@plane3/protocol';
+import { bucketStream, bucketSubject, directSubject } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
+import { writeRaw } from './forging.ts';
 import { must, NAMES, World } from './world.ts';
 
 /** Mallory has the broker store subjects that are too long for it (ADR 39). */
@@ -30,16 +31,12 @@ const toItself = (): string => directSubject(P, mallory.lifecycle, mallory.lifec
 /** A trace that is compressed has a header, and with one the record does not fit its checksum. */
 function trace(link: Link, to: string): void {
   const block = `NATS/1.0\r\nNats-Trace-Dest: ${to}\r\nNats-Trace-Only: true\r\nAccept-Encoding: gzip\r\n\r\n`;
-  const { protocol } = link.nc as unknown as { protocol: { sendCommand(text: string): void } };
-  protocol.sendCommand(`HPUB ${toItself()} ${block.length} ${block.length}\r\n${block}\r\n`);
+  writeRaw(link, `HPUB ${toItself()} ${block.length} ${block.length}\r\n${block}\r\n`);
 }
 
 async function storedIn(stream: string): Promise<number> {
   const api = new JetStreamApi(await world.links.get('provisioner'));
-  const info = await eventually(async () => {
-    const o = await api.streamInfo(stream);
-    return o.kind === 'done' ? o.value : undefined;
-  });
+  const info = await eventually(async () => must(await api.streamInfo(stream)));
   return info.state.messages;
 }
 const holds = (stream: string, messages: number): Promise<unknown> =>
@@ -70,7 +67,7 @@ test('so do posts behind the heartbeats of its consumer, whose subject the broke
   const link = await world.link(
     must(await world.agents.set(mallory.lifecycle, { smallMessages: true })),
   );
-  const [stream, keys] = [`KV_${buckets.presence}`, `$KV.${buckets.presence}.>`];
+  const [stream, keys] = [bucketStream(buckets.presence), bucketSubject(buckets.presence, '>')];
   const push = (to: string, group: string): Promise<unknown> => {
     const beating = { durable_name: 'x', ack_policy: 'none', idle_heartbeat: 1e8 };
     const config = { ...beating, filter_subject: keys, deliver_subject: to, deliver_group: group };
