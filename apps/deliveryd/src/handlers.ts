@@ -259,7 +259,7 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
       const one = members.findLast((m) => p.rights.isLive(m)) ?? members.at(-1);
       if (a.entriesMax === undefined || one === undefined) return yes(answer);
       if (a.member === undefined) return no('bad-request', 'whose entries?');
-      const listed = await pendingEntries(p, one, a.after ?? 0, a.entriesMax);
+      const listed = await pendingEntries(p.reader, one, a.after ?? 0, a.entriesMax);
       if (listed.kind !== 'done') return no('unavailable', 'the entries cannot be read');
       return yes({ ...answer, ...listed.value });
     },

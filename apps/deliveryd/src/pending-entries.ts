@@ -1,29 +1,27 @@
 import type { PendingEntry } from '@plane3/endpoint';
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
-import type { EntryStore, Reader } from '@plane3/reader';
+import type { Reader } from '@plane3/reader';
 
 /** Of the bodies that are read to list their sizes. */
 const PAGE_BYTES_MAX = 4 << 20;
 
 /** What waits for one member, entry by entry and without content; consumes nothing. */
 export async function pendingEntries(
-  o: { readonly entries: Pick<EntryStore, 'read'>; readonly reader: Reader },
+  reader: Reader,
   member: LifecycleKey,
   after: number,
   max: number,
 ): Promise<Outcome<{ readonly entries: PendingEntry[]; readonly next?: number }>> {
-  const page = await o.entries.read(member, after + 1, { entries: max, bytes: PAGE_BYTES_MAX });
+  const page = await reader.entriesOf(member, after + 1, { entries: max, bytes: PAGE_BYTES_MAX });
   if (page.kind !== 'done') return unknown('the store did not answer');
   const entries: PendingEntry[] = [];
-  for (const e of page.value.entries) {
-    const state = o.reader.stateOf(e);
-    if (state === undefined) return unknown('the reader does not serve');
+  for (const { state, ...e } of page.value.entries) {
     entries.push({
       entry: e.entryId,
       channel: e.channel,
       seq: e.entry.seq,
       from: e.from,
-      bytes: e.body.length,
+      bytes: e.bytes,
       storedAt: e.storedAt,
       state: state.kind,
       attempts: 'attempts' in state ? (state.attempts ?? 0) : 0,

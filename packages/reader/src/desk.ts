@@ -1,7 +1,7 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import { SeqsByMember } from './by-member.ts';
 import type { Counters } from './counters.ts';
-import type { EntryFacts, Event, Judge, MemberState } from './model.ts';
+import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
 import type { ReaderSettings } from './settings.ts';
 
@@ -56,8 +56,21 @@ interface KnownCharges {
   get(facts: EntryFacts): Charge | undefined;
   /** That copy ended by its member's refusal: it is charged already. */
   isRefused(copy: { member: LifecycleKey; entryId: string; copySeq: number }): boolean;
-  /** The entry is out of the store. */
-  forget(member: LifecycleKey, entryId: string): void;
+}
+
+/** Entries on their way out of the store. */
+interface KnownDepartures {
+  /** `undefined`: it stays, or it is gone and forgotten. */
+  causeOf(storeSeq: number): LeaveCause | undefined;
+  /** Of each page under way: what of its member has left the store since it was asked for. */
+  readonly watches: Set<Watch>;
+  /** The entry is out of the store, whoever took it out. */
+  left(facts: EntryFacts): void;
+}
+
+export interface Watch {
+  readonly member: LifecycleKey;
+  readonly leftSeqs: Set<number>;
 }
 
 /** What the parts of one term of the reader share. A term ends once and never begins again. */
@@ -68,6 +81,7 @@ export interface Term {
   readonly incarnation: string;
   readonly desks: Map<LifecycleKey, Desk>;
   readonly charges: KnownCharges;
+  readonly leaver: KnownDepartures;
   /** The last disposal of each member that reads its store; the next one waits for it. */
   readonly disposals: Map<LifecycleKey, Promise<unknown>>;
   readonly judge: Judge;

@@ -87,5 +87,5 @@ export {
   type ReaderSettings,
   settingsOf,
 } from './settings.ts';
-export type { Disposing, EntryState, PendingCounts } from './walking.ts';
+export type { Disposing, EntryList, EntryState, PageMax, PendingCounts } from './walking.ts';
 export { factsOf } from './window.ts';

@@ -4,8 +4,8 @@ import { SeqsByMember } from './by-member.ts';
 import type { Charges } from './charges.ts';
 import { Cleaner } from './cleaning.ts';
 import { add } from './counters.ts';
-import { type Desk, pause, type Term } from './desk.ts';
-import type { EntryFacts } from './model.ts';
+import { type Desk, pause, type Term, type Watch } from './desk.ts';
+import type { EntryFacts, LeaveCause } from './model.ts';
 import type { Disposal } from './release-policy.ts';
 import { type Departure, Remover } from './removing.ts';
 
@@ -22,6 +22,7 @@ interface Parked {
  * start removes.
  */
 export class Leaver {
+  readonly watches = new Set<Watch>();
   readonly #term: Term;
   /** Not yet allowed, or not answered: asked again when the cursor moves and at each sweep. */
   readonly #parked = new Map<number, Parked>();
@@ -67,9 +68,13 @@ export class Leaver {
     return storeSeqs.flatMap((storeSeq) => this.#known.get(storeSeq) ?? []);
   }
 
+  causeOf(storeSeq: number): LeaveCause | undefined {
+    return this.#known.get(storeSeq)?.cause;
+  }
+
   /** Why the entry is being disposed of: whatever the facts say, it is released no more. */
   disposalOf(storeSeq: number): Disposal | undefined {
-    const cause = this.#known.get(storeSeq)?.cause;
+    const cause = this.causeOf(storeSeq);
     return cause === 'confirmed' || cause === 'dead-letter' ? undefined : cause;
   }
 
@@ -153,13 +158,20 @@ export class Leaver {
     if (gone) ports.progress.removed?.(d.facts, d.cause);
     if (gone && d.cause === 'confirmed') counters.confirmed++;
     else if (gone && d.cause !== 'dead-letter') add(counters.disposed, d.cause);
-    this.#charges.forget(entry.member, d.facts.entryId);
     const desk = this.#deskOf(entry.member);
-    if (desk !== undefined) {
-      this.#term.tell(desk, { kind: 'left', storeSeq, entryId: d.facts.entryId });
-      if (d.copySeq !== undefined) this.dropCopy(desk, d.copySeq);
-    } else if (d.copySeq !== undefined) void ports.handOver.removeCopy(d.copySeq);
+    this.left(d.facts);
+    if (d.copySeq !== undefined) {
+      if (desk === undefined) void ports.handOver.removeCopy(d.copySeq);
+      else this.dropCopy(desk, d.copySeq);
+    }
     this.onGone();
+  }
+
+  left({ entry: { member }, entryId, storeSeq }: EntryFacts): void {
+    for (const watch of this.watches) if (watch.member === member) watch.leftSeqs.add(storeSeq);
+    this.#charges.forget(member, entryId);
+    const desk = this.#deskOf(member);
+    if (desk !== undefined) this.#term.tell(desk, { kind: 'left', storeSeq, entryId });
   }
 
   #deskOf(member: LifecycleKey): Desk | undefined {

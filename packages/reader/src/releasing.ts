@@ -19,16 +19,22 @@ export type Released =
   /** The release rule does not allow it, or it is on its way out. No command changes that. */
   | { readonly kind: 'kept-back'; readonly state: EntryState };
 
+interface Found {
+  readonly facts: EntryFacts;
+  /** As it was found: a moment later it may be gone. */
+  readonly state: EntryState;
+}
+
 /** The first entry of the member that fits. */
 export async function findEntry(
   term: Term,
   member: LifecycleKey,
   fits: (e: EntryFacts) => boolean,
-): Promise<Outcome<EntryFacts | undefined, StoreRefusal>> {
-  let found: EntryFacts | undefined;
+): Promise<Outcome<Found | undefined, StoreRefusal>> {
+  let found: Found | undefined;
   const walked = await walk(term, member, (e) => {
     if (!fits(e)) return 'go-on';
-    found = factsOf(e);
+    found = { facts: factsOf(e), state: stateOf(term, e) };
     return 'stop';
   });
   return walked.kind === 'done' ? done(found) : walked;
@@ -47,9 +53,8 @@ export async function release(
   const deadlineMs = term.nowMs() + waitMs;
   const found = await findEntry(term, member, (e) => e.entryId === entryId);
   if (found.kind !== 'done') return found;
-  const facts = found.value;
-  if (facts === undefined) return done({ kind: 'not-found' });
-  const state = stateOf(term, facts);
+  if (found.value === undefined) return done({ kind: 'not-found' });
+  const { facts, state } = found.value;
   const isOut = state.kind === 'disposing' || state.kind === 'dead-lettered';
   if (isOut || term.judge(facts).kind !== 'allow') return done({ kind: 'kept-back', state });
   if (state.kind === 'confirmed') return done({ kind: 'confirmed' });

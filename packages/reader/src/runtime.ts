@@ -16,8 +16,11 @@ import {
   countPending,
   type Disposing,
   disposeOf,
+  type EntryList,
   type EntryState,
   isMeant,
+  listEntries,
+  type PageMax,
   type PendingCounts,
   stateOf,
 } from './walking.ts';
@@ -332,6 +335,16 @@ export class Reader {
     return term === undefined ? refused('not-started') : countPending(term, member);
   }
 
+  /** One page of its entries from that store sequence on; consumes nothing. */
+  async entriesOf(
+    member: LifecycleKey,
+    fromSeq: number,
+    max: PageMax,
+  ): Promise<Outcome<EntryList, ReaderRefusal>> {
+    const term = this.#serving();
+    return term === undefined ? refused('not-started') : listEntries(term, member, fromSeq, max);
+  }
+
   /** Why the first entry that fits is where it is; `undefined`: the member's store has none. */
   async explain(
     member: LifecycleKey,
@@ -341,12 +354,10 @@ export class Reader {
     if (term === undefined) return refused('not-started');
     const found = await findEntry(term, member, fits);
     if (found.kind !== 'done') return found;
-    const facts = found.value;
-    if (facts === undefined) return done(undefined);
-    return done({ facts, state: stateOf(term, facts), verdict: term.judge(facts) });
+    return done(found.value && { ...found.value, verdict: term.judge(found.value.facts) });
   }
 
-  /** What is the matter with an entry that was just read from the store; `undefined`: not serving. */
+  /** What is the matter with an entry that is still in the store; `undefined`: not serving. */
   stateOf(entry: EntryFacts): EntryState | undefined {
     const term = this.#serving();
     return term && stateOf(term, entry);

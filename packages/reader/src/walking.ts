@@ -3,7 +3,7 @@ import { add } from './counters.ts';
 import { pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, StoredEntry } from './model.ts';
-import type { StoreRefusal } from './ports.ts';
+import type { StorePage, StoreRefusal } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
 import { factsOf, isFull } from './window.ts';
 
@@ -11,6 +11,55 @@ import { factsOf, isFull } from './window.ts';
 const PAGES_MAX = 100_000;
 /** Removals of one disposal that are open together. */
 const REMOVALS_OPEN = 32;
+
+export interface PageMax {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+/**
+ * What `look` makes of a page without the entries that left the store while it was under way.
+ * Nothing is known of those any more, so they would look as if they waited.
+ */
+async function lookAtPage<T>(
+  term: Term,
+  member: LifecycleKey,
+  fromSeq: number,
+  max: PageMax,
+  look: (page: StorePage) => T,
+): Promise<Outcome<T, StoreRefusal>> {
+  const watch = { member, leftSeqs: new Set<number>() };
+  term.leaver.watches.add(watch);
+  try {
+    const o = await term.ports.store.read(member, fromSeq, max);
+    if (term.ended) return unknown('the term has ended');
+    if (o.kind !== 'done') return o;
+    const entries = o.value.entries.filter((e) => !watch.leftSeqs.has(e.storeSeq));
+    return done(look({ ...o.value, entries }));
+  } finally {
+    term.leaver.watches.delete(watch);
+  }
+}
+
+/** Entries without their content, each with the size of its body and its state. */
+export interface EntryList extends Pick<StorePage, 'nextSeq' | 'complete'> {
+  readonly entries: readonly (EntryFacts & {
+    readonly bytes: number;
+    readonly state: EntryState;
+  })[];
+}
+
+export const listEntries = (
+  term: Term,
+  member: LifecycleKey,
+  fromSeq: number,
+  max: PageMax,
+): Promise<Outcome<EntryList, StoreRefusal>> =>
+  lookAtPage(term, member, fromSeq, max, ({ entries, nextSeq, complete }) => ({
+    entries: entries.map((e) => ({ ...factsOf(e), bytes: e.body.length, state: stateOf(term, e) })),
+    nextSeq,
+    complete,
+  }));
 
 /** Visits every entry of a member in store order, page by page: memory holds one page. */
 export async function walk(
@@ -20,15 +69,18 @@ export async function walk(
   onPage: () => Promise<void> = () => Promise.resolve(),
 ): Promise<Outcome<void, StoreRefusal>> {
   const { pageEntries, pageBytes, retractWaitMs } = term.settings;
+  const max = { entries: pageEntries, bytes: pageBytes };
   let from = 1;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const deadlineMs = term.nowMs() + retractWaitMs;
-    const o = await untilAnswered(term, deadlineMs, () =>
-      term.ports.store.read(member, from, { entries: pageEntries, bytes: pageBytes }),
+    const o = await untilAnswered(term, term.nowMs() + retractWaitMs, () =>
+      lookAtPage(term, member, from, max, ({ entries, complete, nextSeq }) => ({
+        isStopped: entries.some((e) => visit(e) === 'stop'),
+        complete,
+        nextSeq,
+      })),
     );
-    if (term.ended) return unknown('the term has ended');
     if (o.kind !== 'done') return o;
-    for (const e of o.value.entries) if (visit(e) === 'stop') return done(undefined);
+    if (o.value.isStopped) return done(undefined);
     await onPage();
     if (o.value.complete) return done(undefined);
     from = o.value.nextSeq;
@@ -101,11 +153,11 @@ export function stateOf(term: Term, e: EntryFacts): EntryState {
   const desk = term.desks.get(e.entry.member);
   const held = desk?.state.held.get(e.storeSeq);
   const charge = term.charges.get(e);
-  if (held?.state === 'leaving') {
-    if (held.cause === 'confirmed') return { kind: 'confirmed' };
-    if (held.cause !== 'dead-letter') return { kind: 'disposing', reason: held.cause };
-  }
-  if (charge?.condemned === true || held?.state === 'leaving')
+  // A member that is away has no machine.
+  const cause = held?.state === 'leaving' ? held.cause : term.leaver.causeOf(e.storeSeq);
+  if (cause === 'confirmed') return { kind: 'confirmed' };
+  if (cause !== undefined && cause !== 'dead-letter') return { kind: 'disposing', reason: cause };
+  if (charge?.condemned === true || cause === 'dead-letter')
     return {
       kind: 'dead-lettered',
       reason: charge?.reason ?? 'refused',
@@ -225,9 +277,6 @@ async function removeOne(
     add(term.counters.disposed, reason);
     term.ports.progress.removed?.(facts, reason);
   }
-  term.charges.forget(facts.entry.member, facts.entryId);
-  const desk = term.desks.get(facts.entry.member);
-  if (desk !== undefined)
-    term.tell(desk, { kind: 'left', storeSeq: facts.storeSeq, entryId: facts.entryId });
+  term.leaver.left(facts);
   return o;
 }
