@@ -24,6 +24,8 @@ const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
+/** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
+const END_KNOWN_MS = 1_000;
 
 /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
@@ -38,7 +40,7 @@ export class JetStreamApi implements ReplySink<Settle> {
   readonly #privateHead: string;
   readonly #timeoutMs: number;
   /** Last sequences that `consumerBringBack` has seen, by stream: a thousand idle consumers cost one call. */
-  readonly #ends = new Map<string, number>();
+  readonly #ends = new Map<string, { readonly seq: number; readonly untilMs: number }>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
     this.#replies = repliesOf(link);
@@ -189,13 +191,16 @@ export class JetStreamApi implements ReplySink<Settle> {
     before: () => Promise<boolean> = async () => true,
   ): Promise<Outcome<boolean, ApiRefusal>> {
     const seq = config.opt_start_seq ?? 1;
-    const within = Math.max(seq - 1, this.#ends.get(stream) ?? 0);
+    const end = this.#ends.get(stream);
+    const isKnown = end !== undefined && performance.now() < end.untilMs;
+    const within = Math.max(seq - 1, isKnown ? end.seq : 0);
     // A move sets its own count back, too.
     if (delivered.consumer_seq > 0 || delivered.stream_seq <= within) return done(false);
     const now = await this.streamInfo(stream);
     if (now.kind !== 'done') return now;
-    this.#ends.set(stream, now.value.state.last_seq);
-    if (delivered.stream_seq <= now.value.state.last_seq) return done(false);
+    const lastSeq = now.value.state.last_seq;
+    this.#ends.set(stream, { seq: lastSeq, untilMs: performance.now() + END_KNOWN_MS });
+    if (delivered.stream_seq <= lastSeq) return done(false);
     if (!(await before())) return unknown('not to be brought back yet');
     const reset = await this.call(`CONSUMER.RESET.${stream}.${name}`, { seq });
     return reset.kind === 'done' ? done(true) : reset;

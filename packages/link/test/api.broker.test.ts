@@ -201,3 +201,20 @@ test('calls work again after the broker came back', async () => {
   await eventually(() => l.connected && l.generation === 2);
   expect(found(await api.lastOf('S', 's.a'))?.seq).toBe(1);
 });
+
+test('a consumer behind the end of a stream that was made anew is brought back, too', async () => {
+  const { l, api } = await withMessages(['s.a', 's.a', 's.a', 's.a']);
+  const config = { durable_name: 'c', ack_policy: AckPolicy.Explicit };
+  const bringBack = async () =>
+    found(await api.consumerBringBack(found(await api.consumerInfo('S', 'c'))));
+  const moveTo = async (seq: number) => {
+    found(await api.consumerCreate('S', config));
+    found(await api.call('CONSUMER.RESET.S.c', { seq }));
+  };
+  await moveTo(100);
+  expect(await bringBack()).toBe(true);
+  found(await api.call('STREAM.DELETE.S'));
+  await createStream(l, 'S', { subjects: ['s.>'] });
+  await moveTo(3);
+  await expect.poll(bringBack).toBe(true);
+});
