@@ -67,7 +67,13 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     // Of two at once each would find none and make its own.
     const lock = await takeStartLock(`${mesh.paths.meshRecord}.agent.${actor}.lock`);
     try {
-      return proved(await agentsOf(mesh, links).add(request));
+      const added = await agentsOf(mesh, links).add(request);
+      if (added.kind === 'refused' && added.reason === 'already-exists')
+        throw new Plane3Error('already-exists', {
+          detail: `${added.detail}, with other settings`,
+          help: `rights and the size of messages are changed by: cotal agent set ${actor}`,
+        });
+      return proved(added);
     } finally {
       await lock.release();
     }

@@ -108,6 +108,7 @@ test('who adds an agent is told of small messages, and they hold until they are 
   const large = async () => (await mesh.run('post', 'w.a', 'x'.repeat(17_000), '--as', 'wil')).code;
   const remedy = 'agent set wil --small-messages';
   expect(await said('add', 'wil')).toContain(remedy);
+  expect(await said('add', 'wil', '--small-messages')).toContain('agent set wil');
   await mesh.ok(...remedy.split(' '));
   expect(await said('add', 'wil')).not.toContain(remedy);
   await mesh.ok('agent', 'set', 'wil', '--write', 'w.>');
