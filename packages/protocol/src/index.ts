@@ -90,6 +90,7 @@ export {
   shardNames,
   spaceNames,
 } from './names.ts';
+export { OneAtATime } from './one-at-a-time.ts';
 export {
   causeOf,
   done,

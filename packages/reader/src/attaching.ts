@@ -1,4 +1,11 @@
-import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
+import {
+  done,
+  type LifecycleKey,
+  OneAtATime,
+  type Outcome,
+  refused,
+  unknown,
+} from '@plane3/protocol';
 import type { Desk, Term } from './desk.ts';
 import type { HandOverMode, ModalHandOver } from './direct/modal.ts';
 import type { AttachmentNews, DirectPorts } from './ports.ts';
@@ -48,7 +55,7 @@ export class Attacher {
   readonly #term: Term;
   readonly #parts: AttacherParts;
   /** Changes of one member, one after the other. */
-  readonly #turns = new Map<LifecycleKey, Promise<unknown>>();
+  readonly #turns = new OneAtATime<LifecycleKey>();
 
   constructor(term: Term, parts: AttacherParts) {
     this.#term = term;
@@ -58,12 +65,12 @@ export class Attacher {
   attach(member: LifecycleKey, r: AttachRequest): Promise<Outcome<Attached, AttachRefusal>> {
     if (r.mode === 'direct' && !this.#parts.modes.hasDirect)
       return Promise.resolve(refused('unimplemented', 'no direct hand-over here'));
-    return this.#inTurn(member, () => this.#attach(member, r));
+    return this.#turns.run(member, () => this.#attach(member, r));
   }
 
   /** The member itself says good-bye: everything is taken back at once. Answers how much. */
   detach(member: LifecycleKey): Promise<Outcome<number, never>> {
-    return this.#inTurn(member, async () => {
+    return this.#turns.run(member, async () => {
       const desk = this.#term.desks.get(member);
       if (desk === undefined) return this.#parts.recaller.takeBack(member, () => true, 'detached');
       this.#term.tell(desk, { kind: 'detach', nowMs: this.#term.nowMs() });
@@ -143,19 +150,5 @@ export class Attacher {
     if (row !== undefined && row.retiredAt === undefined) return true;
     this.#term.counters.attachmentsIgnored++;
     return false;
-  }
-
-  #inTurn<T>(member: LifecycleKey, run: () => Promise<T>): Promise<T> {
-    const before = this.#turns.get(member) ?? Promise.resolve();
-    const mine = before.then(run, run);
-    const settled = mine.then(
-      () => undefined,
-      () => undefined,
-    );
-    this.#turns.set(member, settled);
-    void settled.then(() => {
-      if (this.#turns.get(member) === settled) this.#turns.delete(member);
-    });
-    return mine;
   }
 }

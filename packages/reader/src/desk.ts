@@ -1,4 +1,4 @@
-import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
+import { done, type LifecycleKey, type OneAtATime, type Outcome } from '@plane3/protocol';
 import { SeqsByMember } from './by-member.ts';
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
@@ -82,8 +82,8 @@ export interface Term {
   readonly desks: Map<LifecycleKey, Desk>;
   readonly charges: KnownCharges;
   readonly leaver: KnownDepartures;
-  /** The last disposal of each member that reads its store; the next one waits for it. */
-  readonly disposals: Map<LifecycleKey, Promise<unknown>>;
+  /** Who leaves many channels at once has its whole store read for each: never side by side. */
+  readonly disposals: OneAtATime<LifecycleKey>;
   readonly judge: Judge;
   /** Nothing may be written or answered any more. */
   readonly ended: boolean;

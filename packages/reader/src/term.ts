@@ -1,4 +1,4 @@
-import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
+import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
 import { adoptAll } from './adopting.ts';
 import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
@@ -66,7 +66,7 @@ export class ReaderTerm implements Term {
   readonly #reconciler: Reconciler;
   readonly #marker: Marker;
   readonly modes: ModalHandOver;
-  readonly disposals = new Map<LifecycleKey, Promise<unknown>>();
+  readonly disposals = new OneAtATime<LifecycleKey>();
   /** Generations being disposed of: refused whatever the registry still says. */
   readonly barred = new Map<(e: EntryFacts) => boolean, Disposal>();
   readonly #emit: (event: ReaderEvent) => void;

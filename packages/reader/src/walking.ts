@@ -236,7 +236,7 @@ export async function disposeOf(
     if (meant(e)) (mayLeave(e) ? page : early).push(factsOf(e));
     return failed === undefined ? 'go-on' : 'stop';
   };
-  const walked = await inTurn(term, d.member, () => walk(term, d.member, visit, flush));
+  const walked = await term.disposals.run(d.member, () => walk(term, d.member, visit, flush));
   await flush();
   if (failed !== undefined) return failed;
   if (walked.kind !== 'done') return walked;
@@ -251,18 +251,6 @@ export async function disposeOf(
   await flush();
   if (failed !== undefined) return failed;
   return isAll ? done(count) : unknown('fan-out has not passed all of them yet');
-}
-
-/** Who leaves many channels at once has its whole store read for each: never side by side. */
-async function inTurn<T>(term: Term, member: LifecycleKey, run: () => Promise<T>): Promise<T> {
-  const mine = (term.disposals.get(member) ?? Promise.resolve()).then(run);
-  const ended = mine.catch(() => {}); // whoever asked hears of it
-  term.disposals.set(member, ended);
-  try {
-    return await mine;
-  } finally {
-    if (term.disposals.get(member) === ended) term.disposals.delete(member);
-  }
 }
 
 async function removeOne(

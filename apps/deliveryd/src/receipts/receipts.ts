@@ -6,6 +6,7 @@ import {
   judgePost,
   type LifecycleKey,
   lifecycleKey,
+  OneAtATime,
   parseMemberSubject,
   principalId,
   type SpaceNames,
@@ -59,7 +60,8 @@ export class Receipts {
   readonly #p: ReceiptParts;
   readonly #book: ReceiptBook;
   readonly #looks = new Set<Look>();
-  readonly #turns = new Map<LifecycleKey, Promise<void>>();
+  /** Of one caller one after the other, so that its questions leave room for those of others. */
+  readonly #turns = new OneAtATime<LifecycleKey>();
 
   constructor(parts: ReceiptParts) {
     this.#p = parts;
@@ -114,24 +116,10 @@ export class Receipts {
       tally === undefined
         ? NOBODY
         : await c.stepAside(
-            this.#inTurn(caller, () => this.#look(tally, { incarnation, seq }, untilMs)),
+            this.#turns.run(caller, () => this.#look(tally, { incarnation, seq }, untilMs)),
           );
     if (shown === undefined) return no('resource-exhausted', 'too many ask; try again');
     return yes({ channel, seq, ...shown, asOf: Date.now() });
-  }
-
-  /** Of one caller one after the other, so that its questions leave room for those of others. */
-  #inTurn<T>(caller: LifecycleKey, look: () => Promise<T>): Promise<T> {
-    const answer = (this.#turns.get(caller) ?? Promise.resolve()).then(look);
-    const turn = answer.then(
-      () => {},
-      () => {},
-    );
-    this.#turns.set(caller, turn);
-    void turn.then(() => {
-      if (this.#turns.get(caller) === turn) this.#turns.delete(caller);
-    });
-    return answer;
   }
 
   async #look(
