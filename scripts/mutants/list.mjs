@@ -57,10 +57,10 @@ export const MUTANTS = [
   ...of('reader', 'removing.ts', [
     [
       'a purge takes what nobody was told of',
-      'Math.min(keptFrom(batch), proved)',
-      'keptFrom(batch)',
+      'Math.min(staysFrom, goingFrom, proved)',
+      'Math.min(staysFrom, goingFrom)',
     ],
-    ['a purge takes what is held', 'if (!waiting.has(storeSeq)) kept =', 'if (false) kept ='],
+    ['a purge takes what is held', 'if (waiting.has(storeSeq)) continue', 'if (true) continue'],
   ]),
   ...of('fan-out', 'decide.ts', [
     ['senders get their own posts', 'if (isOwn(member, post.from)) continue;', ''],

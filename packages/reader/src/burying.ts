@@ -2,7 +2,7 @@ import type { LifecycleKey } from '@plane3/protocol';
 import type { Charges } from './charges.ts';
 import { add } from './counters.ts';
 import { pause, repeatDelayMs, type Term } from './desk.ts';
-import type { StoredEntry } from './model.ts';
+import type { EntryFacts, StoredEntry } from './model.ts';
 import type { Charge } from './ports.ts';
 import { readEntry } from './reading.ts';
 import type { Departure } from './removing.ts';
@@ -40,7 +40,7 @@ export class Burier {
   readonly #full = new Set<LifecycleKey>();
   readonly #setAside = new Set<LifecycleKey>();
   readonly #reports = new Map<LifecycleKey, Record<string, number>>();
-  #open = 0;
+  readonly #running = new Set<EntryFacts>();
 
   constructor(term: Term, charges: Charges, depart: (d: Departure) => void) {
     this.#term = term;
@@ -51,6 +51,11 @@ export class Burier {
   /** Entries that are to become dead letters and are not stored as such yet. */
   get open(): number {
     return this.#burials.size;
+  }
+
+  /** Whether such an entry may have been read for its letter: that is stored even if it is gone by now. */
+  isAtWork(isMeant: (facts: EntryFacts) => boolean): boolean {
+    return [...this.#running].some(isMeant);
   }
 
   bury(departure: Departure): void {
@@ -69,13 +74,13 @@ export class Burier {
   }
 
   #next(): void {
-    while (this.#open < OPEN_MAX && !this.#term.ended) {
+    while (this.#running.size < OPEN_MAX && !this.#term.ended) {
       const at = this.#waiting.findIndex((b) => !this.#setAside.has(memberOf(b)));
       const [burial] = at < 0 ? [] : this.#waiting.splice(at, 1);
       if (burial === undefined) return;
-      this.#open++;
+      this.#running.add(burial.departure.facts);
       void this.#run(burial).then((departure) => {
-        this.#open--;
+        this.#running.delete(burial.departure.facts);
         if (departure === undefined || this.#term.ended) return;
         if (departure === 'no-room') this.#waitForRoom(burial);
         else {

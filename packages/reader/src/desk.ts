@@ -62,15 +62,8 @@ interface KnownCharges {
 interface KnownDepartures {
   /** `undefined`: it stays, or it is gone and forgotten. */
   causeOf(storeSeq: number): LeaveCause | undefined;
-  /** Of each page under way: what of its member has left the store since it was asked for. */
-  readonly watches: Set<Watch>;
-  /** The entry is out of the store, whoever took it out. */
-  left(facts: EntryFacts): void;
-}
-
-export interface Watch {
-  readonly member: LifecycleKey;
-  readonly leftSeqs: Set<number>;
+  /** While `run` goes on, `leftSeqs` gathers what of the member leaves the store. */
+  watching<T>(member: LifecycleKey, run: (leftSeqs: ReadonlySet<number>) => Promise<T>): Promise<T>;
 }
 
 /** What the parts of one term of the reader share. A term ends once and never begins again. */

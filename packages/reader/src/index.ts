@@ -88,4 +88,5 @@ export {
   settingsOf,
 } from './settings.ts';
 export type { Disposing, EntryList, EntryState, PageMax, PendingCounts } from './walking.ts';
+export { isMeant as isMeantBy } from './walking.ts';
 export { factsOf } from './window.ts';

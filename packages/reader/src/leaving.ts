@@ -4,7 +4,7 @@ import { SeqsByMember } from './by-member.ts';
 import type { Charges } from './charges.ts';
 import { Cleaner } from './cleaning.ts';
 import { add } from './counters.ts';
-import { type Desk, pause, type Term, type Watch } from './desk.ts';
+import { type Desk, pause, type Term } from './desk.ts';
 import type { EntryFacts, LeaveCause } from './model.ts';
 import type { Disposal } from './release-policy.ts';
 import { type Departure, Remover } from './removing.ts';
@@ -22,7 +22,6 @@ interface Parked {
  * start removes.
  */
 export class Leaver {
-  readonly watches = new Set<Watch>();
   readonly #term: Term;
   /** Not yet allowed, or not answered: asked again when the cursor moves and at each sweep. */
   readonly #parked = new Map<number, Parked>();
@@ -33,6 +32,9 @@ export class Leaver {
   /** Parked, waiting or under way. */
   readonly #known = new Map<number, Departure>();
   readonly #storeSeqs = new SeqsByMember();
+  /** Of those, what a disposal has taken out and counted already. */
+  readonly #counted = new Set<number>();
+  readonly #watches = new Set<{ readonly member: LifecycleKey; readonly leftSeqs: Set<number> }>();
   readonly #remover: Remover;
   readonly #burier: Burier;
   readonly #charges: Charges;
@@ -66,6 +68,23 @@ export class Leaver {
   of(member: LifecycleKey): Departure[] {
     const storeSeqs = [...this.#storeSeqs.of(member)];
     return storeSeqs.flatMap((storeSeq) => this.#known.get(storeSeq) ?? []);
+  }
+
+  isBurying(isMeant: (facts: EntryFacts) => boolean): boolean {
+    return this.#burier.isAtWork(isMeant);
+  }
+
+  async watching<T>(
+    member: LifecycleKey,
+    run: (leftSeqs: ReadonlySet<number>) => Promise<T>,
+  ): Promise<T> {
+    const watch = { member, leftSeqs: new Set<number>() };
+    this.#watches.add(watch);
+    try {
+      return await run(watch.leftSeqs);
+    } finally {
+      this.#watches.delete(watch);
+    }
   }
 
   causeOf(storeSeq: number): LeaveCause | undefined {
@@ -150,16 +169,27 @@ export class Leaver {
     return answers.every((o) => o.kind === 'done');
   }
 
+  /**
+   * A disposal has removed the entry itself (`gone`), or found it removed. Answers whether it counts as
+   * disposed of: what its member had confirmed stays confirmed.
+   */
+  takenOut(facts: EntryFacts, reason: Disposal, gone: boolean): boolean {
+    const cause = this.causeOf(facts.storeSeq);
+    if (gone) this.#count(facts, cause === 'confirmed' ? cause : reason);
+    if (gone && cause !== undefined) this.#counted.add(facts.storeSeq);
+    this.#left(facts);
+    return gone && cause !== 'confirmed';
+  }
+
   #gone(d: Departure, gone: boolean): void {
-    const { ports, counters } = this.#term;
+    const { ports } = this.#term;
     const { storeSeq, entry } = d.facts;
     this.#known.delete(storeSeq);
     this.#storeSeqs.delete(entry.member, storeSeq);
-    if (gone) ports.progress.removed?.(d.facts, d.cause);
-    if (gone && d.cause === 'confirmed') counters.confirmed++;
-    else if (gone && d.cause !== 'dead-letter') add(counters.disposed, d.cause);
+    const isCounted = this.#counted.delete(storeSeq);
+    if (gone && !isCounted) this.#count(d.facts, d.cause);
     const desk = this.#deskOf(entry.member);
-    this.left(d.facts);
+    this.#left(d.facts);
     if (d.copySeq !== undefined) {
       if (desk === undefined) void ports.handOver.removeCopy(d.copySeq);
       else this.dropCopy(desk, d.copySeq);
@@ -167,8 +197,15 @@ export class Leaver {
     this.onGone();
   }
 
-  left({ entry: { member }, entryId, storeSeq }: EntryFacts): void {
-    for (const watch of this.watches) if (watch.member === member) watch.leftSeqs.add(storeSeq);
+  #count(facts: EntryFacts, cause: LeaveCause): void {
+    const { ports, counters } = this.#term;
+    ports.progress.removed?.(facts, cause);
+    if (cause === 'confirmed') counters.confirmed++;
+    else if (cause !== 'dead-letter') add(counters.disposed, cause);
+  }
+
+  #left({ entry: { member }, entryId, storeSeq }: EntryFacts): void {
+    for (const watch of this.#watches) if (watch.member === member) watch.leftSeqs.add(storeSeq);
     this.#charges.forget(member, entryId);
     const desk = this.#deskOf(member);
     if (desk !== undefined) this.#term.tell(desk, { kind: 'left', storeSeq, entryId });

@@ -61,12 +61,16 @@ export async function release(
   const desk = term.desks.get(member);
   if (desk?.state.attachment !== 'attached') return done({ kind: 'absent' });
   const before = state.kind === 'handed-over' ? state.handOver : 0;
-  if (before > 0)
-    await recaller.recall(desk, (e) => e.storeSeq === facts.storeSeq, 'asked', waitMs);
-  term.tell(desk, { kind: 'release', facts });
-  const look = (s: MemberState): Released | undefined =>
-    outcomeOf(s.held.get(facts.storeSeq), before);
-  return done((await untilSeen(term, desk, look, deadlineMs)) ?? { kind: 'waits' });
+  return term.leaver.watching(member, async (leftSeqs) => {
+    if (before > 0)
+      await recaller.recall(desk, (e) => e.storeSeq === facts.storeSeq, 'asked', waitMs);
+    term.tell(desk, { kind: 'release', facts });
+    const look = (s: MemberState): Released | undefined =>
+      leftSeqs.has(facts.storeSeq)
+        ? { kind: 'not-found' }
+        : outcomeOf(s.held.get(facts.storeSeq), before);
+    return done((await untilSeen(term, desk, look, deadlineMs)) ?? { kind: 'waits' });
+  });
 }
 
 function outcomeOf(held: Held | undefined, before: number): Released | undefined {

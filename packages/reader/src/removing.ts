@@ -31,7 +31,7 @@ interface Batch {
 const COLLECT_STORED_MS = 100;
 /** So many of one member go at once, however short they have waited. */
 const COLLECT_MAX = 64;
-/** What no purge may take, because fan-out does not vouch for all below it yet, goes alone after this. */
+/** What no purge may take yet, for want of fan-out's word or of an answer, goes alone after this. */
 const ALONE_AFTER_MS = 500;
 
 /**
@@ -47,6 +47,8 @@ export class Remover {
   readonly #told: Removed;
   readonly #batches = new Map<Desk, Batch>();
   readonly #alone = new Fifo<Departure>();
+  /** Sequences of those, until their removal is answered. */
+  readonly #goingAlone = new Set<number>();
   #open = 0;
   #ticking = false;
   #isLast = false;
@@ -108,12 +110,15 @@ export class Remover {
     if (batch.purging || batch.waiting.size === 0 || this.#term.ended) return;
     const { member } = batch.desk;
     const proved = this.#term.ports.progress.storedBelow?.(member) ?? 0;
-    const bound = Math.min(keptFrom(batch), proved);
+    const { staysFrom, goingFrom } = keptOf(batch, this.#goingAlone);
+    const bound = Math.min(staysFrom, goingFrom, proved);
     const below: Departure[] = [];
     for (const { departure } of batch.waiting.values())
       if (departure.facts.storeSeq < bound) below.push(departure);
     const purges = below.length >= this.#term.settings.purgeFrom;
-    this.#sendAlone(batch, purges ? bound : 0, proved);
+    // Sent alone for lying behind one that goes alone, each would send the next ones alone.
+    const mayBePurged = (seq: number) => seq >= proved || (seq > goingFrom && seq < staysFrom);
+    this.#sendAlone(batch, purges ? bound : 0, mayBePurged);
     if (!purges) return;
     batch.purging = true;
     void this.#purge(batch, below).then(() => {
@@ -144,7 +149,7 @@ export class Remover {
   }
 
   /** Too few for a purge, or above something that stays: who waited for that would hold its member up. */
-  #sendAlone(batch: Batch, purgedBelow: number, proved: number): void {
+  #sendAlone(batch: Batch, purgedBelow: number, mayBePurged: (storeSeq: number) => boolean): void {
     const nowMs = this.#term.nowMs();
     const directMs = this.#term.settings.collectMs;
     const storedMs = Math.max(COLLECT_STORED_MS, directMs);
@@ -152,7 +157,7 @@ export class Remover {
       const { storeSeq } = departure.facts;
       if (storeSeq < purgedBelow) continue;
       const collectMs = departure.copySeq === undefined ? directMs : storedMs;
-      const waitMs = storeSeq < proved ? collectMs : ALONE_AFTER_MS;
+      const waitMs = mayBePurged(storeSeq) ? ALONE_AFTER_MS : collectMs;
       if (!this.#isLast && nowMs - sinceMs < waitMs) continue;
       batch.waiting.delete(storeSeq);
       this.#removeAlone(departure);
@@ -160,6 +165,7 @@ export class Remover {
   }
 
   #removeAlone(d: Departure): void {
+    this.#goingAlone.add(d.facts.storeSeq);
     this.#alone.push(d);
     while (this.#open < this.#term.settings.removalsOpenMax) {
       const next = this.#alone.shift();
@@ -173,6 +179,7 @@ export class Remover {
     this.#open++;
     const o = await this.#term.ports.store.remove(d.facts.storeSeq);
     this.#open--;
+    this.#goingAlone.delete(d.facts.storeSeq);
     if (this.#term.ended) return;
     if (o.kind === 'done') this.#told.done(d, o.value || d.unanswered === true);
     else {
@@ -184,11 +191,26 @@ export class Remover {
   }
 }
 
-/** Everything of the member below this is gone or waits in the batch. */
-function keptFrom({ desk, waiting }: Batch): number {
+/**
+ * The first entry of the member that stays, and the first that is being removed alone. Everything below
+ * both is gone or waits in the batch.
+ */
+function keptOf(
+  { desk, waiting }: Batch,
+  goingAlone: ReadonlySet<number>,
+): { readonly staysFrom: number; readonly goingFrom: number } {
   const s: MemberState = desk.state;
-  if (desk.hasForeign) return 0;
-  let kept = Math.min(s.cursor, s.passedOverFrom ?? s.cursor, s.queue[0]?.storeSeq ?? s.cursor);
-  for (const storeSeq of s.held.keys()) if (!waiting.has(storeSeq)) kept = Math.min(kept, storeSeq);
-  return kept;
+  let goingFrom = Number.POSITIVE_INFINITY;
+  if (desk.hasForeign) return { staysFrom: 0, goingFrom };
+  let staysFrom = Math.min(
+    s.cursor,
+    s.passedOverFrom ?? s.cursor,
+    s.queue[0]?.storeSeq ?? s.cursor,
+  );
+  for (const storeSeq of s.held.keys()) {
+    if (waiting.has(storeSeq)) continue;
+    if (goingAlone.has(storeSeq)) goingFrom = Math.min(goingFrom, storeSeq);
+    else staysFrom = Math.min(staysFrom, storeSeq);
+  }
+  return { staysFrom, goingFrom };
 }

@@ -258,6 +258,7 @@ export class Reader {
     if (state.atEnd) return done(state.queue.length);
     const stored = await this.#ports.store.count(member);
     if (stored.kind !== 'done') return stored;
+    if (state.atEnd) return done(state.queue.length); // by now
     let known = state.held.size;
     for (const n of state.passedOver.values()) known += n;
     return done(Math.max(0, stored.value - known));
@@ -365,7 +366,7 @@ export class Reader {
 
   /** The release rule's answer for an entry, wherever it is. */
   judge(entry: EntryFacts): Verdict | undefined {
-    return this.#serving()?.judge(entry);
+    return this.#serving()?.judge({ ...entry, storeSeq: 0 }); // a dead letter's is of another stream
   }
 
   /** Hands one entry over now, or says what keeps it. Waits at most so long for it to be out. */

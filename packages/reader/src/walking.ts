@@ -21,24 +21,20 @@ export interface PageMax {
  * What `look` makes of a page without the entries that left the store while it was under way.
  * Nothing is known of those any more, so they would look as if they waited.
  */
-async function lookAtPage<T>(
+function lookAtPage<T>(
   term: Term,
   member: LifecycleKey,
   fromSeq: number,
   max: PageMax,
   look: (page: StorePage) => T,
 ): Promise<Outcome<T, StoreRefusal>> {
-  const watch = { member, leftSeqs: new Set<number>() };
-  term.leaver.watches.add(watch);
-  try {
+  return term.leaver.watching(member, async (leftSeqs) => {
     const o = await term.ports.store.read(member, fromSeq, max);
     if (term.ended) return unknown('the term has ended');
     if (o.kind !== 'done') return o;
-    const entries = o.value.entries.filter((e) => !watch.leftSeqs.has(e.storeSeq));
+    const entries = o.value.entries.filter((e) => !leftSeqs.has(e.storeSeq));
     return done(look({ ...o.value, entries }));
-  } finally {
-    term.leaver.watches.delete(watch);
-  }
+  });
 }
 
 /** Entries without their content, each with the size of its body and its state. */
@@ -192,6 +188,7 @@ export interface Disposing {
   readonly reason: Disposal;
 }
 
+/** Whether the disposal is of that entry. */
 export const isMeant =
   (d: Disposing) =>
   (e: EntryFacts): boolean =>
@@ -225,7 +222,7 @@ export async function disposeOf(
     page = [];
     for (let i = 0; i < now.length && failed === undefined; i += REMOVALS_OPEN) {
       const some = now.slice(i, i + REMOVALS_OPEN);
-      const answers = await Promise.all(some.map((f) => removeOne(term, f, d.reason)));
+      const answers = await Promise.all(some.map((f) => removeOne(term, leaver, f, d.reason)));
       for (const o of answers) {
         if (o.kind === 'done') count += o.value ? 1 : 0;
         else failed = o;
@@ -240,31 +237,37 @@ export async function disposeOf(
   await flush();
   if (failed !== undefined) return failed;
   if (walked.kind !== 'done') return walked;
-  for (let n = 0; !isKnownToAll && !early.every(mayLeave); n++) {
-    if (term.ended || term.nowMs() >= deadlineMs) break;
-    await pause(term, repeatDelayMs(Math.min(n, 2)));
-  }
+  await until(term, deadlineMs, () => isKnownToAll || early.every(mayLeave));
   for (const facts of early)
     if (mayLeave(facts)) page.push(facts);
     else if (leaver.leave({ facts, cause: d.reason, copySeq: undefined }) && isKnownToAll) count++;
   const isAll = isKnownToAll || page.length === early.length;
   await flush();
   if (failed !== undefined) return failed;
-  return isAll ? done(count) : unknown('fan-out has not passed all of them yet');
+  if (!isAll) return unknown('fan-out has not passed all of them yet');
+  // Who asked may look at the dead letters next: none of these may be added behind that.
+  const isBuried = await until(term, deadlineMs, () => isKnownToAll || !leaver.isBurying(meant));
+  return isBuried ? done(count) : unknown('one of them is just becoming a dead letter');
 }
 
+/** Whether it came to hold in time. */
+async function until(term: Term, deadlineMs: number, holds: () => boolean): Promise<boolean> {
+  for (let n = 0; !holds(); n++) {
+    if (term.ended || term.nowMs() >= deadlineMs) return false;
+    await pause(term, repeatDelayMs(Math.min(n, 2)));
+  }
+  return true;
+}
+
+/** Whether it counts as disposed of. */
 async function removeOne(
   term: Term,
+  leaver: Leaver,
   facts: EntryFacts,
   reason: Disposal,
 ): Promise<Outcome<boolean, StoreRefusal>> {
   const deadlineMs = term.nowMs() + term.settings.disposeWaitMs;
   const o = await untilAnswered(term, deadlineMs, () => term.ports.store.remove(facts.storeSeq));
   if (o.kind !== 'done' || term.ended) return o;
-  if (o.value) {
-    add(term.counters.disposed, reason);
-    term.ports.progress.removed?.(facts, reason);
-  }
-  term.leaver.left(facts);
-  return o;
+  return done(leaver.takenOut(facts, reason, o.value));
 }
