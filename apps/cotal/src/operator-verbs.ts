@@ -90,7 +90,10 @@ export async function pendingEntries(mesh: MeshContext, name: string): Promise<v
   const member = localAgent(name);
   const found: PendingEntry[] = [];
   let asOf = 0;
-  for (let after: number | undefined = 0; after !== undefined && found.length < ENTRIES_MAX; ) {
+  for (
+    let after: number | string | undefined = 0;
+    after !== undefined && found.length < ENTRIES_MAX;
+  ) {
     const page: DeliveryCalls['pending']['data'] = await ask(mesh, 'pending', {
       member,
       entriesMax: ENTRIES_PER_CALL,

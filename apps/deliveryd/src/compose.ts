@@ -150,7 +150,7 @@ class DeliveryEngine implements Engine {
       stream: this.#stream,
       // Made after it, and asked only once all of them run.
       fanOut: () => this.#fanOut,
-      reader: () => this.#reader,
+      letters: () => this.#letters,
       decided: () => this.#progress.decided(),
       holdsFence,
     });
@@ -217,6 +217,7 @@ class DeliveryEngine implements Engine {
       onPutBack: (entry) => this.#receipts.putBack(entry),
     });
     this.#settler = new RightsSettler({
+      letters: this.#letters,
       rights: this.#rights,
       reader: this.#reader,
       registry: this.#registry,

@@ -8,13 +8,14 @@ import {
   HEADER,
   inboxFenceSubject,
   type LifecycleKey,
+  OneAtATime,
   type Outcome,
   parseLifecycle,
   principalId,
   type SpaceNames,
   unknown,
 } from '@plane3/protocol';
-import type { Reader, StoredEntry } from '@plane3/reader';
+import { type Disposing, isMeantBy, type Reader, type StoredEntry } from '@plane3/reader';
 import { entryHeaders, letterOf } from '@plane3/reader/nats';
 import type { Shard } from './shard.ts';
 import { readPage } from './stream-page.ts';
@@ -67,6 +68,10 @@ export class DeadLetterBook {
   readonly #stream: string;
   /** Entries that are being written back into the store, and that the reader was not told of. */
   readonly #writing = new Set<EntryRef>();
+  /** By member: one thing at a time is done to its letters. */
+  readonly #turns = new OneAtATime<LifecycleKey | undefined>();
+  /** Under way: whether each is of an entry. */
+  readonly #disposals = new Set<(entry: StoredEntry) => boolean>();
 
   constructor(parts: BookParts) {
     this.#p = parts;
@@ -115,30 +120,88 @@ export class DeadLetterBook {
     return done(o.value === undefined ? undefined : this.#letterOf(o.value));
   }
 
-  async drop(id: number): Promise<Outcome<LetterDone>> {
-    const found = await this.find(id);
-    if (found.kind !== 'done') return found;
-    if (!this.#isMine(found.value)) return done({ id, result: 'not-found' });
-    const gone = await this.#p.api.deleteSeq(this.#stream, id);
-    if (gone.kind !== 'done') return gone;
-    return done({ id, result: gone.value ? 'dropped' : 'not-found' });
+  drop(id: number): Promise<Outcome<LetterDone>> {
+    return this.#withLetter(id, async () => {
+      const gone = await this.#p.api.deleteSeq(this.#stream, id);
+      if (gone.kind !== 'done') return gone;
+      return done({ id, result: gone.value ? 'dropped' : 'not-found' });
+    });
   }
 
   /**
    * Back into the member's store with a clean record, then out of the dead letters: a crash in
    * between leaves it in both, and the next try only takes the letter away.
    */
-  async retry(id: number, met: StoresMet): Promise<Outcome<LetterDone>> {
-    const found = await this.find(id);
-    if (found.kind !== 'done') return found;
-    if (!this.#isMine(found.value)) return done({ id, result: 'not-found' });
-    const { entry } = found.value;
-    if (entry === undefined)
-      return done({ id, result: 'no-entry', detail: 'a post that nobody could get a copy of' });
+  retry(id: number, met: StoresMet): Promise<Outcome<LetterDone>> {
+    return this.#withLetter(id, async ({ entry }) =>
+      entry === undefined
+        ? done({ id, result: 'no-entry', detail: 'a post that nobody could get a copy of' })
+        : this.#retry(id, entry, met),
+    );
+  }
+
+  /**
+   * The reader's disposal, so that no retry undoes it. Of a mention no membership says afterwards that
+   * it was left: its letter goes too, and is counted (ADR 41).
+   */
+  async dispose(d: Disposing): Promise<Outcome<number>> {
+    const isLeft = isMeantBy(d);
+    this.#disposals.add(isLeft);
+    try {
+      await this.#turns.idle(d.member);
+      const entries = await this.#p.reader.dispose(d);
+      if (entries.kind !== 'done' || d.reason === 'retired') return entries;
+      const letters = await this.#turns.run(d.member, () => this.#dropMentions(d));
+      return letters.kind === 'done' ? done(entries.value + letters.value) : letters;
+    } finally {
+      this.#disposals.delete(isLeft);
+    }
+  }
+
+  /** Until the leader says that no letter follows; the room of a member's letters bounds it. */
+  async #dropMentions(d: Disposing): Promise<Outcome<number>> {
+    const { api, names } = this.#p;
+    const place = { stream: this.#stream, subject: `${names.prefix}.dead.${d.member}` };
+    const isLeft = isMeantBy(d);
+    for (let seq = 1, count = 0; ; ) {
+      const next = await api.nextOf(place.stream, place.subject, seq);
+      if (next.kind === 'refused' && next.reason === 'not-found') return done(count); // no stream
+      if (next.kind !== 'done') return next;
+      if (next.value === undefined) return done(count);
+      const rest = await readPage(api, { ...place, seq: next.value.seq + 1 }, PAGE);
+      if (rest.kind !== 'done') return rest;
+      const page = [next.value, ...rest.value.messages];
+      const left = page
+        .flatMap((m) => letterOf(names.prefix, m)?.entry ?? [])
+        .filter((e) => e.kind === 'mention' && isLeft(e));
+      const answers = await Promise.all(left.map((e) => api.deleteSeq(place.stream, e.storeSeq)));
+      const failed = answers.find((o) => o.kind !== 'done');
+      if (failed !== undefined) return failed;
+      count += left.length;
+      seq = Math.max(...page.map((m) => m.seq)) + 1;
+    }
+  }
+
+  /** Acts on the letter as it is when the turn of its member has come. */
+  async #withLetter(
+    id: number,
+    act: (letter: Letter) => Promise<Outcome<LetterDone>>,
+  ): Promise<Outcome<LetterDone>> {
+    const ifMine = async (then: typeof act): Promise<Outcome<LetterDone>> => {
+      const found = await this.find(id);
+      if (found.kind !== 'done') return found;
+      return this.#isMine(found.value) ? then(found.value) : done({ id, result: 'not-found' });
+    };
+    return ifMine(({ entry }) => this.#turns.run(entry?.entry.member, () => ifMine(act)));
+  }
+
+  async #retry(id: number, entry: StoredEntry, met: StoresMet): Promise<Outcome<LetterDone>> {
     const verdict = this.#p.reader.judge(entry);
     if (verdict === undefined) return unknown('the reader does not serve');
     if (verdict.kind === 'refuse' && verdict.effect === 'dispose')
       return done({ id, result: 'owed-no-more', detail: verdict.reason });
+    if ([...this.#disposals].some((isLeft) => isLeft(entry)))
+      return done({ id, result: 'leaving' });
     const { member } = entry.entry;
     const ids = await this.#idsOf(member, met);
     if (ids.kind !== 'done') return ids;

@@ -54,7 +54,10 @@ export class Explainer {
 
   async explain(lifecycle: Lifecycle, channel: string, seq: number): Promise<Outcome<Explained>> {
     const member = lifecycleKey(lifecycle);
-    const told = await this.#why(member, lifecycle, channel, seq);
+    let told = await this.#why(member, lifecycle, channel, seq);
+    // Found nowhere: it may have come into the store just behind the look there.
+    if (told.kind === 'done' && told.value.state === 'gone')
+      told = await this.#why(member, lifecycle, channel, seq);
     if (told.kind !== 'done') return told;
     const { uid } = lifecycle;
     const asOf = Date.now();

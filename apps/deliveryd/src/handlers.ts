@@ -229,14 +229,18 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     pending: async (c, a) => {
-      const members = await membersToReport(p, a.member);
-      if (members === undefined) return no('unavailable', 'the store did not answer');
+      const { after = 0 } = a;
+      if (after !== 0 && typeof after !== (a.member === undefined ? 'string' : 'number'))
+        return no('bad-request', '`after` is no `next` of this question');
+      const all = await membersToReport(p, a.member);
+      if (all === undefined) return no('unavailable', 'the store did not answer');
+      // Not by their number: who has read everything since the last page is not among them any more.
+      const members = typeof after === 'string' ? all.filter((m) => m > after) : all;
       // Every entry is looked at: with a large backlog that takes longer than anybody waits. The other
       // half of the time is for the last one, who may have most.
       const untilMs = performance.now() + c.deadlineMs / 2;
-      const from = a.member === undefined ? (a.after ?? 0) : 0;
       const out: PendingMember[] = [];
-      for (const member of members.slice(from, from + PENDING_MEMBERS_MAX)) {
+      for (const member of members.slice(0, PENDING_MEMBERS_MAX)) {
         if (a.member === undefined && out.length > 0 && performance.now() > untilMs) break;
         const counts = await p.reader.pendingOf(member);
         const lifecycle = parseLifecycle(member);
@@ -254,12 +258,12 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
         });
       }
       const answer = { members: out, asOf: Date.now() };
-      const told = from + out.length;
-      if (told < members.length && a.member === undefined) return yes({ ...answer, next: told });
+      const next = out.length < members.length ? members[out.length - 1] : undefined;
+      if (next !== undefined && a.member === undefined) return yes({ ...answer, next });
       const one = members.findLast((m) => p.rights.isLive(m)) ?? members.at(-1);
       if (a.entriesMax === undefined || one === undefined) return yes(answer);
       if (a.member === undefined) return no('bad-request', 'whose entries?');
-      const listed = await pendingEntries(p.reader, one, a.after ?? 0, a.entriesMax);
+      const listed = await pendingEntries(p.reader, one, Number(after), a.entriesMax);
       if (listed.kind !== 'done') return no('unavailable', 'the entries cannot be read');
       return yes({ ...answer, ...listed.value });
     },

@@ -1,9 +1,9 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import type { Reader } from '@plane3/reader';
 import { Registry, type RegistryPorts, type RightAnswer } from '@plane3/registry';
 import { NatsFrontier, type NatsMembershipStore } from '@plane3/registry/nats';
 import type { ChannelStream } from './channel-stream.ts';
+import type { DeadLetterBook } from './dead-letters.ts';
 import type { EngineParts } from './engine.ts';
 import { catchUpJoin } from './join-catch-up.ts';
 import type { RightsDirectory } from './rights.ts';
@@ -16,7 +16,7 @@ export interface RegistryNeeds {
   readonly gaps: GapLedger;
   readonly stream: ChannelStream;
   readonly fanOut: () => FanOut;
-  readonly reader: () => Reader;
+  readonly letters: () => DeadLetterBook;
   readonly decided: RegistryPorts['position']['decided'];
   readonly holdsFence: () => Promise<Outcome<void>>;
 }
@@ -31,7 +31,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       position: { decided: n.decided },
       catchUp: { copy: (range) => catchUpJoin({ fanOut: n.fanOut(), gaps, holdsFence }, range) },
       boundary: {
-        close: (b) => closeBoundary({ ...n, fanOut: n.fanOut(), reader: n.reader() }, b),
+        close: (b) => closeBoundary({ ...n, fanOut: n.fanOut(), letters: n.letters() }, b),
       },
       rights: { ask: async (member, channel) => mayJoin(n.rights, member, channel) },
       ...p.time,
@@ -51,7 +51,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
 export async function closeBoundary(
   p: {
     readonly fanOut: Pick<FanOut, 'settle'>;
-    readonly reader: Reader;
+    readonly letters: DeadLetterBook;
     readonly rights: RightsDirectory;
   },
   b: {
@@ -65,7 +65,7 @@ export async function closeBoundary(
   if (settled.kind !== 'done') return settled;
   const reason = p.rights.isLive(b.member) ? 'left' : 'retired';
   const { leaveCursor: mentionsThrough, ...membership } = b;
-  const disposed = await p.reader.dispose({ ...membership, mentionsThrough, reason });
+  const disposed = await p.letters.dispose({ ...membership, mentionsThrough, reason });
   return disposed.kind === 'done' ? done({ disposed: disposed.value }) : disposed;
 }
 

@@ -3,6 +3,7 @@ import { OpenWindow, within } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome, parseLifecycle } from '@plane3/protocol';
 import type { EntryStore, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
+import type { DeadLetterBook } from './dead-letters.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
 
@@ -16,6 +17,7 @@ const OPEN_MAX = 64;
 
 export interface SettlerParts {
   readonly rights: RightsDirectory;
+  readonly letters: Pick<DeadLetterBook, 'dispose'>;
   readonly reader: Reader;
   readonly registry: Registry;
   readonly gaps: GapLedger;
@@ -132,7 +134,7 @@ export class RightsSettler {
 
   /** How many, or why not. */
   async #disposeOf(member: LifecycleKey): Promise<number | string> {
-    const o = await this.#p.reader.dispose({ member, reason: 'retired' });
+    const o = await this.#p.letters.dispose({ member, reason: 'retired' });
     if (o.kind === 'done') return o.value;
     return o.kind === 'unknown' ? o.cause : o.detail;
   }

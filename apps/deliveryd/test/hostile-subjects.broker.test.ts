@@ -110,5 +110,5 @@ test('subjects whose list is more than a connection takes keep nobody from joini
   const seq = await poster.post('team', 'behind');
   const joined = await eventually(() => world.joinAs(bob, 'team', seq - 1), { timeoutMs: 75_000 });
   expect(joined.lost).toBeUndefined();
-  expect(await world.pending(bob)).toBe(1);
-});
+  await expect.poll(() => world.pending(bob)).toBe(1);
+}, 150_000);

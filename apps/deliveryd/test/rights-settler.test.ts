@@ -82,8 +82,8 @@ test('what waits for a member that is retired goes before its memberships end, a
       },
       rowOf: () => ({ retiredAt: 1 }),
     },
-    reader: {
-      rightsChanged: async () => {},
+    reader: { rightsChanged: async () => {} },
+    letters: {
       dispose: async () => {
         const disposed = waiting;
         read += waiting;

@@ -49,6 +49,8 @@ export const orNull = <T>(value: Schema<T>): Schema<T | null> => ({
   anyOf: [value, { type: 'null' }],
 });
 
+export const either = <A, B>(a: Schema<A>, b: Schema<B>): Schema<A | B> => ({ anyOf: [a, b] });
+
 /** A whole number; both ends are allowed. */
 export const whole = (min: number, max?: number): Schema<number> => ({
   type: 'integer',

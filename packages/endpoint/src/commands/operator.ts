@@ -6,6 +6,7 @@ import {
   cursor,
   durationMs,
   EMPTY,
+  either,
   flag,
   generation,
   instant,
@@ -157,12 +158,12 @@ export const OPERATOR = {
     /**
      * `member`: a principal or one lifecycle of it. With `entriesMax` also the entries of its living
      * lifecycle, from store sequence `after` on. Absent = everybody, as many as the time suffices for,
-     * behind the first `after` of them. `next`: there are more.
+     * behind the lifecycle `after`. `next`: the `after` of the next page.
      */
-    args: object({}, { member: name, entriesMax: whole(1, 200), after: cursor }),
+    args: object({}, { member: name, entriesMax: whole(1, 200), after: either(cursor, name) }),
     data: object(
       { members: many(pendingMember), asOf: instant },
-      { entries: many(pendingEntry), next: cursor },
+      { entries: many(pendingEntry), next: either(cursor, name) },
     ),
   },
   members: {
