@@ -1,7 +1,7 @@
+import type { PostClass } from '@plane3/fan-out';
 import { Bucket, type Link, type Publisher, readBucket } from '@plane3/link';
 import {
   CHANNEL_DEFAULTS_KEY,
-  type DeliveryClass,
   done,
   type Outcome,
   refused,
@@ -11,12 +11,12 @@ import {
 import type { ChannelDirectory } from './channels.ts';
 import {
   type ClassRow,
-  type ClassValue,
   changed,
   classAt,
   classOfConfig,
   decodeClassRow,
   encodeClassRow,
+  followed,
   lastSeen,
   type Place,
 } from './class-history.ts';
@@ -100,7 +100,7 @@ export class ChannelClasses {
     return this.#changing.size === 0;
   }
 
-  classOf(channel: string, at: Place): DeliveryClass {
+  classOf(channel: string, at: Place): PostClass {
     return classAt(this.#rows.get(channel)?.row, this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row, at);
   }
 
@@ -109,21 +109,30 @@ export class ChannelClasses {
     return new Set([...this.#rows.keys(), ...[...view.entries()].map(([key]) => key)]);
   }
 
-  #wanted(key: string) {
-    return classOfConfig(this.#p.channels.view.get(key)?.value);
+  #wanted(key: string): Required<Pick<ClassRow, 'now' | 'saidIn'>> {
+    const record = this.#p.channels.view.get(key);
+    return { now: classOfConfig(record?.value), saidIn: record?.revision ?? 0 };
+  }
+
+  /** A record that says `live` once more is news: one in between may have said `durable`. */
+  #isWrittenDown(key: string): boolean {
+    const row = this.#rows.get(key)?.row;
+    const { now, saidIn } = this.#wanted(key);
+    return now === (row?.now ?? null) && (now !== 'live' || saidIn === row?.saidIn);
   }
 
   /**
    * A change that was made while no daemon ran has no time of its own: only the last write of the
-   * channel's record has, and that may have changed something else. In doubt a post is durable: a
+   * channel's record has, and that may have changed something else. In doubt members get a post: a
    * copy too many costs little, one too few is a lost post.
    */
   async #catchUp(key: string, incarnation: string): Promise<Outcome<void>> {
     const kept = this.#rows.get(key);
-    const now = this.#wanted(key);
-    if (kept?.row.now === now && kept.row.incarnation === incarnation) return done(undefined);
+    const { now, saidIn } = this.#wanted(key);
+    if (this.#isWrittenDown(key) && kept?.row.incarnation === incarnation) return done(undefined);
+    const row = kept?.row ?? unsaid(incarnation);
     let beforeMs = 0;
-    if (now === 'live') {
+    if (now === 'live' || row.now === 'live') {
       const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
       const stored = await config.get(key);
       if (stored.kind !== 'done') return stored;
@@ -131,37 +140,31 @@ export class ChannelClasses {
       if (stored.value !== undefined)
         beforeMs = Number(BigInt(rfc3339ToNs(stored.value.time)) / NS_PER_MS);
     }
-    const row = kept?.row ?? unsaid(incarnation);
-    return this.#write(key, changed(row, now, incarnation, { beforeMs }));
+    let next = changed(row, now, incarnation, { beforeMs, inDoubt: true });
+    // Times are whole milliseconds: a post of the record's own may be older or newer.
+    if (now === 'live')
+      next = changed(next, now, incarnation, { beforeMs: beforeMs + 1, inDoubt: true });
+    return this.#write(key, { ...next, saidIn });
   }
 
   async #follow(key: string): Promise<void> {
-    if (this.#changing.has(key) || this.#wanted(key) === (this.#rows.get(key)?.row.now ?? null))
-      return;
+    if (this.#changing.has(key)) return;
     this.#changing.add(key);
-    while (!this.#stopped) {
-      const row = this.#rows.get(key)?.row;
-      const now = this.#wanted(key);
-      if (now === (row?.now ?? null)) break;
-      const at = this.#p.decided();
-      const through = await this.#lastWith(row?.now ?? null, now, at?.seq ?? 0);
-      if (at !== undefined && through.kind === 'done') {
-        const next = changed(row ?? unsaid(at.incarnation), now, at.incarnation, {
-          throughSeq: through.value,
-        });
-        if ((await this.#write(key, next)).kind === 'done') continue;
-      }
-      await new Promise((ok) => setTimeout(ok, RETRY_MS));
-    }
+    while (!this.#stopped && !this.#isWrittenDown(key))
+      if (!(await this.#writeDown(key))) await new Promise((ok) => setTimeout(ok, RETRY_MS));
     this.#changing.delete(key);
   }
 
-  /**
-   * The last post that meets the old class. Which posts came before the change nobody can say, and
-   * those that wait for their decision may be many: in doubt a post is durable.
-   */
-  async #lastWith(was: ClassValue, now: ClassValue, decidedSeq: number): Promise<Outcome<number>> {
-    return was === 'live' || now === 'durable' ? done(decidedSeq) : this.#p.frontier();
+  async #writeDown(key: string): Promise<boolean> {
+    const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
+    const decided = this.#p.decided();
+    if (decided === undefined) return false;
+    const last = await this.#p.frontier();
+    if (last.kind !== 'done') return false;
+    const { incarnation, seq: decidedSeq } = decided;
+    const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
+    const next = followed(row, now, { incarnation, decidedSeq, lastSeq: last.value });
+    return (await this.#write(key, { ...next, saidIn })).kind === 'done';
   }
 
   async #write(key: string, row: ClassRow): Promise<Outcome<void>> {

@@ -1,3 +1,4 @@
+import type { PostClass } from '@plane3/fan-out';
 import {
   type ChannelConfig,
   type DeliveryClass,
@@ -14,23 +15,32 @@ import {
 /** What a key of the channel configuration says about the class; `null`: nothing. */
 export type ClassValue = DeliveryClass | null;
 
-/** Up to a place the key said something else than afterwards. */
-type ClassChange =
+type Until =
   /** Seen by a running daemon: posts up to this sequence were decided with `was`. */
-  | { readonly was: ClassValue; readonly throughSeq: number }
-  /** Made while no daemon ran: the broker stored it at this time, ms. */
-  | { readonly was: ClassValue; readonly beforeMs: number };
+  (
+    | { readonly throughSeq: number }
+    /** Made while no daemon ran: the broker stored it at this time, ms. */
+    | { readonly beforeMs: number }
+  ) & {
+    /** For a part of that time it may have said `durable`: the bucket keeps only its last word. */
+    readonly inDoubt?: true;
+  };
+
+/** Up to a place the key said something else than afterwards. */
+type ClassChange = Until & { readonly was: ClassValue };
 
 export interface ClassRow {
   /** Of the channel stream that the sequences count in. */
   readonly incarnation: string;
   /** What the key says since the last change. */
   readonly now: ClassValue;
+  /** Revision of the key's record that said so. */
+  readonly saidIn?: number;
   /** Oldest first. */
   readonly changes: readonly ClassChange[];
 }
 
-/** Older changes concern posts that the fan-out cursor has long passed. */
+/** Posts from before the oldest one are in doubt; mostly the fan-out cursor has long passed them. */
 export const CHANGES_MAX = 8;
 
 export interface Place {
@@ -55,12 +65,20 @@ export function valueAt(row: ClassRow | undefined, at: Place): ClassValue {
   return change === undefined ? row.now : change.was; // `was` may be null
 }
 
+const isInDoubt = (row: ClassRow | undefined, at: Place): boolean =>
+  row?.changes.find((c) => concerns(c, at))?.inDoubt === true;
+
 /** One resolution on every path: the channel's own value, else the space's default, else durable. */
-export const classAt = (
+export function classAt(
   channel: ClassRow | undefined,
   defaults: ClassRow | undefined,
   at: Place,
-): DeliveryClass => effectiveClass(configOf(valueAt(channel, at)), configOf(valueAt(defaults, at)));
+): PostClass {
+  const own = valueAt(channel, at);
+  const known = effectiveClass(configOf(own), configOf(valueAt(defaults, at)));
+  if (known === 'durable') return known;
+  return isInDoubt(channel, at) || (own === null && isInDoubt(defaults, at)) ? 'either' : known;
+}
 
 const configOf = (v: ClassValue): ChannelConfig | undefined =>
   v === null ? undefined : { deliveryClass: v };
@@ -72,7 +90,7 @@ export function changed(
   row: ClassRow | undefined,
   now: ClassValue,
   incarnation: string,
-  where: { readonly throughSeq: number } | { readonly beforeMs: number },
+  where: Until,
 ): ClassRow {
   if (row === undefined) return { incarnation, now, changes: [] };
   const isSame = row.incarnation === incarnation;
@@ -81,7 +99,31 @@ export function changed(
   const was = !isSame && row.now === now && last !== undefined ? last.was : row.now;
   const changes: ClassChange[] = [...row.changes, { was, ...where }];
   const holds = (c: ClassChange): boolean => isSame || 'beforeMs' in c;
-  return { incarnation, now, changes: changes.filter(holds).slice(-CHANGES_MAX) };
+  return { incarnation, now, changes: newest(changes.filter(holds)) };
+}
+
+const newest = (changes: readonly ClassChange[]): readonly ClassChange[] =>
+  changes.length <= CHANGES_MAX
+    ? changes
+    : changes.slice(-CHANGES_MAX).map((c, i) => (i === 0 ? { ...c, inDoubt: true } : c));
+
+/**
+ * The row after a running daemon has seen a record. Which of the posts that wait for their decision
+ * came before it nobody can say, nor what a record said that it has taken the place of (ADR 42).
+ */
+export function followed(
+  row: ClassRow,
+  now: ClassValue,
+  at: { readonly incarnation: string; readonly decidedSeq: number; readonly lastSeq: number },
+): ClassRow {
+  const { incarnation, decidedSeq, lastSeq } = at;
+  const decided = { throughSeq: decidedSeq };
+  if (now === 'durable' || (now === null && row.now === 'live'))
+    return changed(row, now, incarnation, decided);
+  if (row.now === 'durable') return changed(row, now, incarnation, { throughSeq: lastSeq });
+  if (lastSeq <= decidedSeq) return row.now === now ? row : changed(row, now, incarnation, decided);
+  const known = changed(row, row.now, incarnation, decided);
+  return changed(known, now, incarnation, { throughSeq: lastSeq, inDoubt: true });
 }
 
 const VERSION = 1;
@@ -94,10 +136,10 @@ export const encodeClassRow = (row: ClassRow): Uint8Array =>
 export function decodeClassRow(bytes: Uint8Array): ClassRow | undefined {
   const json = parseJson(bytes);
   if (!json.ok || !isRecord(json.value) || json.value['v'] !== VERSION) return undefined;
-  const { incarnation, now, changes } = json.value;
+  const { incarnation, now, changes, saidIn } = json.value;
   if (typeof incarnation !== 'string' || !isValue(now) || !Array.isArray(changes)) return undefined;
   if (changes.length > CHANGES_MAX || !changes.every(isChange)) return undefined;
-  return { incarnation, now, changes };
+  return { incarnation, now, changes, ...(typeof saidIn === 'number' ? { saidIn } : {}) };
 }
 
 const isRecord = (x: unknown): x is Record<string, unknown> =>

@@ -139,7 +139,9 @@ export class Explainer {
     if (principalId(post.from) === principalId(lifecycle))
       return why('own-post', 'nobody gets a copy of what it posted itself');
     const at = { seq, storedAtMs: Date.parse(stored.time) };
-    return this.#p.classes.classOf(channel, at) === 'live'
+    const met = this.#p.classes.classOf(channel, at);
+    const row = this.#p.registry.membershipOf(lifecycleKey(lifecycle), channel);
+    return met === 'live' || (met === 'either' && row === undefined)
       ? this.#ofMention(lifecycle, post)
       : this.#ofMembership(lifecycle, channel, seq);
   }

@@ -1,7 +1,7 @@
 import { Publisher } from '@plane3/link';
 import { done } from '@plane3/protocol';
 import { setChannel } from '@plane3/space/nats';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ChannelClasses } from '../src/channel-classes.ts';
 import { ChannelDirectory } from '../src/channels.ts';
 import { must, NAMES, World } from './world.ts';
@@ -69,6 +69,15 @@ test('a post from before the first word on its channel, which no daemon heard, i
   expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('durable');
   expect(classes.classOf('fresh', { seq: 2, storedAtMs: Date.now() + 60_000 })).toBe('live');
   classes.stop();
+  // And the other way round it keeps its mentions.
+  const liveAtMs = Date.now() + 1;
+  await expect.poll(Date.now).toBeGreaterThan(liveAtMs);
+  await world.channel('fresh', 'durable');
+  await expect.poll(() => channels.classOf('fresh')).toBe('durable');
+  const next = new ChannelClasses({ ...parts, frontier: async () => done(7) });
+  must(await next.start('a1'));
+  expect(next.classOf('fresh', { seq: 2, storedAtMs: liveAtMs })).toBe('either');
+  next.stop();
   await channels.view.stop();
 });
 
@@ -119,4 +128,60 @@ test('a post that came while nobody can say which class it met is durable', asyn
       return texts;
     })
     .toContain('while it was durable and nobody served');
+});
+
+test('a channel that is durable only while a change to live is written down has been durable', async () => {
+  const link = await world.links.get('delivery-vault');
+  const channels = new ChannelDirectory(link, NAMES, 5_000);
+  await world.channel('fickle', 'durable');
+  must(await channels.start());
+  const publisher = new Publisher(link);
+  let last = 7;
+  const decided = () => ({ incarnation: 'a1', seq: 7 });
+  const parts = { link, publisher, names: NAMES, channels, decided };
+  const classes = new ChannelClasses({ ...parts, frontier: async () => done(last) });
+  must(await classes.start('a1'));
+  const publish = publisher.publish.bind(publisher);
+  publisher.publish = async (...written) => {
+    publisher.publish = publish;
+    for (const to of ['durable', 'live'] as const) {
+      await world.channel('fickle', to);
+      await expect.poll(() => channels.classOf('fickle')).toBe(to);
+      last = 8;
+    }
+    return publish(...written);
+  };
+  await world.channel('fickle', 'live');
+  const at = (seq: number) => classes.classOf('fickle', { seq, storedAtMs: Date.now() });
+  await expect.poll(() => classes.isCurrent && at(9)).toBe('live');
+  expect([at(7), at(8)]).toEqual(['durable', 'either']);
+  classes.stop();
+  await channels.view.stop();
+});
+
+test('a live channel that was durable while no daemon ran loses neither posts nor mentions', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const [mia, ned] = [await own.agent('mia'), await own.agent('ned')];
+  const poster = await own.foreign(await own.agent('poster'));
+  const first = await own.daemon();
+  await own.joinAs(mia, 'team');
+  await first.stop();
+  await own.channel('team', 'live');
+  await (await own.daemon()).stop();
+  await poster.post('team', 'a mention', { mentions: ['ned', 'mia'] });
+  await own.channel('team', 'durable');
+  await poster.post('team', 'owed');
+  await own.channel('team', 'live');
+  await own.daemon();
+  await poster.post('team', 'live');
+  await poster.post('team', 'the end', { mentions: ['ned', 'mia'] });
+  for (const [agent, texts] of [
+    [mia, ['a mention', 'owed', 'the end']],
+    [ned, ['a mention', 'the end']],
+  ] as const) {
+    await expect.poll(() => own.pending(agent)).toBe(texts.length);
+    const frames = await (await own.foreign(agent)).take(texts.length);
+    expect(frames.map((f) => f.text)).toEqual(texts);
+  }
 });

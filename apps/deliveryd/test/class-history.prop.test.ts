@@ -72,3 +72,16 @@ test('nothing else is taken for a row', () => {
   for (const text of ['', 'null', '{"v":1}', '{"v":1,"incarnation":"a","now":"x","changes":[]}'])
     expect(decodeClassRow(new TextEncoder().encode(text))).toBeUndefined();
 });
+
+test('no post that was durable is live, however many changes came behind it', () => {
+  const steps = fc.array(fc.tuple(value, fc.boolean()), { maxLength: 30, size: 'max' });
+  fc.assert(
+    fc.property(steps, (todo) => {
+      let row: ClassRow = { incarnation: 'a1', now: 'durable', changes: [] };
+      for (const [i, [to, whileDown]] of todo.entries())
+        row = changed(row, to, 'a1', whileDown ? { beforeMs: 11 + i } : { throughSeq: 1 + i });
+      expect(classAt(row, undefined, aPost(1))).not.toBe('live');
+      expect(classAt(undefined, row, aPost(1))).not.toBe('live');
+    }),
+  );
+});

@@ -40,10 +40,12 @@ export function decide(post: Post, context: DecideContext): Plan {
   }
 
   const sound = judged.post;
+  const met = context.directory.classOf(sound.channel, sound);
+  const ofMembers = met === 'live' ? [] : memberCopies(sound, context);
   const { copies, mentions } =
-    context.directory.classOf(sound.channel, sound) === 'durable'
-      ? { copies: memberCopies(sound, context), mentions: [] }
-      : mentionCopies(sound, context);
+    met === 'durable'
+      ? { copies: ofMembers, mentions: [] }
+      : withMentions(ofMembers, sound, context);
   if (copies.length === 0) return { ...nothing, sound, mentions };
 
   const signature = context.sign?.(sound);
@@ -53,9 +55,7 @@ export function decide(post: Post, context: DecideContext): Plan {
 /** By the subject alone: the rest of the post is not looked at. */
 function durableChannelOf(post: Post, { prefix, directory }: DecideContext): string | undefined {
   const channel = parseChat(prefix, post.subject)?.channel;
-  return channel !== undefined && directory.classOf(channel, post) === 'durable'
-    ? channel
-    : undefined;
+  return channel !== undefined && directory.classOf(channel, post) !== 'live' ? channel : undefined;
 }
 
 /** On a durable channel: each member at that sequence but the sender's own principal. */
@@ -71,12 +71,13 @@ function memberCopies(post: SoundPost, { directory, hasRoom }: DecideContext): O
 }
 
 /** On a live channel: each mentioned peer that may read it, joined or not, online or not. */
-function mentionCopies(
+function withMentions(
+  ofMembers: readonly Owed[],
   post: SoundPost,
   { directory, budget, hasRoom }: DecideContext,
 ): { readonly copies: Owed[]; readonly mentions: MentionOutcome[] } {
-  const copies: Owed[] = [];
-  const seen = new Set<string>();
+  const copies = [...ofMembers];
+  const seen = new Set(copies.map((c) => c.member));
   const one = (name: string): MentionOutcome => {
     const who = directory.resolveMention(name);
     if (who === 'none') return 'nobody';

@@ -65,6 +65,7 @@ export type {
   Directory,
   LossNotes,
   OwedMember,
+  PostClass,
   PostRun,
   PostSink,
   PostSource,

@@ -252,8 +252,8 @@ export class Performer {
     const last = { seq: hole.to, storedAtMs: Number.POSITIVE_INFINITY };
     return (
       !directory.isCurrent() ||
-      directory.classOf(channel, first) === 'durable' ||
-      directory.classOf(channel, last) === 'durable'
+      directory.classOf(channel, first) !== 'live' ||
+      directory.classOf(channel, last) !== 'live'
     );
   }
 

@@ -219,19 +219,19 @@ export interface OwedMember {
   readonly generation: number;
 }
 
+/** `either`: nobody can tell any more. Members get their copies, and so do others whom it mentions. */
+export type PostClass = DeliveryClass | 'either';
+
 /**
  * Who belongs where and who may read what; composed from registry and rights. All of it in
  * memory, so that a decision waits for nothing. Answers hold only while `isCurrent()`.
  */
 export interface Directory {
   /**
-   * The channel's class at that post. A post that is decided again after a crash meets the same one,
-   * whatever was configured since.
+   * The channel's class at that post. A post that is decided again after a crash meets the same one
+   * or `either`, whatever was configured since.
    */
-  classOf(
-    channel: string,
-    at: { readonly seq: number; readonly storedAtMs: number },
-  ): DeliveryClass;
+  classOf(channel: string, at: { readonly seq: number; readonly storedAtMs: number }): PostClass;
   /** Members whose interval contains `seq`: joined before it, not left, in state joining or active. */
   membersOf(channel: string, seq: number): Iterable<OwedMember>;
   /** A lowercased name among the rights rows of those not retired; never presence. */

@@ -25,7 +25,8 @@ export async function changeClasses(
     return known.some((c) => c.channel === channel && c.class === 'durable');
   };
   while (!o.isOver()) {
-    await sleep(chance.between(2_000, 15_000));
+    // Some spells as durable are over before a daemon in trouble has written them down.
+    await sleep(chance.often(0.5) ? chance.between(200, 2_000) : chance.between(2_000, 15_000));
     if (o.isOver()) return;
     const channel = chance.pick(DURABLE);
     o.open.add(channel);
