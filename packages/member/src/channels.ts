@@ -27,10 +27,19 @@ export interface ChannelsPorts extends Omit<ChannelJoinPorts, 'prefix' | 'onLeft
   readonly drop: (channel: string) => void;
 }
 
+interface Leave {
+  readonly of: ChannelJoin;
+  readonly answered: Promise<unknown>;
+  /** Another one was asked for since. */
+  isRepeated: boolean;
+}
+
 /** The channels that this process has joined, or has still to leave, each with its own join. */
 export class Channels {
   readonly #p: ChannelsPorts;
   readonly #joins = new Map<string, ChannelJoin>();
+  /** The last leave of each channel, while somebody waits for its answer. */
+  readonly #leaves = new Map<string, Leave>();
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
@@ -55,6 +64,10 @@ export class Channels {
 
   join(channel: string): Promise<JoinReport> {
     requireChannel(channel);
+    // Until a leave is answered, copies from before it may come; a join would let them in.
+    const leave = this.#leaves.get(channel);
+    if (leave !== undefined)
+      return leave.answered.then(() => (leave.isRepeated ? leave.of.report : this.join(channel)));
     this.#p.mailbox.joined(channel);
     if (this.#timer === undefined) this.#look(LOOK_WITHIN_MS);
     return this.#of(channel).join();
@@ -64,7 +77,12 @@ export class Channels {
     requireChannel(channel);
     this.#p.drop(channel);
     const c = this.#of(channel);
-    await c.leave();
+    const before = this.#leaves.get(channel);
+    if (before !== undefined) before.isRepeated = true;
+    const leave: Leave = { of: c, answered: c.leave(), isRepeated: false };
+    this.#leaves.set(channel, leave);
+    await leave.answered;
+    if (!leave.isRepeated) this.#leaves.delete(channel);
     const { left, leaveFailure } = c;
     if (left !== undefined) return done(leaveReport(left));
     if (leaveFailure === undefined) return unknown('the member was closed');

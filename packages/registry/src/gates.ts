@@ -1,16 +1,28 @@
-import type { Gate } from './model.ts';
+import type { Gate, Task } from './model.ts';
 
-export const gate = (max: number): Gate => ({ max, inside: new Set(), waiting: new Set() });
+export const gate = (max: number, memberMax = max): Gate => ({
+  max,
+  memberMax,
+  inside: new Map(),
+  waiting: new Map(),
+});
 
-/** Whether `key` is inside; otherwise it waits its turn. */
-export function enter(g: Gate, key: string): boolean {
+function hasRoom({ max, memberMax, inside }: Gate, member: Task['member']): boolean {
+  if (inside.size >= max) return false;
+  return (
+    inside.size < memberMax || [...inside.values()].filter((m) => m === member).length < memberMax
+  );
+}
+
+/** Whether the task is inside; otherwise it waits its turn. */
+export function enter(g: Gate, { key, member }: Pick<Task, 'key' | 'member'>): boolean {
   if (g.inside.has(key)) return true;
-  if (g.inside.size >= g.max) {
-    g.waiting.add(key);
+  if (!hasRoom(g, member)) {
+    g.waiting.set(key, member);
     return false;
   }
   g.waiting.delete(key);
-  g.inside.add(key);
+  g.inside.set(key, member);
   return true;
 }
 
@@ -18,10 +30,6 @@ export function enter(g: Gate, key: string): boolean {
 export function leave(g: Gate, key: string): string | undefined {
   g.waiting.delete(key);
   if (!g.inside.delete(key)) return undefined;
-  for (const next of g.waiting) {
-    g.waiting.delete(next);
-    g.inside.add(next);
-    return next;
-  }
+  for (const [next, member] of g.waiting) if (enter(g, { key: next, member })) return next;
   return undefined;
 }

@@ -18,6 +18,9 @@ import { RowIndex } from './row-index.ts';
 import { ask, type Out, progressed } from './task.ts';
 import { advance, backOff, fail, leaveWork } from './work.ts';
 
+/** Each reads all that is stored for its member: with all places one would hold up the others' leaves. */
+const CLOSES_OF_MEMBER_MAX = 8;
+
 export interface Step {
   readonly state: State;
   readonly decisions: readonly Decision[];
@@ -39,7 +42,7 @@ export function initial(writer: string, settings: Settings): State {
     gates: {
       join: gate(settings.joinsMax),
       'catch-up': gate(settings.catchUpsMax),
-      close: gate(settings.closesMax),
+      close: gate(settings.closesMax, CLOSES_OF_MEMBER_MAX),
     },
     compaction: { armed: false, marks: [], running: new Set() },
     counters: {

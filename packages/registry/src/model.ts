@@ -179,8 +179,11 @@ export interface Retirement {
 /** Limits how many tasks are in one kind of heavy work; the others wait for their turn in order. */
 export interface Gate {
   readonly max: number;
-  readonly inside: Set<string>;
-  readonly waiting: Set<string>;
+  /** Of one member. */
+  readonly memberMax: number;
+  /** By key, whose it is; in the order of coming. */
+  readonly inside: Map<string, LifecycleKey>;
+  readonly waiting: Map<string, LifecycleKey>;
 }
 
 /** Closings counted at a sweep: each row up to `closing` was closed by then. */

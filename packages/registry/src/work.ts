@@ -17,7 +17,7 @@ export function advance(s: State, t: Task, out: Out): void {
     write(s, t, t.write.row, out);
     return;
   }
-  if (t.asked?.goal === 'join' && !enter(s.gates.join, t.key)) {
+  if (t.asked?.goal === 'join' && !enter(s.gates.join, t)) {
     t.waiting = 'turn';
     return;
   }
@@ -177,7 +177,7 @@ function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
     t.token = t.copying.token;
     return;
   }
-  if (!enter(s.gates['catch-up'], t.key)) {
+  if (!enter(s.gates['catch-up'], t)) {
     t.waiting = 'turn';
     return;
   }
@@ -207,7 +207,7 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
     write(s, t, { ...row, state: 'closed', leaveCursor, writer: s.writer, past: [] }, out);
     return;
   }
-  if (!enter(s.gates.close, t.key)) {
+  if (!enter(s.gates.close, t)) {
     t.waiting = 'turn';
     return;
   }
@@ -219,7 +219,8 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
     member: t.member,
     channel: t.channel,
     generation: left.generation,
-    leaveCursor: left.leaveCursor ?? left.joinCursor,
+    // An interval of an earlier channel stream has no end: all of that stream came before the leave.
+    leaveCursor: left.leaveCursor ?? Number.MAX_SAFE_INTEGER,
   });
 }
 
