@@ -214,6 +214,7 @@ class DeliveryEngine implements Engine {
       shard,
       fenceSeq: p.fence.inbox,
       reader: this.#reader,
+      registry: this.#registry,
       onPutBack: (entry) => this.#receipts.putBack(entry),
     });
     this.#settler = new RightsSettler({

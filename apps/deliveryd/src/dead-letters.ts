@@ -3,7 +3,6 @@ import type { HeaderList, JetStreamApi, Publisher, StoredMessage } from '@plane3
 import {
   deadPostSubject,
   done,
-  type EntryRef,
   FRAME_VERSION,
   HEADER,
   inboxFenceSubject,
@@ -17,6 +16,7 @@ import {
 } from '@plane3/protocol';
 import { type Disposing, isMeantBy, type Reader, type StoredEntry } from '@plane3/reader';
 import { entryHeaders, letterOf } from '@plane3/reader/nats';
+import type { Registry } from '@plane3/registry';
 import type { Shard } from './shard.ts';
 import { readPage } from './stream-page.ts';
 
@@ -59,6 +59,7 @@ interface BookParts {
   /** Of the member store. */
   readonly fenceSeq: number;
   readonly reader: Reader;
+  readonly registry: Pick<Registry, 'generationState'>;
   readonly onPutBack: (entry: StoredEntry) => void;
 }
 
@@ -66,8 +67,8 @@ interface BookParts {
 export class DeadLetterBook {
   readonly #p: BookParts;
   readonly #stream: string;
-  /** Entries that are being written back into the store, and that the reader was not told of. */
-  readonly #writing = new Set<EntryRef>();
+  /** Entries that are being written back into the store, and that the reader was not told of; their letters. */
+  readonly #writing = new Map<StoredEntry, number>();
   /** By member: one thing at a time is done to its letters. */
   readonly #turns = new OneAtATime<LifecycleKey | undefined>();
   /** Under way: whether each is of an entry. */
@@ -80,7 +81,7 @@ export class DeadLetterBook {
 
   /** While this holds nobody can say up to where the member's store is known. */
   isWriting(member: LifecycleKey): boolean {
-    return [...this.#writing].some((e) => e.member === member);
+    return [...this.#writing.keys()].some((e) => e.entry.member === member);
   }
 
   /** How many there are, and since when; `undefined`: the broker did not say. */
@@ -149,6 +150,11 @@ export class DeadLetterBook {
     this.#disposals.add(isLeft);
     try {
       await this.#turns.idle(d.member);
+      // A write that nobody answered for could still arrive. Once it is repeated it is a duplicate.
+      for (const [entry, id] of [...this.#writing].filter(([e]) => isLeft(e))) {
+        const stored = await this.#putBack(entry, id);
+        if (stored.kind === 'unknown') return stored;
+      }
       const entries = await this.#p.reader.dispose(d);
       if (entries.kind !== 'done' || d.reason === 'retired') return entries;
       const letters = await this.#turns.run(d.member, () => this.#dropMentions(d));
@@ -202,7 +208,13 @@ export class DeadLetterBook {
       return done({ id, result: 'owed-no-more', detail: verdict.reason });
     if ([...this.#disposals].some((isLeft) => isLeft(entry)))
       return done({ id, result: 'leaving' });
-    const { member } = entry.entry;
+    const { member, generation } = entry.entry;
+    if (entry.kind === 'durable') {
+      // The row of a membership that has ended goes some time; its entry would be withheld for ever.
+      const { state } = this.#p.registry.generationState(member, entry.channel, generation);
+      if (state === 'cannot-tell') return unknown('the memberships are not proved current');
+      if (state === 'absent') return done({ id, result: 'owed-no-more', detail: 'no-membership' });
+    }
     const ids = await this.#idsOf(member, met);
     if (ids.kind !== 'done') return ids;
     const there = ids.value.has(entry.entryId)
@@ -247,7 +259,7 @@ export class DeadLetterBook {
   async #putBack(entry: StoredEntry, id: number): Promise<Outcome<void>> {
     const { api, publisher, names, shard, fenceSeq, reader, onPutBack } = this.#p;
     const { member } = entry.entry;
-    this.#writing.add(entry.entry);
+    this.#writing.set(entry, id);
     const subject = `${names.prefix}.dinbox.${member}`;
     const headers: HeaderList = [
       [HEADER.frame, String(FRAME_VERSION)],
@@ -261,7 +273,7 @@ export class DeadLetterBook {
       // By an earlier try; what that stored may have left the store since.
       const there = await api.atSeq(names.streams.inbox, o.value.seq);
       if (there.kind !== 'done') {
-        this.#writing.delete(entry.entry);
+        this.#writing.delete(entry);
         return there;
       }
       if (there.value?.header(HEADER.entry) !== entry.entryId)
@@ -274,7 +286,7 @@ export class DeadLetterBook {
       onPutBack(stored);
       reader.noteStored(stored);
     }
-    this.#writing.delete(entry.entry);
+    this.#writing.delete(entry);
     return o.kind === 'done' ? done(undefined) : o;
   }
 

@@ -39,6 +39,12 @@ test('a dead letter that the first try has put back is handed over after the sec
   let inStore: StoredEntry | undefined;
   const told: number[] = [];
   const book = new DeadLetterBook({
+    registry: {
+      generationState: () => ({
+        state: 'active',
+        interval: { generation: 1, incarnation: 'c', joinCursor: 0, cursorSource: 'frontier' },
+      }),
+    },
     api: {
       atSeq: async () => done(message),
       deleteSeq: async () => done(true),

@@ -1,20 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Publisher } from '@plane3/link';
+import { unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
+import { Registry } from '@plane3/registry';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { DeadLetterBook } from '../src/dead-letters.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
+import type { RunningDaemon } from './running-daemon.ts';
 import { World } from './world.ts';
 
-/** What an operator asks for takes several steps, and the space does not stand still between them. */
+/** What is asked for takes several steps, and the space does not stand still between them. */
 const read = ['team', 'talk', 'chat'];
 let world: World;
+let daemon: RunningDaemon;
 let poster: ForeignAgent;
 let bob: IssuedAgent;
 beforeEach(async () => {
   world = await World.start({ leaseTtlMs: 20_000 });
   for (const channel of ['talk', 'chat']) await world.channel(channel, 'live');
-  await world.daemon({ attemptsMax: 1, ackWaitMs: 60_000, detachGraceMs: 60_000 });
+  daemon = await world.daemon({ attemptsMax: 1, ackWaitMs: 60_000, detachGraceMs: 60_000 });
   poster = await world.foreign(await world.agent('poster', { read }));
   bob = await world.agent('bob', { read });
   await world.joinAs(bob, 'team');
@@ -135,4 +140,74 @@ test('pages of pending leave nobody out when one of an earlier page has read eve
   const second = await world.ask('pending', { after: first.next ?? 0 });
   const named = [first, second].map((page) => page.members.map((m) => m.member));
   expect(named).toEqual([['local.bob'], ['local.cat']]);
+});
+
+test('a leave takes along mentions of an earlier channel stream, waiting or refused', async () => {
+  await world.joinAs(bob, 'talk');
+  await refuse('talk');
+  await poster.post('talk', 'waits', { mentions: ['bob'] });
+  await expect.poll(entries).toBe(1);
+  await daemon.stop();
+  await world.remakeStream(world.names.streams.chat);
+  await world.daemon({ onRecreated: 'restart' });
+  await world.joinAs(bob, 'talk'); // its row counts in the new stream
+  await world.callAs(bob, 'leave', { channel: 'talk' });
+  expect([await entries(), await letters()]).toEqual([0, []]);
+});
+
+test('a letter stays when nothing is left of its membership', async () => {
+  const { ids } = await refuse('team');
+  await world.callAs(bob, 'leave', { channel: 'team' });
+  // As once its row is compacted, some ten minutes later.
+  vi.spyOn(Registry.prototype, 'membershipOf').mockReturnValue(undefined);
+  expect(await act('retry', ids)).toEqual(['owed-no-more']);
+});
+
+test('a retry that nobody answered for does not arrive behind a leave', async () => {
+  const { ids } = await refuse('talk');
+  const { publish } = Publisher.prototype;
+  let arrive: (() => Promise<unknown>) | undefined;
+  vi.spyOn(Publisher.prototype, 'publish').mockImplementation(async function (
+    this: Publisher,
+    ...a
+  ) {
+    if (arrive !== undefined || !String(a[2]).includes('~dead')) return publish.apply(this, a);
+    arrive = () => publish.apply(this, a);
+    return unknown('timeout');
+  });
+  await expect(act('retry', ids)).rejects.toThrow();
+  await world.callAs(bob, 'leave', { channel: 'talk' });
+  await arrive?.();
+  expect(await entries()).toBe(0);
+});
+
+test('a copy that is under way at a leave does not surface by a join right behind it', async () => {
+  const member = await world.member(bob);
+  await member.join('team');
+  const { noteStored } = Reader.prototype;
+  const both = new Promise((ok) => {
+    vi.spyOn(Reader.prototype, 'noteStored').mockImplementationOnce(function (this: Reader, e) {
+      noteStored.call(this, e);
+      ok(Promise.all([member.leave('team'), member.join('team')]));
+    });
+  });
+  await poster.post('team', 'old');
+  expect(await both).toMatchObject([{ kind: 'done' }, { durable: true }]);
+  await poster.post('team', 'new');
+  const { items } = await member.receive({ waitMs: PATIENT_MS });
+  expect(items.map((i) => i.text)).toEqual(['new']);
+});
+
+test('of joins and leaves that are not waited for each leave is made, and the last one holds', async () => {
+  const member = await world.member(bob);
+  for (const verbs of [
+    ['join', 'leave', 'join'],
+    ['leave', 'join', 'leave'],
+    ['leave', 'join', 'leave', 'join'],
+  ] as const) {
+    const answers = await Promise.all(verbs.map((verb) => member[verb]('team')));
+    expect(answers).toMatchObject(verbs.map((verb) => (verb === 'leave' ? { kind: 'done' } : {})));
+    const { members } = await world.ask('members', { channel: 'team' });
+    expect(members.some((m) => m.state === 'active')).toBe(verbs.at(-1) === 'join');
+  }
 });

@@ -58,6 +58,10 @@ export class Burier {
     return [...this.#running].some(isMeant);
   }
 
+  has(storeSeq: number): boolean {
+    return this.#burials.has(storeSeq);
+  }
+
   bury(departure: Departure): void {
     const { facts } = departure;
     const again = this.#charges.wasCondemnedBefore(facts);

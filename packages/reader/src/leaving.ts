@@ -44,7 +44,10 @@ export class Leaver {
     this.#term = term;
     this.#charges = charges;
     this.#cleaner = new Cleaner(term);
-    this.#burier = new Burier(term, charges, (d) => this.#depart(d));
+    this.#burier = new Burier(term, charges, (d) => {
+      this.#known.set(d.facts.storeSeq, d); // it may have been confirmed after all
+      this.#depart(d);
+    });
     this.#remover = new Remover(term, {
       done: (d, gone) => this.#gone(d, gone),
       failed: (d) => this.#park(d),
@@ -171,14 +174,16 @@ export class Leaver {
 
   /**
    * A disposal has removed the entry itself (`gone`), or found it removed. Answers whether it counts as
-   * disposed of: what its member had confirmed stays confirmed.
+   * disposed of: what is confirmed, or stored as a dead letter, stays that.
    */
   takenOut(facts: EntryFacts, reason: Disposal, gone: boolean): boolean {
     const cause = this.causeOf(facts.storeSeq);
-    if (gone) this.#count(facts, cause === 'confirmed' ? cause : reason);
+    const isLetter = cause === 'dead-letter' && !this.#burier.has(facts.storeSeq);
+    const counted = cause === 'confirmed' || isLetter ? cause : reason;
+    if (gone) this.#count(facts, counted);
     if (gone && cause !== undefined) this.#counted.add(facts.storeSeq);
     this.#left(facts);
-    return gone && cause !== 'confirmed';
+    return gone && counted === reason;
   }
 
   #gone(d: Departure, gone: boolean): void {

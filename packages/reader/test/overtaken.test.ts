@@ -148,3 +148,11 @@ describe('where entries wait to be removed together', () => {
     expect(alone).toBe(1);
   });
 });
+
+test('an entry whose letter is stored does not count as disposed of too', async () => {
+  await begin({ settings: { attemptsMax: 1 }, removesMany: true });
+  for (const copy of w.handOver.of(bob)) w.handOver.ack(copy, { payload: 'term' });
+  await w.time.settle();
+  expect(w.store.of(bob)).toHaveLength(1);
+  expect(await w.reader.dispose({ member: bob, reason: 'left' })).toMatchObject({ value: 0 });
+});
