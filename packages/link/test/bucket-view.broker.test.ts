@@ -84,8 +84,7 @@ test('an unreadable row and one that the broker made are absent, and counted', a
   await put(w.b, 'k', 'bad');
   // The trick: a publish whose acknowledgement is stored as the row.
   await apiCall(w.admin, 'STREAM.CREATE.T', { name: 'T', subjects: ['t'], allow_direct: true });
-  w.admin.publish('t', utf8('evil'));
-  await w.admin.flush();
+  await w.admin.nc.request('t', utf8('evil'), { timeout: 30_000 }); // stored, not merely heard
   w.admin.publish('$JS.API.DIRECT.GET.T', utf8('{"seq":1}'), { reply: '$KV.b.l' });
   expect(await w.view.waitFor(4, 30_000)).toBe(true);
   expect(w.contents()).toEqual({});
