@@ -39,8 +39,8 @@ export class JetStreamApi implements ReplySink<Settle> {
   readonly #replies: Replies;
   readonly #privateHead: string;
   readonly #timeoutMs: number;
-  /** Last sequences that `consumerBringBack` has seen, by stream: a thousand idle consumers cost one call. */
-  readonly #ends = new Map<string, { readonly seq: number; readonly untilMs: number }>();
+  /** Last sequences that `consumerBringBack` asked for, by stream: a thousand idle consumers cost one call. */
+  readonly #ends = new Map<string, { readonly seq: Promise<number>; readonly untilMs: number }>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
     this.#replies = repliesOf(link);
@@ -191,16 +191,20 @@ export class JetStreamApi implements ReplySink<Settle> {
     before: () => Promise<boolean> = async () => true,
   ): Promise<Outcome<boolean, ApiRefusal>> {
     const seq = config.opt_start_seq ?? 1;
+    // A move sets its own count back, too.
+    if (delivered.consumer_seq > 0 || delivered.stream_seq < seq) return done(false);
+    // An end that another has asked for may be older than the look at this one: it can only acquit.
     const end = this.#ends.get(stream);
     const isKnown = end !== undefined && performance.now() < end.untilMs;
-    const within = Math.max(seq - 1, isKnown ? end.seq : 0);
-    // A move sets its own count back, too.
-    if (delivered.consumer_seq > 0 || delivered.stream_seq <= within) return done(false);
-    const now = await this.streamInfo(stream);
+    if (isKnown && delivered.stream_seq <= (await end.seq)) return done(false);
+    const asked = this.streamInfo(stream);
+    this.#ends.set(stream, {
+      seq: asked.then((o) => (o.kind === 'done' ? o.value.state.last_seq : 0)),
+      untilMs: performance.now() + END_KNOWN_MS,
+    });
+    const now = await asked;
     if (now.kind !== 'done') return now;
-    const lastSeq = now.value.state.last_seq;
-    this.#ends.set(stream, { seq: lastSeq, untilMs: performance.now() + END_KNOWN_MS });
-    if (delivered.stream_seq <= lastSeq) return done(false);
+    if (delivered.stream_seq <= now.value.state.last_seq) return done(false);
     if (!(await before())) return unknown('not to be brought back yet');
     const reset = await this.call(`CONSUMER.RESET.${stream}.${name}`, { seq });
     return reset.kind === 'done' ? done(true) : reset;

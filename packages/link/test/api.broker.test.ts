@@ -1,7 +1,7 @@
-import { AckPolicy } from '@nats-io/jetstream';
+import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream';
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import { eventually } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { broker, createStream, link, mesh, relayTo, text, utf8 } from './support/links.ts';
 
 async function withMessages(
@@ -217,4 +217,28 @@ test('a consumer behind the end of a stream that was made anew is brought back, 
   await createStream(l, 'S', { subjects: ['s.>'] });
   await moveTo(3);
   await expect.poll(bringBack).toBe(true);
+});
+
+test('idle consumers that are looked at together cost one question for the end', async () => {
+  const { api } = await withMessages(['s.a', 's.a']);
+  const idle = { ack_policy: AckPolicy.Explicit, deliver_policy: DeliverPolicy.New };
+  const seen = [];
+  for (const name of ['a', 'b', 'c'])
+    seen.push(found(await api.consumerCreate('S', { ...idle, durable_name: name })));
+  const asked = vi.spyOn(api, 'streamInfo');
+  const answers = await Promise.all(seen.map((info) => api.consumerBringBack(info)));
+  expect(answers.map(found)).toEqual([false, false, false]);
+  expect(asked).toHaveBeenCalledTimes(1);
+});
+
+test('an end that was asked for before a consumer was seen does not bring it back', async () => {
+  const { l, api } = await withMessages(['s.a']);
+  const idle = { ack_policy: AckPolicy.Explicit, deliver_policy: DeliverPolicy.New };
+  const early = found(await api.consumerCreate('S', { ...idle, durable_name: 'early' }));
+  const old = await api.streamInfo('S');
+  await l.nc.request('s.a', undefined, { timeout: 30_000 });
+  const late = found(await api.consumerCreate('S', { ...idle, durable_name: 'late' }));
+  vi.spyOn(api, 'streamInfo').mockResolvedValueOnce(old); // an answer that was long on its way
+  const answers = await Promise.all([early, late].map((info) => api.consumerBringBack(info)));
+  expect(answers.map(found)).toEqual([false, false]);
 });
