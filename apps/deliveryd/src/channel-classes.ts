@@ -26,6 +26,8 @@ const PREFIX = 'class.';
 /** `=defaults` and channel names are good keys behind the prefix. */
 const stateKey = (key: string): string => `${PREFIX}${key}`;
 const RETRY_MS = 200;
+/** The rows are one shard's, and a former holder may still write them: its row mostly says it all. */
+const CATCH_UPS_MAX = 8;
 const NS_PER_MS = 1_000_000n;
 
 export interface ClassParts {
@@ -41,6 +43,9 @@ export interface ClassParts {
 
 /** Of a key that said nothing yet: its first word is a change too. */
 const unsaid = (incarnation: string): ClassRow => ({ incarnation, now: null, changes: [] });
+
+const isOvertaken = (o: Outcome<void>): boolean =>
+  o.kind === 'refused' && o.reason === 'wrong-sequence';
 
 interface Kept {
   readonly row: ClassRow;
@@ -82,7 +87,9 @@ export class ChannelClasses {
     if (seen > last.value)
       return refused('end-lost', `it ends at ${last.value}, and ${seen} was seen`);
     for (const key of this.#keys()) {
-      const caughtUp = await this.#catchUp(key, incarnation);
+      let caughtUp = await this.#catchUp(key, incarnation);
+      for (let n = 1; n < CATCH_UPS_MAX && isOvertaken(caughtUp); n++)
+        caughtUp = await this.#catchUp(key, incarnation);
       if (caughtUp.kind !== 'done') return caughtUp;
     }
     this.#off = channels.view.onChange((key) => void this.#follow(key));

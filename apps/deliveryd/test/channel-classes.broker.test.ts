@@ -104,6 +104,25 @@ test('a channel that gets its first class while a daemon starts has that class',
   await channels.view.stop();
 });
 
+test('daemons of one shard that write together all find a class that was changed while none ran', async () => {
+  const link = await world.links.get('delivery-vault');
+  const channels = new ChannelDirectory(link, NAMES, 5_000);
+  for (const name of ['one', 'two', 'three']) await world.channel(name, 'live');
+  must(await channels.start());
+  const publisher = new Publisher(link);
+  const parts = { link, publisher, names: NAMES, channels, decided: () => undefined };
+  const daemons = [0, 1, 2, 3].map(
+    () => new ChannelClasses({ ...parts, frontier: async () => done(7) }),
+  );
+  onTestFinished(async () => {
+    for (const classes of daemons) classes.stop();
+    await channels.view.stop();
+  });
+  for (const started of await Promise.all(daemons.map((s) => s.start('a1')))) must(started);
+  const later = { seq: 8, storedAtMs: Date.now() + 60_000 };
+  expect(daemons.map((s) => s.classOf('three', later))).toEqual(['live', 'live', 'live', 'live']);
+});
+
 test('a post that came while nobody can say which class it met is durable', async () => {
   const agent = await world.agent('nina', { read: ['news'] });
   const poster = await world.foreign(await world.agent('poster', { read: ['news'] }));
@@ -118,7 +137,8 @@ test('a post that came while nobody can say which class it met is durable', asyn
   await poster.post('news', 'while it was durable and nobody served');
   // The record is written once more, and its class stays.
   must(await setChannel(world.links, 'news', { description: 'what is new' }));
-  await world.daemon();
+  const second = await world.daemon();
+  onTestFinished(() => second.stop()); // it would write the classes of the tests behind this one
   const at = await world.foreign(agent);
   // The post before it may come too: the first daemon may have read it before the new class.
   const texts: string[] = [];
