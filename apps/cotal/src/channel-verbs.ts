@@ -1,9 +1,12 @@
-import { CHANNEL_DEFAULTS_KEY, type DeliveryClass } from '@plane3/protocol';
+import { CHANNEL_DEFAULTS_KEY, type DeliveryClass, Plane3Error } from '@plane3/protocol';
 import { listChannels, setChannel } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
+import { Holder } from './holder.ts';
 import { requireChannel } from './member-verbs.ts';
 import { proved } from './proved.ts';
 import { table } from './table.ts';
+
+const SETTLE_DEADLINE_MS = 5_000;
 
 export async function channelSet(
   mesh: MeshContext,
@@ -14,8 +17,33 @@ export async function channelSet(
   const set = await withAdmin(mesh, async (l) =>
     proved(await setChannel(l, channel, { deliveryClass })),
   );
+  if (deliveryClass === 'durable') await confirmSeen(mesh, set.revision);
   const value = { channel, class: deliveryClass, revision: set.revision };
   mesh.out.data(value, () => `${channel} is ${deliveryClass}`);
+}
+
+/**
+ * A daemon hears of posts and of classes on two connections: until it has seen this one it copies
+ * nothing. Whoever takes a lease later reads the class before any post.
+ */
+async function confirmSeen(mesh: MeshContext, revision: number): Promise<void> {
+  const args = { bucket: mesh.names.buckets.channels, revision };
+  const holder = await Holder.open(mesh);
+  try {
+    const answers = await Promise.all(
+      Array.from({ length: await holder.shards() }, (_, shard) =>
+        holder.call('settled', args, SETTLE_DEADLINE_MS, shard),
+      ),
+    );
+    for (const answer of answers)
+      if (answer?.ok === false)
+        throw new Plane3Error('not-serving', {
+          detail: `class recorded, daemon not confirmed (${answer.message})`,
+          help: 'look why it does not answer, then set the class again: cotal status',
+        });
+  } finally {
+    await holder.close();
+  }
 }
 
 export async function channelList(mesh: MeshContext): Promise<void> {

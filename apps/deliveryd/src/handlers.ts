@@ -294,8 +294,15 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
       return yes(next === undefined ? answer : { ...answer, next });
     },
     settled: async (c, a) => {
-      if (a.bucket !== p.names.buckets.acl) return no('not-found', `nothing settles ${a.bucket}`);
       const waitMs = Math.max(0, c.deadlineMs - ANSWER_SLACK_MS);
+      if (a.bucket === p.names.buckets.channels) {
+        // From the moment that a class is seen, no post is decided by the one before.
+        const { view } = p.channels;
+        if (!(await c.stepAside(view.waitFor(a.revision, waitMs))))
+          return no('deadline-exceeded', 'the channels are not settled yet', 'unknown');
+        return yes({ ...a, applied: view.revision });
+      }
+      if (a.bucket !== p.names.buckets.acl) return no('not-found', `nothing settles ${a.bucket}`);
       const reached = await c.stepAside(p.settledRights(a.revision, waitMs));
       if (!reached) return no('deadline-exceeded', 'the rights are not settled yet', 'unknown');
       return yes({ ...a, applied: p.rights.view.revision });

@@ -1,0 +1,19 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { Mesh } from './cli.ts';
+
+it('a channel is not called durable while a daemon may still take its posts for live', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  const set = (to: string) => mesh.run('channel', 'set', 'team', '--class', to);
+  await mesh.ok('up', '--shards', '2');
+  expect((await set('durable')).code).toBe(0);
+  const { daemon } = await mesh.ok<{ daemon: { pid: number } }>('status');
+  process.kill(daemon.pid, 'SIGSTOP');
+  try {
+    const unheard = await set('durable');
+    expect([unheard.code, unheard.stderr]).toEqual([3, expect.stringContaining('not confirmed')]);
+    expect((await set('live')).code).toBe(0); // a copy too many is no loss
+  } finally {
+    process.kill(daemon.pid, 'SIGCONT');
+  }
+});
