@@ -139,7 +139,7 @@ export class ChannelClasses {
     if (this.#isWrittenDown(key) && kept?.row.incarnation === incarnation) return done(undefined);
     const row = kept?.row ?? unsaid(incarnation);
     let beforeMs = 0;
-    if (now === 'live' || row.now === 'live') {
+    if (now === 'live' || now !== row.now) {
       const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
       const stored = await config.get(key);
       if (stored.kind !== 'done') return stored;

@@ -118,8 +118,6 @@ export function followed(
 ): ClassRow {
   const { incarnation, decidedSeq, lastSeq } = at;
   const decided = { throughSeq: decidedSeq };
-  if (now === 'durable' || (now === null && row.now === 'live'))
-    return changed(row, now, incarnation, decided);
   if (row.now === 'durable') return changed(row, now, incarnation, { throughSeq: lastSeq });
   if (lastSeq <= decidedSeq) return row.now === now ? row : changed(row, now, incarnation, decided);
   const known = changed(row, row.now, incarnation, decided);

@@ -1,5 +1,5 @@
 import { Publisher } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { CHANNEL_DEFAULTS_KEY, done } from '@plane3/protocol';
 import { setChannel } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ChannelClasses } from '../src/channel-classes.ts';
@@ -54,6 +54,40 @@ test('posts that wait for their decision when a channel is made live are durable
   const shorter = new ChannelClasses({ ...parts, frontier: async () => done(2) });
   expect(await shorter.start('a1')).toMatchObject({ kind: 'refused', reason: 'end-lost' });
   await channels.view.stop();
+});
+
+test('posts that wait for their decision when a channel is made durable keep their mentions', async () => {
+  const link = await world.links.get('delivery-vault');
+  const channels = new ChannelDirectory(link, NAMES, 5_000);
+  await world.channel('lobby', 'live');
+  must(await channels.start());
+  const publisher = new Publisher(link);
+  const decided = () => ({ incarnation: 'a1', seq: 3 });
+  const parts = { link, publisher, names: NAMES, channels, decided, frontier: async () => done(7) };
+  const classes = new ChannelClasses(parts);
+  onTestFinished(async () => {
+    classes.stop();
+    await channels.view.stop();
+  });
+  must(await classes.start('a1'));
+  const at = (seq: number) => classes.classOf('lobby', { seq, storedAtMs: Date.now() + 60_000 });
+  await world.channel('lobby', 'durable');
+  await expect.poll(() => at(8)).toBe('durable');
+  expect([at(3), at(4), at(7)]).toEqual(['live', 'either', 'either']);
+});
+
+test('a channel that was live by default keeps its mentions when it is made durable while no daemon runs', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const ned = await own.agent('ned');
+  const poster = await own.foreign(await own.agent('poster'));
+  await own.channel(CHANNEL_DEFAULTS_KEY, 'live');
+  await poster.post('team', 'a mention', { mentions: ['ned'] });
+  const postedMs = Date.now();
+  await expect.poll(Date.now).toBeGreaterThan(postedMs);
+  await own.channel('team', 'durable');
+  await own.daemon();
+  await expect.poll(() => own.pending(ned)).toBe(1);
 });
 
 test('a post from before the first word on its channel, which no daemon heard, is durable', async () => {
