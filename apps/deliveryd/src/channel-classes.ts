@@ -92,8 +92,8 @@ export class ChannelClasses {
         caughtUp = await this.#catchUp(key, incarnation);
       if (caughtUp.kind !== 'done') return caughtUp;
     }
-    this.#off = channels.view.onChange((key) => void this.#follow(key));
-    for (const key of this.#keys()) void this.#follow(key); // some may be new since
+    this.#off = channels.view.onChange((key) => void this.#follow(key, incarnation));
+    for (const key of this.#keys()) void this.#follow(key, incarnation); // some may be new since
     return done(undefined);
   }
 
@@ -154,23 +154,24 @@ export class ChannelClasses {
     return this.#write(key, { ...next, saidIn });
   }
 
-  async #follow(key: string): Promise<void> {
+  async #follow(key: string, incarnation: string): Promise<void> {
     if (this.#changing.has(key)) return;
     this.#changing.add(key);
     while (!this.#stopped && !this.#isWrittenDown(key))
-      if (!(await this.#writeDown(key))) await new Promise((ok) => setTimeout(ok, RETRY_MS));
+      if (!(await this.#writeDown(key, incarnation)))
+        await new Promise((ok) => setTimeout(ok, RETRY_MS));
     this.#changing.delete(key);
   }
 
-  async #writeDown(key: string): Promise<boolean> {
+  async #writeDown(key: string, incarnation: string): Promise<boolean> {
     const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
     const decided = this.#p.decided();
-    if (decided === undefined) return false;
+    // After a start on another stream the cursor is the old one's until the first new one is stored.
+    if (decided?.incarnation !== incarnation) return false;
     const last = await this.#p.frontier();
     if (last.kind !== 'done') return false;
-    const { incarnation, seq: decidedSeq } = decided;
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
-    const next = followed(row, now, { incarnation, decidedSeq, lastSeq: last.value });
+    const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });
     return (await this.#write(key, { ...next, saidIn })).kind === 'done';
   }
 

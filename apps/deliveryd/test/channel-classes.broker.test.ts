@@ -90,6 +90,27 @@ test('a channel that was live by default keeps its mentions when it is made dura
   await expect.poll(() => own.pending(ned)).toBe(1);
 });
 
+test('a change is not written down by a cursor that still counts in the stream of before', async () => {
+  const link = await world.links.get('delivery-vault');
+  const channels = new ChannelDirectory(link, NAMES, 5_000);
+  await world.channel('anew', 'durable');
+  must(await channels.start());
+  const publisher = new Publisher(link);
+  const incarnations = ['a0']; // until the first cursor of the new stream is stored
+  const decided = () => ({ incarnation: incarnations.pop() ?? 'a1', seq: 3 });
+  const parts = { link, publisher, names: NAMES, channels, decided, frontier: async () => done(7) };
+  const classes = new ChannelClasses(parts);
+  onTestFinished(async () => {
+    classes.stop();
+    await channels.view.stop();
+  });
+  must(await classes.start('a1'));
+  const at = (seq: number) => classes.classOf('anew', { seq, storedAtMs: Date.now() + 60_000 });
+  await world.channel('anew', 'live');
+  await expect.poll(() => at(8)).toBe('live');
+  expect(at(7)).toBe('durable');
+});
+
 test('a post from before the first word on its channel, which no daemon heard, is durable', async () => {
   const link = await world.links.get('delivery-vault');
   const channels = new ChannelDirectory(link, NAMES, 5_000);
