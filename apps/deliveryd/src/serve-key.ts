@@ -23,7 +23,7 @@ const recordSchema = z.looseObject({
 });
 
 /**
- * The key that signs frames (wire contract section 5). Made once for a space and used by every
+ * The key that signs frames (wire contract section 5). Made once for a shard and used by every
  * daemon of it, so that a copy which an earlier one handed over still verifies.
  */
 export class ServeKey {

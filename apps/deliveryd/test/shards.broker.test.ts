@@ -64,6 +64,17 @@ test('two daemons serve one space, and one takes the shard of the other over wit
   ).toMatchObject({ disposed: 0 });
 });
 
+test('each shard has its own note of a class, and its own serve key', async () => {
+  const vault = await world.links.get('delivery-vault');
+  for (const key of ['class.=defaults', 'serve-key']) {
+    const rows = [0, 1].map(async (index) => {
+      const { state } = makeShard(index, SHARDS, NAMES).names.buckets;
+      return must(await new Bucket(vault, undefined, state).lastRevision(key));
+    });
+    expect(await Promise.all(rows)).not.toContain(0);
+  }
+});
+
 test('a sender is told of the copies of all shards, or that nobody knows them all', async () => {
   const [here, there] = await Promise.all(
     [0, 1].map((shard) => world.agent(namesIn(shard, 'reader').next().value, { read: ['news'] })),
