@@ -1,5 +1,11 @@
 import type { DeadLetterFacts } from '@plane3/endpoint';
-import type { HeaderList, JetStreamApi, Publisher, StoredMessage } from '@plane3/link';
+import type {
+  HeaderList,
+  JetStreamApi,
+  PublishAnswer,
+  Publisher,
+  StoredMessage,
+} from '@plane3/link';
 import {
   deadPostSubject,
   done,
@@ -67,8 +73,8 @@ interface BookParts {
 export class DeadLetterBook {
   readonly #p: BookParts;
   readonly #stream: string;
-  /** Entries that are being written back into the store, and that the reader was not told of; their letters. */
-  readonly #writing = new Map<StoredEntry, number>();
+  /** By letter: entries that are being written back into the store, and that the reader was not told of. */
+  readonly #writing = new Map<number, StoredEntry>();
   /** By member: one thing at a time is done to its letters. */
   readonly #turns = new OneAtATime<LifecycleKey | undefined>();
   /** Under way: whether each is of an entry. */
@@ -81,7 +87,7 @@ export class DeadLetterBook {
 
   /** While this holds nobody can say up to where the member's store is known. */
   isWriting(member: LifecycleKey): boolean {
-    return [...this.#writing.keys()].some((e) => e.entry.member === member);
+    return [...this.#writing.values()].some((e) => e.entry.member === member);
   }
 
   /** How many there are, and since when; `undefined`: the broker did not say. */
@@ -151,12 +157,18 @@ export class DeadLetterBook {
     try {
       await this.#turns.idle(d.member);
       // A write that nobody answered for could still arrive. Once it is repeated it is a duplicate.
-      for (const [entry, id] of [...this.#writing].filter(([e]) => isLeft(e))) {
-        const stored = await this.#putBack(entry, id);
-        if (stored.kind === 'unknown') return stored;
+      // The reader is not told, for it would hand it over: its disposal finds it in the store.
+      const unanswered = [...this.#writing].filter(([, entry]) => isLeft(entry));
+      for (const [id, entry] of unanswered) {
+        const o = await this.#write(entry, id);
+        if (o.kind === 'unknown') return o;
+        if (o.kind === 'done' && !o.value.duplicate)
+          this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
       }
       const entries = await this.#p.reader.dispose(d);
-      if (entries.kind !== 'done' || d.reason === 'retired') return entries;
+      if (entries.kind !== 'done') return entries;
+      for (const [id] of unanswered) this.#writing.delete(id);
+      if (d.reason === 'retired') return entries;
       const letters = await this.#turns.run(d.member, () => this.#dropMentions(d));
       return letters.kind === 'done' ? done(entries.value + letters.value) : letters;
     } finally {
@@ -228,7 +240,7 @@ export class DeadLetterBook {
       ids.value.add(entry.entryId);
     } else {
       // By an earlier try, perhaps, that nobody answered for: then the reader was not told.
-      this.#p.reader.noteStored({ ...entry, ...there.value.facts });
+      this.#noteStored({ ...entry, ...there.value.facts }, id);
     }
     const gone = await this.#p.api.deleteSeq(this.#stream, id);
     return gone.kind === 'done' ? done({ id, result: 'retried' }) : gone;
@@ -257,37 +269,41 @@ export class DeadLetterBook {
   }
 
   async #putBack(entry: StoredEntry, id: number): Promise<Outcome<void>> {
-    const { api, publisher, names, shard, fenceSeq, reader, onPutBack } = this.#p;
-    const { member } = entry.entry;
-    this.#writing.set(entry, id);
-    const subject = `${names.prefix}.dinbox.${member}`;
+    const { api, names } = this.#p;
+    const isFirst = !this.#writing.has(id);
+    this.#writing.set(id, entry);
+    let o = await this.#write(entry, id);
+    if (o.kind === 'done' && o.value.duplicate) {
+      // By an earlier try; what that stored may have left the store since.
+      const there = await api.atSeq(names.streams.inbox, o.value.seq);
+      if (there.kind !== 'done') return there;
+      if (there.value?.header(HEADER.entry) !== entry.entryId) o = await this.#write(entry);
+    }
+    if (o.kind === 'refused' && isFirst) this.#writing.delete(id);
+    // While nobody knows whether it is stored nothing is purged around it.
+    if (o.kind !== 'done') return o;
+    this.#noteStored({ ...entry, storeSeq: o.value.seq, storedAt: Date.now() }, id);
+    return done(undefined);
+  }
+
+  /** With the `id` of its letter it is stored once, however often that is asked for. */
+  #write(entry: StoredEntry, id?: number): Promise<PublishAnswer> {
+    const { publisher, names, shard, fenceSeq } = this.#p;
     const headers: HeaderList = [
+      ...(id === undefined ? [] : ([[HEADER.msgId, `${entry.entryId}~dead${id}`]] as const)),
       [HEADER.frame, String(FRAME_VERSION)],
       ...entryHeaders(entry),
       [HEADER.expectSubjectSeq, String(fenceSeq)],
       [HEADER.expectSubject, inboxFenceSubject(names.prefix, shard.index)],
     ];
-    const messageId = [HEADER.msgId, `${entry.entryId}~dead${id}`] as const;
-    let o = await publisher.publish(subject, entry.body, [messageId, ...headers]);
-    if (o.kind === 'done' && o.value.duplicate) {
-      // By an earlier try; what that stored may have left the store since.
-      const there = await api.atSeq(names.streams.inbox, o.value.seq);
-      if (there.kind !== 'done') {
-        this.#writing.delete(entry);
-        return there;
-      }
-      if (there.value?.header(HEADER.entry) !== entry.entryId)
-        o = await publisher.publish(subject, entry.body, headers);
-    }
-    // Nobody knows whether it is stored: for the rest of the term nothing is purged around it.
-    if (o.kind === 'unknown') return o;
-    if (o.kind === 'done' && !o.value.duplicate) {
-      const stored = { ...entry, storeSeq: o.value.seq, storedAt: Date.now() };
-      onPutBack(stored);
-      reader.noteStored(stored);
-    }
-    this.#writing.delete(entry);
-    return o.kind === 'done' ? done(undefined) : o;
+    return publisher.publish(`${names.prefix}.dinbox.${entry.entry.member}`, entry.body, headers);
+  }
+
+  /** No try for that letter is in doubt any more. */
+  #noteStored(stored: StoredEntry, id: number): void {
+    if (this.#writing.has(id)) this.#p.onPutBack(stored);
+    this.#p.reader.noteStored(stored);
+    this.#writing.delete(id);
   }
 
   #letterOf(m: StoredMessage): Letter | undefined {

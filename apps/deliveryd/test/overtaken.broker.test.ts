@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Publisher } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
+import { NatsHandOver } from '@plane3/reader/nats';
 import { Registry } from '@plane3/registry';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -163,8 +164,8 @@ test('a letter stays when nothing is left of its membership', async () => {
   expect(await act('retry', ids)).toEqual(['owed-no-more']);
 });
 
-test('a retry that nobody answered for does not arrive behind a leave', async () => {
-  const { ids } = await refuse('talk');
+/** Nobody answers for the write of this retry; it reaches the broker when the answer is called. */
+async function retryUnanswered(ids: number[]): Promise<() => Promise<unknown>> {
   const { publish } = Publisher.prototype;
   let arrive: (() => Promise<unknown>) | undefined;
   vi.spyOn(Publisher.prototype, 'publish').mockImplementation(async function (
@@ -176,9 +177,41 @@ test('a retry that nobody answered for does not arrive behind a leave', async ()
     return unknown('timeout');
   });
   await expect(act('retry', ids)).rejects.toThrow();
+  return async () => arrive?.();
+}
+
+test('a retry that nobody answered for does not arrive behind a leave', async () => {
+  const arrive = await retryUnanswered((await refuse('talk')).ids);
   await world.callAs(bob, 'leave', { channel: 'talk' });
-  await arrive?.();
+  await arrive();
   expect(await entries()).toBe(0);
+});
+
+test.each(['before', 'during'])(
+  'what arrives %s a second retry is handed over, and no leave brings it back once it is confirmed',
+  async (when) => {
+    const { ids } = await refuse('talk');
+    const arrive = await retryUnanswered(ids);
+    if (when === 'before') await arrive();
+    else overtake(arrive);
+    expect(await act('retry', ids)).toEqual(['retried']);
+    const frames = await (await world.foreign(bob)).take(1);
+    expect(frames).toHaveLength(1);
+    await frames[0]?.ack();
+    await expect.poll(entries).toBe(0);
+    const handedOver = vi.spyOn(NatsHandOver.prototype, 'publish');
+    expect(await world.callAs(bob, 'leave', { channel: 'talk' })).toMatchObject({ disposed: 0 });
+    expect(handedOver).not.toHaveBeenCalled();
+  },
+);
+
+test('a leave does not hand over a letter that was dropped after such a retry', async () => {
+  const { ids } = await refuse('talk');
+  await retryUnanswered(ids);
+  expect(await act('drop', ids)).toEqual(['dropped']);
+  const handedOver = vi.spyOn(NatsHandOver.prototype, 'publish');
+  await world.callAs(bob, 'leave', { channel: 'talk' });
+  expect([handedOver.mock.calls.length, await entries()]).toEqual([0, 0]);
 });
 
 test('a copy that is under way at a leave does not surface by a join right behind it', async () => {
