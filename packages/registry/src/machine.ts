@@ -20,6 +20,8 @@ import { advance, backOff, fail, leaveWork } from './work.ts';
 
 /** Each reads all that is stored for its member: with all places one would hold up the others' leaves. */
 const CLOSES_OF_MEMBER_MAX = 8;
+/** A join behind a leave keeps its place until that is through, long after it was answered. */
+const JOINS_OF_MEMBER_MAX = 32;
 
 export interface Step {
   readonly state: State;
@@ -40,7 +42,7 @@ export function initial(writer: string, settings: Settings): State {
     retirements: new Map(),
     open: new Map(),
     gates: {
-      join: gate(settings.joinsMax),
+      join: gate(settings.joinsMax, JOINS_OF_MEMBER_MAX),
       'catch-up': gate(settings.catchUpsMax),
       close: gate(settings.closesMax, CLOSES_OF_MEMBER_MAX),
     },

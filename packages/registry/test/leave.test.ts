@@ -1,5 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { done, lifecycleKey } from '@plane3/protocol';
-import type { Boundary, FrontierReader } from '@plane3/registry';
+import { type Boundary, DEFAULT_SETTINGS, type FrontierReader } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
 import { alice, bob, codeOf, dispose, Held, ok, Space, started } from './rig.ts';
 
@@ -122,6 +123,27 @@ describe('leave', () => {
     expect(again.generation).toBeGreaterThan(first.generation);
     expect(again).toMatchObject({ joinCursor: 3, cursorSource: 'frontier' });
     expect(space.copiesOf(alice)).toEqual([]);
+  });
+});
+
+describe('a member whose leaves are slow', () => {
+  it('does not take all places for joins by joining again behind them', async () => {
+    const p = await started(new Space(), {
+      ports: { boundary: { close: () => new Promise(() => {}) } },
+    });
+    const { joinsMax, answerWithinMs } = DEFAULT_SETTINGS;
+    const many = Array.from({ length: 2 * joinsMax }, (_, i) => ({ ...team, channel: `c${i}` }));
+    for (const one of many) ok(await p.registry.join(one));
+    for (const verb of ['leave', 'join'] as const) {
+      const asked = many.map((one) => p.registry[verb](one));
+      await setImmediate();
+      p.timers.run(answerWithinMs);
+      await Promise.all(asked);
+    }
+    const joined = p.registry.join({ ...team, lifecycle: bob });
+    await setImmediate();
+    p.timers.run(answerWithinMs);
+    expect(codeOf(await joined)).toBe('ok');
   });
 });
 
