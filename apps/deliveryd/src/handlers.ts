@@ -117,7 +117,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       if (!answer.ok) return fromFailure(answer);
       if (answer.data.alreadyLeft !== true) return yes(answer.data);
       // No membership ended, as on a live channel: what waits of it are mentions.
-      const mentions = { channel: a.channel, generation: MENTION_GENERATION, leaveCursor: 0 };
+      const mentions = { channel: a.channel, generation: MENTION_GENERATION };
       const member = lifecycleKey(c.caller);
       const closed = await c.stepAside(closeBoundary(p, { member, ...mentions }));
       return closed.kind === 'done'

@@ -1,5 +1,6 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
+import type { Disposing } from '@plane3/reader';
 import { Registry, type RegistryPorts, type RightAnswer } from '@plane3/registry';
 import { NatsFrontier, type NatsMembershipStore } from '@plane3/registry/nats';
 import type { ChannelStream } from './channel-stream.ts';
@@ -31,7 +32,11 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       position: { decided: n.decided },
       catchUp: { copy: (range) => catchUpJoin({ fanOut: n.fanOut(), gaps, holdsFence }, range) },
       boundary: {
-        close: (b) => closeBoundary({ ...n, fanOut: n.fanOut(), letters: n.letters() }, b),
+        close: ({ incarnation, leaveCursor: seq, ...membership }) =>
+          closeBoundary(
+            { ...n, fanOut: n.fanOut(), letters: n.letters() },
+            { ...membership, mentionsThrough: { incarnation, seq } },
+          ),
       },
       rights: { ask: async (member, channel) => mayJoin(n.rights, member, channel) },
       ...p.time,
@@ -54,18 +59,12 @@ export async function closeBoundary(
     readonly letters: DeadLetterBook;
     readonly rights: RightsDirectory;
   },
-  b: {
-    readonly member: LifecycleKey;
-    readonly channel: string;
-    readonly generation: number;
-    readonly leaveCursor: number;
-  },
+  b: Omit<Disposing, 'reason'>,
 ): Promise<Outcome<{ readonly disposed: number }>> {
   const settled = await p.fanOut.settle(b.member, b.channel);
   if (settled.kind !== 'done') return settled;
   const reason = p.rights.isLive(b.member) ? 'left' : 'retired';
-  const { leaveCursor: mentionsThrough, ...membership } = b;
-  const disposed = await p.letters.dispose({ ...membership, mentionsThrough, reason });
+  const disposed = await p.letters.dispose({ ...b, reason });
   return disposed.kind === 'done' ? done({ disposed: disposed.value }) : disposed;
 }
 

@@ -143,18 +143,21 @@ test('pages of pending leave nobody out when one of an earlier page has read eve
   expect(named).toEqual([['local.bob'], ['local.cat']]);
 });
 
-test('a leave takes along mentions of an earlier channel stream, waiting or refused', async () => {
-  await world.joinAs(bob, 'talk');
-  await refuse('talk');
-  await poster.post('talk', 'waits', { mentions: ['bob'] });
-  await expect.poll(entries).toBe(1);
-  await daemon.stop();
-  await world.remakeStream(world.names.streams.chat);
-  await world.daemon({ onRecreated: 'restart' });
-  await world.joinAs(bob, 'talk'); // its row counts in the new stream
-  await world.callAs(bob, 'leave', { channel: 'talk' });
-  expect([await entries(), await letters()]).toEqual([0, []]);
-});
+test.each(['that stream', 'the new one'])(
+  'a leave takes along mentions of an earlier channel stream, waiting or refused; joined in %s',
+  async (since) => {
+    if (since === 'that stream') await world.joinAs(bob, 'talk');
+    await refuse('talk');
+    await poster.post('talk', 'waits', { mentions: ['bob'] });
+    await expect.poll(entries).toBe(1);
+    await daemon.stop();
+    await world.remakeStream(world.names.streams.chat);
+    await world.daemon({ onRecreated: 'restart' });
+    await world.joinAs(bob, 'talk'); // its row counts in the new stream
+    await world.callAs(bob, 'leave', { channel: 'talk' });
+    expect([await entries(), await letters()]).toEqual([0, []]);
+  },
+);
 
 test('a letter stays when nothing is left of its membership', async () => {
   const { ids } = await refuse('team');

@@ -181,10 +181,10 @@ export interface Disposing {
   /** Unset: every generation. */
   readonly generation?: number;
   /**
-   * Mention copies of posts up to this one are meant too: within the interval of a membership such
-   * a copy stands for the membership's own.
+   * Mention copies of posts up to this one, and of other channel streams, are meant too: within the
+   * interval of a membership such a copy stands for the membership's own.
    */
-  readonly mentionsThrough?: number;
+  readonly mentionsThrough?: { readonly incarnation: string; readonly seq: number };
   readonly reason: Disposal;
 }
 
@@ -196,7 +196,10 @@ export const isMeant =
     (d.channel === undefined || d.channel === e.channel) &&
     (d.generation === undefined ||
       d.generation === e.entry.generation ||
-      (e.kind === 'mention' && e.entry.seq <= (d.mentionsThrough ?? 0)));
+      (e.kind === 'mention' && isThrough(e, d.mentionsThrough)));
+
+const isThrough = ({ entry }: EntryFacts, last: Disposing['mentionsThrough']): boolean =>
+  last !== undefined && (entry.incarnation !== last.incarnation || entry.seq <= last.seq);
 
 /**
  * Takes the meant entries out of the store and answers how many, once all are out. One that may not

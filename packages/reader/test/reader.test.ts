@@ -524,7 +524,8 @@ test('a leave takes mentions of posts up to its end along; it is answered when o
   await w.time.settle();
   expect(ids(bob)).toContain(within.entryId);
   w.mayLeave = () => false;
-  const asked = { member: bob, channel: 'general', generation: 1, mentionsThrough: 50 };
+  const mentionsThrough = { incarnation: within.entry.incarnation, seq: 50 };
+  const asked = { member: bob, channel: 'general', generation: 1, mentionsThrough };
   const leave = async () => {
     const left = w.reader.dispose({ ...asked, reason: 'left' });
     await w.time.advance(10_000);

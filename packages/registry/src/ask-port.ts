@@ -88,9 +88,9 @@ export class PortQuestions {
         return { kind: 'catch-up-answered', ...at, outcome };
       }
       case 'close-boundary': {
-        const { member, channel, generation, leaveCursor } = d;
+        const { member, channel, generation, incarnation, leaveCursor } = d;
         const outcome = await guarded(
-          () => boundary.close({ member, channel, generation, leaveCursor }),
+          () => boundary.close({ member, channel, generation, incarnation, leaveCursor }),
           unknown,
         );
         return { kind: 'boundary-closed', ...at, outcome };

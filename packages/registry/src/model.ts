@@ -338,6 +338,7 @@ export type Decision =
             readonly member: LifecycleKey;
             readonly channel: string;
             readonly generation: number;
+            readonly incarnation: string;
             readonly leaveCursor: number;
           }
         | { readonly kind: 'wait'; readonly ms: number }

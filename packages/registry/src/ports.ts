@@ -105,6 +105,8 @@ export interface Boundary {
   readonly member: LifecycleKey;
   readonly channel: string;
   readonly generation: number;
+  /** Of the present channel stream, in which the cursor counts: any other came before the leave. */
+  readonly incarnation: string;
   readonly leaveCursor: number;
 }
 

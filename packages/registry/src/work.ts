@@ -211,6 +211,7 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
     t.waiting = 'turn';
     return;
   }
+  const end = left.incarnation === s.incarnation ? left.leaveCursor : undefined;
   t.closing = left.generation;
   t.positions = undefined;
   out.push({
@@ -219,8 +220,9 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
     member: t.member,
     channel: t.channel,
     generation: left.generation,
-    // An interval of an earlier channel stream has no end: all of that stream came before the leave.
-    leaveCursor: left.leaveCursor ?? Number.MAX_SAFE_INTEGER,
+    incarnation: s.incarnation,
+    // An interval of an earlier channel stream has no end in the present one.
+    leaveCursor: end ?? Number.MAX_SAFE_INTEGER,
   });
 }
 

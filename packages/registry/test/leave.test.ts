@@ -102,6 +102,7 @@ describe('leave', () => {
       member,
       channel: 'team',
       generation,
+      incarnation: space.chat.incarnation,
       leaveCursor: 0,
     });
     closing.waiting[0]?.go({ kind: 'done', value: { disposed: 2 } });
