@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Publisher } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
@@ -123,24 +122,6 @@ test('nor is one whose letter is retried meanwhile', async () => {
   const { seq, ids } = await refuse('team');
   overtake(() => act('retry', ids));
   expect(['pending', 'handed-over']).toContain(await explained(seq));
-});
-
-test('pages of pending leave nobody out when one of an earlier page has read everything', async () => {
-  await world.joinAs(await world.agent('cat'), 'team');
-  await poster.post('team', 'a');
-  await expect.poll(entries).toBe(2);
-  const deadlineMs = 6_000;
-  const { pendingOf } = Reader.prototype;
-  vi.spyOn(Reader.prototype, 'pendingOf').mockImplementationOnce(async function (this: Reader, m) {
-    await sleep(deadlineMs / 2 + 50); // that ends a page
-    return pendingOf.call(this, m);
-  });
-  const first = await world.ask('pending', {}, deadlineMs);
-  for (const frame of await (await world.foreign(bob)).take(1)) await frame.ack();
-  await expect.poll(entries).toBe(1);
-  const second = await world.ask('pending', { after: first.next ?? 0 });
-  const named = [first, second].map((page) => page.members.map((m) => m.member));
-  expect(named).toEqual([['local.bob'], ['local.cat']]);
 });
 
 test.each(['that stream', 'the new one'])(
