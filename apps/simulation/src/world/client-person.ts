@@ -14,13 +14,15 @@ export class ClientPerson implements Inhabitant {
   readonly #world: World;
   readonly #actor: Actor;
   readonly #chance: Chance;
+  readonly #refuses: (seq: number) => boolean;
   readonly #wishes = new Set<string>(DURABLE);
   readonly #open = new Set<string>();
   #wake: () => void = () => {};
   #process: Process | undefined;
   #isRetired = false;
 
-  constructor(world: World, actor: Actor) {
+  constructor(world: World, actor: Actor, refuses: (seq: number) => boolean) {
+    this.#refuses = refuses;
     this.#world = world;
     this.#actor = actor;
     this.#chance = world.chanceOf(`${actor.lifecycle.actor} itself`);
@@ -115,7 +117,9 @@ export class ClientPerson implements Inhabitant {
 
   async #receive(member: Member): Promise<void> {
     for (;;) {
-      const { items, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      const { items: all, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      const refused = all.filter((item) => item.kind === 'durable' && this.#refuses(item.seq ?? 0));
+      const items = all.filter((item) => !refused.includes(item));
       // Before anything is waited for: what the client has given out, no leave takes back.
       for (const item of items)
         if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
@@ -126,6 +130,7 @@ export class ClientPerson implements Inhabitant {
           await n.confirm();
         }
       for (const item of items) await this.#confirm(item);
+      for (const item of refused) await item.refuse('not this one');
     }
   }
 

@@ -47,6 +47,9 @@ function forgeAcks(world: World, chance: Chance): void {
 /** What can go wrong around the daemon, by name. Everything ends by itself within seconds. */
 const FAULTS: Readonly<Record<string, Fault>> = {
   'daemon killed': (world, chance) => someDaemon(world, chance)?.kill(),
+  'daemon stopped': (world, chance) => {
+    if (world.seats.length > 0) chance.pick(world.seats).stop(chance.pick(['stopped', 'drained']));
+  },
   'last words late': (world, chance) => {
     const process = someDaemon(world, chance);
     if (process === undefined) return;

@@ -1,4 +1,5 @@
 import {
+  HEADER,
   type LifecycleKey,
   parseChat,
   parseEntryId,
@@ -10,7 +11,8 @@ import {
 import type { ApiError } from '../broker/errors.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
-import { DURABLE } from './stage.ts';
+import { EntryLedger } from './entry-ledger.ts';
+import { DURABLE, LIVE } from './stage.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
 
@@ -54,6 +56,9 @@ interface Told {
 }
 
 const pair = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
+const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
+const isMentioned = (member: LifecycleKey, post: Post): boolean =>
+  post.mentions.includes(member.split('.')[1] ?? '');
 
 /**
  * The auditor. It learns from outside what was promised to whom and what became of it, and holds the
@@ -63,6 +68,9 @@ export class Ledger {
   readonly posts = new Map<number, Post>();
   readonly sometimes = new Map<string, number>();
   readonly timers: TimerLedger;
+  readonly entries = new EntryLedger();
+  /** Leaves of the live channel that were answered. */
+  mentionLeaves = 0;
   readonly #names: SpaceNames;
   readonly #windowEntries: number;
   readonly #onViolation: (v: Violation) => void;
@@ -74,8 +82,11 @@ export class Ledger {
   readonly #narrowed = new Set<string>();
   readonly #retiring = new Set<LifecycleKey>();
   readonly #retired = new Set<LifecycleKey>();
-  /** Where each entry was stored. */
-  readonly #stored = new Map<string, number>();
+  /** Members that are owed each mention of them. */
+  readonly #mentionable = new Set<LifecycleKey>();
+  /** Store ids of mentions that a leave has taken. */
+  readonly #leftMentions = new Set<string>();
+  #paused: { readonly member: LifecycleKey; readonly channel?: string } | undefined;
   readonly #acked = new Set<string>();
   readonly #seqOfText = new Map<string, number>();
   /** The frontier when a leave was answered. */
@@ -126,6 +137,27 @@ export class Ledger {
     this.#leftBelow.set(pair(member, channel), nextGeneration);
     this.#leftAt.set(pair(member, channel), Math.max(0, ...this.posts.keys()));
     this.#memberships.delete(pair(member, channel));
+  }
+
+  /** Its name is its alone, and has been from the first post on. */
+  isMentionable(member: LifecycleKey): void {
+    this.#mentionable.add(member);
+  }
+
+  /** It asks to leave the live channel. Answers what to call when it was told that it has. */
+  leavingMentions(member: LifecycleKey): () => void {
+    this.#mentionable.delete(member);
+    const stored = this.entries.stored();
+    const waiting = [...stored].filter(([id]) => id.endsWith(`.${member}.0`));
+    return () => {
+      this.mentionLeaves++;
+      for (const [id, seq] of waiting) if (stored.get(id) === seq) this.#leftMentions.add(id);
+    };
+  }
+
+  /** The daemon said that the member, or that channel of it, is on hold; `undefined`: nobody is. */
+  paused(what: { readonly member: LifecycleKey; readonly channel?: string } | undefined): void {
+    this.#paused = what;
   }
 
   /** A durable channel is live from here on; answers how that ends. */
@@ -191,7 +223,12 @@ export class Ledger {
     else if (stream === streams.timers) this.#judge(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.#judge(this.#entryFault(m));
-    else if (stream === streams.dlv && m.named.has('Cotal-Entry')) this.#judge(this.#copyFault(m));
+    else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject)) {
+      const reason = m.named.get(HEADER.reason) ?? '';
+      this.saw(`dead letter: ${reason}`);
+      this.#judge(this.entries.letterStored(idOf(m), m.seq, reason));
+    } else if (stream === streams.dlv && m.named.has('Cotal-Entry'))
+      this.#judge(this.#copyFault(m));
   }
 
   refused(stream: string, _: Message, error: ApiError): void {
@@ -204,24 +241,31 @@ export class Ledger {
 
   removed(stream: string, m: Stored): void {
     const { streams, prefix } = this.#names;
-    const headers = m.named;
-    const id = storedEntryId((name) => headers.get(name)) ?? '';
+    const id = idOf(m);
     if (stream === streams.dlv) this.#copies.get(m.subject)?.delete(id);
-    if (stream !== streams.inbox || !parseMemberSubject(prefix, 'dinbox', m.subject)) return;
-    const entry = parseEntryId(id);
-    const channel = headers.get('Cotal-Channel') ?? '';
-    if (entry === undefined || this.#isAcked(id) || this.#retiring.has(entry.member)) return;
-    const membership = this.#memberships.get(pair(entry.member, channel));
-    const isOpen = membership?.generation === entry.generation;
-    if (isOpen && !this.#leaving.has(pair(entry.member, channel)))
+    if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
+      this.entries.entryRemoved(id);
+    else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
+      this.entries.letterRemoved(m.seq);
+    else return;
+    const channel = m.named.get('Cotal-Channel') ?? '';
+    if (this.#isOwed(id, channel) && this.entries.isVanished(id))
       this.#judge(broken('no entry vanishes', `${id} on ${channel} was not confirmed`));
+  }
+
+  #isOwed(id: string, channel: string): boolean {
+    const entry = parseEntryId(id);
+    if (entry === undefined || this.#isAcked(id) || this.#retiring.has(entry.member)) return false;
+    if (channel === LIVE) return this.#mentionable.has(entry.member);
+    const key = pair(entry.member, channel);
+    return this.#memberships.get(key)?.generation === entry.generation && !this.#leaving.has(key);
   }
 
   /** A power loss took what a stream had stored last, and brought back what had been removed. */
   wentBack(stream: string, then: { readonly messages: readonly Stored[]; readonly last: number }) {
     const { inbox, dlv } = this.#names.streams;
     if (stream === inbox)
-      for (const [id, seq] of this.#stored) if (seq > then.last) this.#stored.delete(id); // owed again
+      this.entries.wentBack(new Map(then.messages.map((m) => [idOf(m), m.seq])), then.last);
     if (stream !== dlv) return;
     this.#copies.clear();
     for (const m of then.messages) if (m.named.has('Cotal-Entry')) this.#copyFault(m);
@@ -252,9 +296,11 @@ export class Ledger {
     if (member.startsWith(`${post.from}.`)) return broken('no own posts', what);
     if (this.#retired.has(member)) return broken('nothing after a retirement', what);
     if (this.#narrowed.has(key)) return broken('nothing without a right', what);
-    if (generation > 0 && generation < (this.#leftBelow.get(key) ?? 0))
+    if (this.#paused?.member === member && (this.#paused.channel ?? post.channel) === post.channel)
+      return broken('nothing on hold', what);
+    if (generation > 0 ? generation < (this.#leftBelow.get(key) ?? 0) : this.#leftMentions.has(id))
       return broken('nothing after a leave', what);
-    if (generation === 0 && !post.mentions.includes(member.split('.')[1] ?? ''))
+    if (generation === 0 && !isMentioned(member, post))
       return broken('nothing without a mention', what);
     return undefined;
   }
@@ -267,24 +313,29 @@ export class Ledger {
   /** What is owed and was not surfaced, of all that was promised and never taken back. */
   missing(): string[] {
     const missing: string[] = [];
-    for (const [key, m] of this.#memberships) {
-      const [member = '', channel = ''] = key.split(' ');
-      if (this.#leaving.has(key) || this.#retiring.has(member)) continue;
+    const look = (member: LifecycleKey, isOwed: (post: Post) => boolean): void => {
+      if (this.#retiring.has(member)) return;
       const seen = this.#surfaced.get(member);
       for (const post of this.posts.values()) {
-        const owed =
-          post.channel === channel &&
-          post.seq > m.joinCursor &&
-          !post.isBad &&
-          !member.startsWith(`${post.from}.`) &&
-          !m.lost.some((l) => post.seq >= l.from && post.seq <= l.to) &&
-          !this.#live.some(
-            (l) => l.channel === channel && post.seq > l.after && post.seq <= l.upTo,
-          );
-        if (owed && seen?.has(post.seq) !== true && !this.#isTold(member, post))
-          missing.push(`${post.seq} on ${channel} for ${member}`);
+        if (post.isBad || member.startsWith(`${post.from}.`) || !isOwed(post)) continue;
+        if (seen?.has(post.seq) || this.#isTold(member, post)) continue;
+        if (!this.entries.isDropped(member, post.seq))
+          missing.push(`${post.seq} on ${post.channel} for ${member}`);
       }
+    };
+    for (const [key, m] of this.#memberships) {
+      const [member = '', channel = ''] = key.split(' ');
+      if (this.#leaving.has(key)) continue;
+      look(
+        member,
+        ({ channel: on, seq }) =>
+          on === channel &&
+          seq > m.joinCursor &&
+          !m.lost.some((l) => seq >= l.from && seq <= l.to) &&
+          !this.#live.some((l) => l.channel === channel && seq > l.after && seq <= l.upTo),
+      );
     }
+    for (const member of this.#mentionable) look(member, (post) => isMentioned(member, post));
     return missing;
   }
 
@@ -319,9 +370,9 @@ export class Ledger {
 
   #entryFault(m: Stored): Violation | undefined {
     const headers = m.named;
-    const id = storedEntryId((name) => headers.get(name)) ?? '';
-    if (this.#stored.has(id)) return broken('one entry for a post and member', id);
-    this.#stored.set(id, m.seq);
+    const id = idOf(m);
+    const twice = this.entries.entryStored(id, m.seq);
+    if (twice !== undefined) return twice;
     // The last of a batch names it for all: they are stored together or not at all. In a run the
     // first one does, and each other one is stored right behind the one before it.
     const isNamedLater = headers.has('Nats-Batch-Id') && !headers.has('Nats-Batch-Commit');

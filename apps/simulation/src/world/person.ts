@@ -2,7 +2,7 @@ import { handOverDurable, type LifecycleKey, lifecycleKey } from '@plane3/protoc
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { Calls } from './calls.ts';
-import { type Actor, DURABLE } from './stage.ts';
+import { type Actor, DURABLE, LIVE } from './stage.ts';
 import { WireClient, type WireMessage } from './wire-client.ts';
 import type { World } from './world.ts';
 
@@ -28,7 +28,7 @@ export interface Inhabitant {
 
 /**
  * A member that knows the wire contract and nothing of ours: joins and leaves, pulls from its
- * durable, surfaces, confirms. It may be slow, deaf for a while, or die at any moment; what it
+ * durable, surfaces, confirms or refuses. It may be slow, deaf for a while, or die at any moment; what it
  * wants survives its process.
  */
 export class Person implements Inhabitant {
@@ -36,6 +36,8 @@ export class Person implements Inhabitant {
   readonly #world: World;
   readonly #actor: Actor;
   readonly #chance: Chance;
+  readonly #refuses: (seq: number) => boolean;
+  readonly #leavesLive: boolean;
   /** By channel: wants to be in. */
   readonly #wishes = new Map<string, boolean>();
   /** Frontier at which a membership was first asked for, until it is answered. */
@@ -46,11 +48,13 @@ export class Person implements Inhabitant {
   /** Channels whose wish is not answered. */
   readonly #open = new Set<string>();
 
-  constructor(world: World, actor: Actor) {
+  constructor(world: World, actor: Actor, refuses: (seq: number) => boolean) {
     const chance = world.chanceOf(`${actor.lifecycle.actor} itself`);
     this.#world = world;
     this.#actor = actor;
     this.#chance = chance;
+    this.#refuses = refuses;
+    this.#leavesLive = chance.often(0.15) && world.has(`${actor.lifecycle.actor} leaves ${LIVE}`);
     this.member = lifecycleKey(actor.lifecycle);
     for (const channel of DURABLE) this.#wishes.set(channel, chance.often(0.7));
   }
@@ -101,6 +105,7 @@ export class Person implements Inhabitant {
     await sleep(5);
     for (const channel of DURABLE) void this.#follow(process, calls, channel);
     void this.#hearLosses(calls);
+    if (this.#leavesLive) void this.#leaveLive(calls);
     await this.#receive(process, client);
   }
 
@@ -136,6 +141,15 @@ export class Person implements Inhabitant {
         }
       }
       if (isIn === undefined) await sleep(200 + this.#chance.next() * 300);
+    }
+  }
+
+  /** No membership ends there, but the mentions that wait go. */
+  async #leaveLive(calls: Calls): Promise<void> {
+    for (;;) {
+      await sleep(this.#chance.next() * 10_000);
+      const left = this.#world.ledger.leavingMentions(this.member);
+      if ((await calls.call('leave', { channel: LIVE })).kind === 'yes') left();
     }
   }
 
@@ -188,6 +202,10 @@ export class Person implements Inhabitant {
       return;
     }
     if (this.#chance.often(0.3)) await sleep(this.#chance.next() * 300);
+    if (this.#refuses(seq)) {
+      client.publish(m.reply, '+TERM not this one');
+      return;
+    }
     this.#world.ledger.surfaced(this.member, seq);
     if (this.#chance.often(0.05)) return; // comes again after the ack wait
     if (this.#chance.often(0.3)) await sleep(this.#chance.next() * 300);

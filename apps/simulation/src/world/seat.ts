@@ -8,6 +8,7 @@ import type { World } from './world.ts';
 const SETTINGS = {
   space: SPACE,
   ackWaitMs: 3_000,
+  attemptsMax: 2,
   detachGraceMs: 1_000,
   windowEntries: WINDOW_ENTRIES,
   viewFreshnessMs: 3_000,
@@ -15,8 +16,12 @@ const SETTINGS = {
   brokerGoneMs: 15_000,
 };
 const RESTART_MS = 400;
+const DRAIN_MS = 1_500;
 /** Whoever was refused the lease looks again after this. */
 const AGAIN_MS = 4_000;
+
+/** As the first signal does, or `cotal drain`. */
+export type Stop = 'stopped' | 'drained';
 
 /** A place that is always taken by a daemon: one that ends is followed by another one. */
 export class Seat {
@@ -26,6 +31,7 @@ export class Seat {
   readonly #chance: Chance;
   #starts = 0;
   #pauseMs = RESTART_MS;
+  #stop: (how: Stop) => void = () => {};
 
   constructor(world: World, name: string) {
     this.#world = world;
@@ -48,6 +54,12 @@ export class Seat {
     world.within(process, () => this.#run(process));
   }
 
+  /** An orderly end, also in the middle of a start. */
+  stop(how: Stop): void {
+    const stop = this.#stop;
+    if (this.#process !== undefined) this.#world.within(this.#process, async () => stop(how));
+  }
+
   /** With two shards each seat serves one and stands by for the other; a lone one serves both. */
   #shards(): object {
     const { shards, seats } = this.#world;
@@ -61,15 +73,20 @@ export class Seat {
     const { stage, logLevel, memberEntriesMax } = world;
     const flags = { ...SETTINGS, root: stage.root, logLevel, memberEntriesMax, ...this.#shards() };
     const write = (line: string): void => world.logged(process, line);
+    const stopRequested = new Promise<Stop>((ok) => {
+      this.#stop = ok;
+    });
     try {
       const delivery = await startDelivery({
+        stopRequested,
         settings: resolveSettings({ flags, env: {} }),
         log: createLogger({ space: SPACE, level: world.logLevel, destination: { write } }),
       });
       world.note(process, 'serves');
-      const why = await delivery.ended;
-      world.note(process, `ended: ${why.code}`);
-      world.ledger.saw(`ended: ${why.code}`);
+      const why = await Promise.race([delivery.ended.then((e) => e.code), stopRequested]);
+      world.note(process, `ended: ${why}`);
+      world.ledger.saw(`ended: ${why}`);
+      if (why === 'drained') await delivery.drain({ waitMs: DRAIN_MS }).catch(unlessNotServing);
       await delivery.close();
     } catch (e) {
       const code = isPlane3Error(e) ? e.code : 'defect';
@@ -80,4 +97,8 @@ export class Seat {
     }
     process.kill();
   }
+}
+
+function unlessNotServing(e: unknown): void {
+  if (!isPlane3Error(e) || e.code !== 'not-serving') throw e;
 }

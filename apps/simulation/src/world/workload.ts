@@ -12,18 +12,16 @@ import {
 } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import { Calls } from './calls.ts';
 import { changeClasses } from './classes.ts';
 import { ClientPerson } from './client-person.ts';
 import { BAD } from './ledger.ts';
+import { Operator } from './operator.ts';
 import { type Inhabitant, Person } from './person.ts';
 import { type Actor, CHANNELS, DURABLE, LIVE } from './stage.ts';
 import { askForTimers } from './timers.ts';
 import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
 
-/** A daemon may be away for so many deadlines. */
-const SETTLE_TRIES_MAX = 5;
 const NS_PER_MS = 1_000_000;
 const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
@@ -59,6 +57,7 @@ export class Workload {
     for (const actor of [...actors, ...stage.posters]) this.#admit(actor);
     const withClient = this.#chance.often(0.4) ? actors.at(-1) : undefined;
     for (const actor of actors) this.#settle(actor, actor === withClient);
+    for (const { member } of this.people) this.#world.ledger.isMentionable(member);
     for (const actor of [...stage.posters, actors[0] as Actor])
       this.#run(`${actor.lifecycle.actor}'s posts`, (c) => this.#post(actor, actors, c));
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));
@@ -68,12 +67,42 @@ export class Workload {
       this.#run('classes', (c) =>
         changeClasses(this.#world, c, { isOver: () => this.#isOver, open: this.#changing }),
       );
+    this.#operate(actors);
+  }
+
+  #operate(actors: readonly Actor[]): void {
+    const isOver = (): boolean => this.#isOver;
+    const as = (name: string): Operator => new Operator(this.#world, name);
+    // Never left out: what has become a dead letter arrives by nothing else.
+    this.#world.within(new Process('letters'), () =>
+      as('letters').tendLetters(this.#world.chanceOf('letters'), isOver),
+    );
+    if (this.#chance.often(0.25)) this.#run('pauses', (c) => as('pauses').pause(actors, c, isOver));
+    if (this.#chance.often(0.25))
+      this.#run('releases', (c) => as('releases').release(actors, c, isOver));
+  }
+
+  /** Some members refuse some posts, most of the times that they come, until the run is calm. */
+  #refusesOf(actor: Actor): (seq: number) => boolean {
+    const name = `${actor.lifecycle.actor}'s refusals`;
+    const chance = this.#world.chanceOf(name);
+    if (!chance.often(0.25) || !this.#world.has(name)) return () => false;
+    const oneIn = 1 + chance.below(4);
+    return (seq) => {
+      const refuses = !this.#isOver && seq % oneIn === 0 && chance.often(0.8);
+      if (refuses) this.#world.ledger.entries.refusing(lifecycleKey(actor.lifecycle), seq);
+      return refuses;
+    };
   }
 
   #settle(actor: Actor, withClient = false): void {
     const name = actor.lifecycle.actor;
     if (!this.#world.has(name)) return;
-    const person = new (withClient ? ClientPerson : Person)(this.#world, actor);
+    const person = new (withClient ? ClientPerson : Person)(
+      this.#world,
+      actor,
+      this.#refusesOf(actor),
+    );
     this.people.push(person);
     person.start();
     this.#run(`${name}'s mind`, (chance) => this.#changeMind(person, chance));
@@ -185,7 +214,7 @@ export class Workload {
   /** Takes a right away, holds that for a while, gives it back. */
   async #narrow(actors: readonly Actor[], chance: Chance): Promise<void> {
     const { ledger } = this.#world;
-    const settled = this.#operator('operator');
+    const operator = new Operator(this.#world, 'operator');
     while (!this.#isOver) {
       await sleep(chance.between(1_000, 8_000));
       if (this.#isOver) return;
@@ -195,7 +224,7 @@ export class Workload {
       if (this.#retired.has(member)) continue;
       this.#busy.add(actor);
       const left = CHANNELS.filter((c) => c !== channel);
-      if (await settled(this.#world.grant(actor, left))) {
+      if (await operator.settled(this.#world.grant(actor, left))) {
         ledger.narrowed(member, channel);
         ledger.saw('right taken away');
         await sleep(chance.between(500, 5_000));
@@ -209,7 +238,7 @@ export class Workload {
   /** One member goes for good, and its name is given to a new one. */
   async #retire(chance: Chance): Promise<void> {
     const { ledger, stage, names } = this.#world;
-    const settled = this.#operator('retirement');
+    const operator = new Operator(this.#world, 'retirement');
     await sleep(chance.between(8_000, 40_000));
     const person = this.people[0];
     const actors = stage.agents[0];
@@ -222,32 +251,12 @@ export class Workload {
     const { jetstream } = this.#world.account('space');
     const dlv = jetstream.streams.get(names.streams.dlv);
     if (dlv !== undefined) jetstream.removeConsumer(dlv, handOverDurable(old.lifecycle));
-    while (!(await settled(revision)));
+    while (!(await operator.settled(revision)));
     ledger.retired(person.member);
     ledger.saw('member retired');
     person.retire();
     this.#admit(next);
     this.#settle(next);
     this.#busy.delete(old);
-  }
-
-  /** Answers whether the daemon of each shard said that rights up to a revision are in force. */
-  #operator(name: string): (revision: number) => Promise<boolean> {
-    const { stage, names, network } = this.#world;
-    const { lifecycle, jwt, userKey } = stage.operator;
-    const client = new WireClient({ name, jwt, userKey, connect: network.connect });
-    const calls = new Calls(client, names.prefix, lifecycle);
-    return async (revision) => {
-      const args = { bucket: names.buckets.acl, revision };
-      const open = new Set(Array.from({ length: this.#world.shards }, (_, shard) => shard));
-      for (let n = 0; n < SETTLE_TRIES_MAX && open.size > 0; n++)
-        for (const shard of open) {
-          const { shards } = this.#world;
-          const holder = shards === 1 ? undefined : this.#world.holderOf(shard);
-          const answer = await calls.call('settled', args, undefined, holder);
-          if (answer.kind === 'yes') open.delete(shard);
-        }
-      return open.size === 0;
-    };
   }
 }

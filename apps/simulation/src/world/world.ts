@@ -41,7 +41,10 @@ export class World {
   readonly brokerProcess: Process;
   readonly network: Network;
   readonly ledger: Ledger;
-  readonly seats: { readonly process: Process | undefined }[] = [];
+  readonly seats: {
+    readonly process: Process | undefined;
+    stop(how: 'stopped' | 'drained'): void;
+  }[] = [];
   readonly logLevel: 'debug' | 'warn';
   /** All parts of this run that could be left out. */
   readonly parts: string[] = [];
@@ -171,8 +174,8 @@ export class World {
 
   /**
    * Notes a store as the disk has it now; answers how it becomes that again. Where a membership or
-   * a right has changed meanwhile it stays whole: its copies of a join, and the removals of a leave,
-   * are nowhere else, and nobody promises them through a power cut.
+   * a right has changed meanwhile, or a dead letter has gone, it stays whole: its copies of a join or
+   * a retry, and the removals of a leave, are nowhere else, and nobody promises them through a power cut.
    */
   synced(store: 'inbox' | 'dlv'): () => void {
     const name = this.names.streams[store];
@@ -180,7 +183,14 @@ export class World {
     const shelf = jetstream.streams.get(name)?.stream.shelf;
     if (shelf === undefined) return () => {};
     const then = { messages: shelf.all(), last: shelf.last };
-    const rows = (): string => `${this.nextGeneration()} ${this.#lastRight()}`;
+    const { ledger } = this;
+    const rows = (): string =>
+      [
+        this.nextGeneration(),
+        this.#lastRight(),
+        ledger.entries.lettersGone,
+        ledger.mentionLeaves,
+      ].join();
     const before = rows();
     const lossBefore = this.#lastLoss.get(name);
     return () => {
@@ -246,6 +256,8 @@ export class World {
 
   logged(process: Process, line: string): void {
     if (line.includes('"shard.taken"')) this.ledger.saw('shard taken over');
+    const isFault = line.includes('"endpoint.fault"') && !line.includes('"reply-not-sent"');
+    if (isFault) this.broke({ law: 'no defects', detail: line });
     if (this.#trace === undefined) return;
     const { time: _, space: __, pid: ___, level: ____, ...rest } = JSON.parse(line);
     this.#traced(process.name, JSON.stringify(rest));

@@ -1,0 +1,92 @@
+import { parseEntryId } from '@plane3/protocol';
+import { broken, type Violation } from './violation.ts';
+
+/** A dead letter of a member. */
+interface Letter {
+  /** Store id of its entry. */
+  readonly id: string;
+  /** Where that entry lay in the member store; `undefined`: it had left already. */
+  readonly storeSeq: number | undefined;
+}
+
+/** Where each entry is: in the member store, among the dead letters, or dropped by an operator. */
+export class EntryLedger {
+  /** Store id → where it was first stored. */
+  readonly #first = new Map<string, number>();
+  /** Store id → where it lies now. */
+  readonly #inStore = new Map<string, number>();
+  /** By their sequences, which is what operators call them by. */
+  readonly #letters = new Map<number, Letter>();
+  /** `<post> <member>`: all three are about one copy at most. */
+  readonly #refused = new Set<string>();
+  readonly #retried = new Set<string>();
+  readonly #dropped = new Set<string>();
+  /** Letters that were taken away. */
+  lettersGone = 0;
+
+  letters(): number[] {
+    return [...this.#letters.keys()];
+  }
+
+  /** A member is about to say that it will not take the post. */
+  refusing(member: string, seq: number): void {
+    this.#refused.add(`${seq} ${member}`);
+  }
+  /** An operator is about to ask for that; it may be done at any later time. */
+  asking(act: 'retry' | 'drop', id: string): void {
+    (act === 'retry' ? this.#retried : this.#dropped).add(slotOf(id));
+  }
+  isDropped(member: string, seq: number): boolean {
+    return this.#dropped.has(`${seq} ${member}`);
+  }
+
+  /** Store id → where it was first stored, of all that ever were. */
+  stored(): ReadonlyMap<string, number> {
+    return this.#first;
+  }
+
+  entryStored(id: string, storeSeq: number): Violation | undefined {
+    const isAgain = this.#first.has(id);
+    if (this.#inStore.has(id) || (isAgain && !this.#retried.has(slotOf(id))))
+      return broken('one entry for a post and member', id);
+    if (!isAgain) this.#first.set(id, storeSeq);
+    this.#inStore.set(id, storeSeq);
+    return undefined;
+  }
+
+  letterStored(id: string, seq: number, reason: string): Violation | undefined {
+    const storeSeq = this.#inStore.get(id);
+    const isTwice = [...this.#letters.values()].some((l) => l.id === id && l.storeSeq === storeSeq);
+    this.#letters.set(seq, { id, storeSeq });
+    if (isTwice) return broken('one letter for a death', id);
+    // Kills come at random, so one entry may be in hand at each of them.
+    if (reason === 'crashed' || this.#refused.has(slotOf(id))) return undefined;
+    return broken('only its own failures are charged', `${id} died as ${reason}`);
+  }
+
+  entryRemoved(id: string): void {
+    this.#inStore.delete(id);
+  }
+  letterRemoved(seq: number): void {
+    this.#letters.delete(seq);
+    this.lettersGone++;
+  }
+
+  /** Nowhere any more, and nobody asked for that. */
+  isVanished(id: string): boolean {
+    if (this.#inStore.has(id) || this.#dropped.has(slotOf(id))) return false;
+    return ![...this.#letters.values()].some((l) => l.id === id);
+  }
+
+  /** The member store holds these again, by store id, and nothing behind `lastSeq`. */
+  wentBack(entries: ReadonlyMap<string, number>, lastSeq: number): void {
+    for (const [id, seq] of this.#first) if (seq > lastSeq) this.#first.delete(id); // owed again
+    this.#inStore.clear();
+    for (const [id, seq] of entries) this.#inStore.set(id, seq);
+  }
+}
+
+function slotOf(id: string): string {
+  const entry = parseEntryId(id);
+  return `${entry?.seq} ${entry?.member}`;
+}

@@ -1,0 +1,103 @@
+import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
+import type { Chance } from '../host/chance.ts';
+import { Calls } from './calls.ts';
+import { type Actor, CHANNELS } from './stage.ts';
+import { WireClient } from './wire-client.ts';
+import type { World } from './world.ts';
+
+/** A daemon may be away for so many deadlines. */
+const TRIES_MAX = 5;
+
+const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
+
+/** What an operator does, on a connection of its own. To be made inside its process. */
+export class Operator {
+  readonly #world: World;
+  readonly #calls: Calls;
+
+  constructor(world: World, name: string) {
+    const { lifecycle, jwt, userKey } = world.stage.operator;
+    const client = new WireClient({ name, jwt, userKey, connect: world.network.connect });
+    this.#world = world;
+    this.#calls = new Calls(client, world.names.prefix, lifecycle);
+  }
+
+  /** Whether the daemon of each shard said that rights up to a revision are in force. */
+  async settled(revision: number): Promise<boolean> {
+    const { names, shards } = this.#world;
+    const args = { bucket: names.buckets.acl, revision };
+    const open = new Set(Array.from({ length: shards }, (_, shard) => shard));
+    for (let n = 0; n < TRIES_MAX && open.size > 0; n++)
+      for (const shard of open) {
+        const holder = shards === 1 ? undefined : this.#world.holderOf(shard);
+        const answer = await this.#calls.call('settled', args, undefined, holder);
+        if (answer.kind === 'yes') open.delete(shard);
+      }
+    return open.size === 0;
+  }
+
+  /** Retries and drops dead letters as they come; once the run is calm it retries all. */
+  async tendLetters(chance: Chance, isOver: () => boolean): Promise<void> {
+    const { ledger } = this.#world;
+    /** Left where they are: were one of them owed after all, it would never arrive. */
+    const owedNoMore = new Set<number>();
+    for (;;) {
+      await sleep(chance.between(100, 3_000));
+      if (ledger.entries.letters().every((id) => owedNoMore.has(id))) continue;
+      const listed = await this.#calls.call('dead-letters', {});
+      const letters = listed.kind === 'yes' ? listed.data.letters : [];
+      const asks = letters.map(async ({ id, entry, member }) => {
+        if (entry === undefined || member === undefined || owedNoMore.has(id)) return;
+        const act = !isOver() && chance.often(0.15) ? 'drop' : 'retry';
+        ledger.entries.asking(act, entry);
+        const answer = await this.#calls.call(`dead-letter-${act}`, { ids: [id], member });
+        const result = answer.kind === 'yes' ? answer.data.results[0]?.result : undefined;
+        if (result !== undefined) ledger.saw(`letter ${result}`);
+        if (result === 'owed-no-more') owedNoMore.add(id);
+      });
+      await Promise.all(asks);
+    }
+  }
+
+  /** Pauses a member or one channel of it for a while. */
+  async pause(actors: readonly Actor[], chance: Chance, isOver: () => boolean): Promise<void> {
+    const { ledger } = this.#world;
+    /** A `hold` without an answer may still be carried out. */
+    const inDoubt: { readonly member: LifecycleKey; readonly channel?: string }[] = [];
+    while (!isOver()) {
+      const member = lifecycleKey(chance.pick(actors).lifecycle);
+      const args = chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) };
+      if ((await this.#calls.call('hold', args)).kind === 'yes') {
+        ledger.paused(args);
+        ledger.saw('member paused');
+      } else inDoubt.push(args);
+      await sleep(chance.between(500, 5_000));
+      ledger.paused(undefined);
+      await this.#resume(args);
+      await sleep(chance.between(1_000, 8_000));
+    }
+    for (; inDoubt.length > 0; await sleep(2_000))
+      for (const args of inDoubt) await this.#resume(args);
+  }
+
+  async #resume(args: { readonly member: LifecycleKey; readonly channel?: string }): Promise<void> {
+    for (; ; await sleep(300)) {
+      const answer = await this.#calls.call('resume', args);
+      if (answer.kind === 'yes' || (answer.kind === 'no' && answer.code === 'not-found')) return;
+    }
+  }
+
+  /** Looks at what waits for a member, and has one entry of it explained and handed over now. */
+  async release(actors: readonly Actor[], chance: Chance, isOver: () => boolean): Promise<void> {
+    for (; !isOver(); await sleep(chance.next() * 6_000)) {
+      const member = lifecycleKey(chance.pick(actors).lifecycle);
+      const pending = await this.#calls.call('pending', { member, entriesMax: 8 });
+      const entries = pending.kind === 'yes' ? (pending.data.entries ?? []) : [];
+      if (entries.length === 0) continue;
+      const { entry, channel, seq } = chance.pick(entries);
+      await this.#calls.call('explain', { member, channel, seq });
+      const released = await this.#calls.call('release', { entry });
+      if (released.kind === 'yes') this.#world.ledger.saw(`release: ${released.data.result}`);
+    }
+  }
+}
