@@ -25,6 +25,7 @@ export const HARD_CASES = [
   'letter owed-no-more',
   'member paused',
   'release: handed-over',
+  'fault in the middle of something',
   'daemon killed',
   'ended: stopped',
   'ended: drained',

@@ -71,6 +71,8 @@ export interface Line {
   readonly process: Process;
   /** Of the client, once it said it. */
   readonly name: string;
+  /** The broker's end of it. */
+  readonly client: Connection | undefined;
   /** Delays everything on it; the ends notice nothing. */
   hold(ms: number): void;
   /** Ends it for both sides; what was on its way is lost. */
@@ -146,6 +148,9 @@ export class Network {
       process,
       get name() {
         return client?.name ?? '';
+      },
+      get client() {
+        return client;
       },
       hold: (ms) => {
         inward.hold(agenda.nowMs + ms);

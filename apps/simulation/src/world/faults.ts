@@ -2,14 +2,47 @@ import { handOverDurable, parseMemberSubject } from '@plane3/protocol';
 import { epochNs } from '../broker/clock.ts';
 import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
+import type { Line } from '../host/network.ts';
 import type { Process } from '../host/process.ts';
 import { LEASE_TTL_MS } from './stage.ts';
 import type { World } from './world.ts';
 
-type Fault = (world: World, chance: Chance) => void;
+/** Whom a fault strikes, if it is one that strikes somebody. */
+interface Target {
+  readonly seat: World['seats'][number] | undefined;
+  readonly process: Process | undefined;
+  readonly line: Line | undefined;
+}
 
-const someDaemon = (world: World, chance: Chance): Process | undefined =>
-  world.seats.length === 0 ? undefined : chance.pick(world.seats).process;
+type Fault = (world: World, chance: Chance, target: Target) => void;
+
+/** A daemon that has just spoken on `line`, and that line; else any. */
+function targetOf(world: World, chance: Chance, line?: Line): Target {
+  const { seats, network } = world;
+  const speaker = seats.find((s) => line !== undefined && s.process === line.process);
+  const seat = speaker ?? chance.pick(seats);
+  return { seat, process: seat?.process, line: speaker ? line : chance.pick([...network.lines]) };
+}
+
+/**
+ * Messages behind which something is half done. A daemon is at such work for a few thousandths of a
+ * run, so a fault at a random moment seldom meets it.
+ */
+const MOMENTS: readonly RegExp[] = [
+  /\.dinbox\.[^_]/,
+  /\.dinbox\._cursor\./,
+  /\._fence\./,
+  /\.(dlv|hand)\.[^_]/,
+  /^\$JS\.ACK\.DLV_|\.hand-ack\./,
+  /\.(DELETE|PURGE)\.INBOX_/,
+  /\.DELETE\.DLV_/,
+  /\.dead\.[^_]|\.DELETE\.DEAD_|\.delivery\.dead-letter-/,
+  /^\$KV\.cotal_members_/,
+  /^\$KV\.cotal_state_/,
+  /\.delivery\.(leave|hold|release)\.|\.settled\./,
+];
+/** From that message to the fault at most: some round trips. */
+const AMBUSH_MS = 4;
 
 const goOn = (world: World, process: Process): void => {
   for (const turn of process.resume()) world.agenda.again(turn);
@@ -46,34 +79,23 @@ function forgeAcks(world: World, chance: Chance): void {
 
 /** What can go wrong around the daemon, by name. Everything ends by itself within seconds. */
 const FAULTS: Readonly<Record<string, Fault>> = {
-  'daemon killed': (world, chance) => someDaemon(world, chance)?.kill(),
-  'daemon stopped': (world, chance) => {
-    if (world.seats.length > 0) chance.pick(world.seats).stop(chance.pick(['stopped', 'drained']));
-  },
-  'last words late': (world, chance) => {
-    const process = someDaemon(world, chance);
+  'daemon killed': (_world, _chance, { process }) => process?.kill(),
+  'daemon stopped': (_, chance, { seat }) => seat?.stop(chance.pick(['stopped', 'drained'])),
+  'last words late': (world, chance, { process }) => {
     if (process === undefined) return;
     // Whoever comes after it has begun when they arrive.
     for (const line of world.network.lines)
       if (line.process === process) line.hold(1_000 + chance.next() * LEASE_TTL_MS);
     world.later(chance.next() * 300, () => process.kill());
   },
-  'daemon stalled': (world, chance) => {
-    const process = someDaemon(world, chance);
+  'daemon stalled': (world, chance, { process }) => {
     if (process === undefined) return;
     process.stop();
     world.later(chance.next() * 2 * LEASE_TTL_MS, () => goOn(world, process));
   },
-  'connection cut': (world, chance) => {
-    const lines = [...world.network.lines];
-    if (lines.length > 0) chance.pick(lines).cut();
-  },
-  'answers late': (world, chance) => {
-    const lines = [...world.network.lines];
-    if (lines.length > 0) chance.pick(lines).hold(chance.next() * 7_000);
-  },
-  partition: (world, chance) => {
-    const process = someDaemon(world, chance);
+  'connection cut': (_world, _chance, { line }) => line?.cut(),
+  'answers late': (_, chance, { line }) => line?.hold(chance.next() * 7_000),
+  partition: (world, chance, { process }) => {
     if (process === undefined) return;
     const { network } = world;
     network.refused.add(process);
@@ -108,15 +130,13 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       for (const a of accounts) a.repeatsOneIn = 0;
     });
   },
-  'clock jumped': (world, chance) => {
-    const process = someDaemon(world, chance);
+  'clock jumped': (_, chance, { process }) => {
     if (process !== undefined) process.wallSkewMs = chance.between(-3_000, 3_000);
   },
-  'credentials torn': (world, chance) => {
+  'credentials torn': (world, chance, { line }) => {
     const left = chance.next();
     world.torn = (bytes) => bytes.subarray(0, Math.floor(bytes.length * left));
-    const lines = [...world.network.lines];
-    if (lines.length > 0) chance.pick(lines).cut();
+    line?.cut();
     world.later(chance.next() * 1_500, () => {
       world.torn = undefined;
     });
@@ -128,9 +148,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       account.forgetsOneIn = 0;
     });
   },
-  'acks forged': (world, chance) => {
+  'acks forged': (world, chance, { process }) => {
     // What no daemon hears is judged by what the broker has kept of it.
-    if (chance.often(0.5)) someDaemon(world, chance)?.kill();
+    if (chance.often(0.5)) process?.kill();
     const everyMs = chance.between(50, 1_000);
     for (let ms = chance.next() * 12_000; ms >= 0; ms -= everyMs)
       world.later(ms, () => forgeAcks(world, chance));
@@ -138,7 +158,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Plans all misfortune of a run: some kinds of faults at random moments. A run with few kinds
+ * Plans all misfortune of a run: some kinds of faults, at random moments or at the next of
+ * {@link MOMENTS}. A run with few kinds
  * reaches what one with all of them drowns.
  */
 export function planFaults(world: World, untilMs: number): void {
@@ -153,9 +174,17 @@ export function planFaults(world: World, untilMs: number): void {
     const kind = chance.pick(kinds);
     const part = `fault ${n}`;
     if (!world.has(part)) continue;
-    world.later(atMs, () => {
+    const own = world.chanceOf(part);
+    const strike = (line?: Line): void => {
       world.mark(kind);
-      FAULTS[kind]?.(world, world.chanceOf(part));
-    });
+      FAULTS[kind]?.(world, own, targetOf(world, own, line));
+    };
+    const lieInWait = (): void =>
+      world.ambush(own.pick(MOMENTS), (line) => {
+        if (world.agenda.nowMs >= untilMs) return;
+        world.ledger.saw('fault in the middle of something');
+        world.later(own.next() ** 2 * AMBUSH_MS, () => strike(line));
+      });
+    world.later(atMs, own.often(0.6) ? lieInWait : strike);
   }
 }

@@ -9,13 +9,14 @@ import {
 import { type Account as AccountName, streamSpecs } from '@plane3/space';
 import type { Account } from '../broker/account.ts';
 import { Broker } from '../broker/broker.ts';
+import type { Connection } from '../broker/connection.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { StreamConfig } from '../broker/stream.ts';
 import { Filter } from '../broker/subjects.ts';
 import { Agenda } from '../host/agenda.ts';
 import { Chance } from '../host/chance.ts';
 import { useMachine } from '../host/host.ts';
-import { Network } from '../host/network.ts';
+import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
 import { Ledger } from './ledger.ts';
 import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } from './stage.ts';
@@ -59,6 +60,7 @@ export class World {
   torn: ((bytes: Buffer) => Buffer) | undefined;
   /** What the disk had of a store when the power went last. */
   readonly #lastLoss = new Map<string, { readonly messages: Stored[]; readonly last: number }>();
+  #ambush: { readonly at: RegExp; readonly run: (line: Line | undefined) => void } | undefined;
   readonly #seed: number;
   readonly #without: ReadonlySet<string>;
   readonly #trace: ((line: string) => void) | undefined;
@@ -98,9 +100,10 @@ export class World {
       },
       random: () => queues.next(),
       watch: this.ledger,
-      ...(o.trace === undefined
-        ? {}
-        : { onPublish: (c, m) => this.#traced(c.name, `${m.subject} ${m.body.length}`) }),
+      onPublish: (c, m) => {
+        if (o.trace !== undefined) this.#traced(c.name, `${m.subject} ${m.body.length}`);
+        if (this.#ambush?.at.test(m.subject) === true) this.#spring(c);
+      },
     });
     const { agenda, broker, brokerProcess } = this;
     this.network = new Network({ agenda, chance: this.chanceOf('network'), broker, brokerProcess });
@@ -147,6 +150,20 @@ export class World {
   /** Of the surroundings themselves: nothing stops it. */
   later(ms: number, run: () => void): void {
     this.agenda.at(this.agenda.nowMs + ms, this.#conductor, run);
+  }
+
+  /**
+   * Runs when the broker next gets a message on such a subject, before that has any effect, with the
+   * line that brought it. One waits at a time: a later one takes its place.
+   */
+  ambush(at: RegExp, run: (line: Line | undefined) => void): void {
+    this.#ambush = { at, run };
+  }
+
+  #spring(from: Connection): void {
+    const ambush = this.#ambush;
+    this.#ambush = undefined;
+    ambush?.run([...this.network.lines].find((line) => line.client === from));
   }
 
   /** What stands in the vault, by a way that no fault reaches. Answers the revision. */
