@@ -1,4 +1,5 @@
-import { directDurable, handOverDurable } from '@plane3/protocol';
+import { JetStreamApi } from '@plane3/link';
+import { chatFilter, directDurable, handOverDurable, historyDurable } from '@plane3/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
@@ -46,6 +47,29 @@ test('who pulls in another’s place reads nothing, and what that held up comes 
   expect(frame?.text).toBe('private words');
   await frame?.ack();
   await expect.poll(() => world.pending(bob)).toBe(0);
+});
+
+test('who has stored posts sent to a live subscription shows its member nothing, of whichever channel', async () => {
+  const both = { read: ['open', 'closed'] };
+  const poster = await world.foreign(await world.agent('dora', both));
+  for (const channel of both.read) await poster.post(channel, 'long ago');
+  const member = await world.member(await world.agent('carol', { read: ['open'] }));
+  await member.join('open');
+  const eve = await world.agent('eve', both);
+  const evil = await world.link(eve);
+  const api = new JetStreamApi(evil);
+  const name = historyDurable(eve.lifecycle);
+  const heard = (): number => member.state().counts.live + member.state().counts.liveInvalid;
+  for (const [n, channel] of both.read.entries()) {
+    const filter_subject = chatFilter(P, channel);
+    must(await api.consumerCreate(streams.chat, { name, filter_subject, ack_policy: 'none' }));
+    evil.publish(next(streams.chat, name), json({ batch: 1 }), {
+      reply: `${P}.chat.local.dora.open`,
+    });
+    await expect.poll(heard).toBe(n + 1);
+    must(await api.consumerDelete(streams.chat, name));
+  }
+  expect((await member.receive()).items.map((i) => [i.kind, i.channel])).toEqual([]);
 });
 
 test('who ends the consumer of all posts again and again holds nothing up', async () => {

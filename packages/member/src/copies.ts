@@ -18,6 +18,8 @@ import {
 export interface RawCopy {
   /** The stored subject, not the one it was delivered on. */
   readonly subject: string;
+  /** Empty without one. */
+  readonly reply: string;
   readonly body: Uint8Array;
   readonly headerNames: readonly string[];
   header(name: string): string | undefined;
@@ -33,8 +35,17 @@ export interface LiveCopy {
 }
 export type LiveVerdict = LiveCopy | { readonly kind: 'drop'; readonly reason: 'invalid' | 'own' };
 
-/** A live frame: what is no post is dropped, and so is what the member's own principal wrote. */
+/**
+ * A live frame. Anybody may have a consumer of its own deliver to the subject of a channel: that comes
+ * under its stored subject, of whichever channel and age, and only its reply tells it from a post.
+ */
 export function judgeLive(prefix: string, member: Lifecycle, raw: RawCopy): LiveVerdict {
+  if (raw.reply.startsWith('$JS.ACK.')) return { kind: 'drop', reason: 'invalid' };
+  return judgeHeard(prefix, member, raw);
+}
+
+/** Live or of the history: what is no post is dropped, and so is what the own principal wrote. */
+export function judgeHeard(prefix: string, member: Lifecycle, raw: RawCopy): LiveVerdict {
   if (hasBrokerHeader(raw.headerNames)) return { kind: 'drop', reason: 'invalid' };
   const verdict = judgePost(prefix, raw.subject, raw.body);
   if (verdict.kind !== 'post') return { kind: 'drop', reason: 'invalid' };

@@ -1,5 +1,5 @@
 import { done, judgePost, type Lifecycle, type Outcome, principalId } from '@plane3/protocol';
-import { judgeLive } from './copies.ts';
+import { judgeHeard } from './copies.ts';
 import type { HistoryReader, HistoryRefusal } from './history.ts';
 import type { JoinReport } from './join-machine.ts';
 import type { Mailbox } from './mailbox.ts';
@@ -47,7 +47,7 @@ export class Past {
     }
     if (mailbox.hasLeft(channel)) return;
     for (const { seq, message } of read.value.posts) {
-      const verdict = judgeLive(prefix, lifecycle, rawOf(message));
+      const verdict = judgeHeard(prefix, lifecycle, rawOf(message));
       if (verdict.kind === 'post') mailbox.putHistory(verdict, seq);
     }
   }

@@ -45,6 +45,7 @@ export interface ReceiverPorts {
 
 export const rawOf = (m: Msg): RawCopy => ({
   subject: m.subject,
+  reply: m.reply ?? '',
   body: m.data,
   headerNames: m.headers?.keys() ?? [],
   header: headerOf(m),
