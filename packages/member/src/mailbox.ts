@@ -45,6 +45,13 @@ export type Put =
   | { readonly kind: 'refuse'; readonly token: string; readonly reason: string }
   | { readonly kind: 'ignored' };
 
+/** Of a channel that was left: copies up to that sequence are over, all until a daemon has answered. */
+interface Left {
+  readonly upTo: number;
+  readonly untilMs: number;
+  readonly isJoinedAgain?: true;
+}
+
 const NO_COUNTS: Counts = {
   live: 0,
   durable: 0,
@@ -75,8 +82,7 @@ export class Mailbox {
   /** For how long posts of a channel may have been missed since the last read; one notice each. */
   readonly #gaps = new Map<string, number>();
   readonly #notices: Notice[] = [];
-  /** Channels that were left: copies up to that sequence are over, all until a daemon has answered. */
-  readonly #left = new Map<string, { readonly upTo: number; readonly untilMs: number }>();
+  readonly #left = new Map<string, Left>();
   /** The last read was all direct messages while others waited: the next one is for those. */
   #isOthersTurn = false;
   readonly counts: Counts = { ...NO_COUNTS };
@@ -270,15 +276,19 @@ export class Mailbox {
 
   /** A daemon knows of the leave. What it still hands over is owed, as a mention is to anybody. */
   leftUpTo(channel: string, upTo: number): void {
-    if (this.#left.has(channel)) this.#left.set(channel, { upTo, untilMs: now() + UNDER_WAY_MS });
+    if (this.hasLeft(channel)) this.#left.set(channel, { upTo, untilMs: now() + UNDER_WAY_MS });
   }
 
+  /** What an answered leave has ended stays over; one without an answer has ended nothing. */
   joined(channel: string): void {
-    this.#left.delete(channel);
+    const left = this.#left.get(channel);
+    if (left === undefined || left.upTo === Number.POSITIVE_INFINITY) this.#left.delete(channel);
+    else this.#left.set(channel, { ...left, isJoinedAgain: true });
   }
 
   hasLeft(channel: string): boolean {
-    return this.#left.has(channel);
+    const left = this.#left.get(channel);
+    return left !== undefined && left.isJoinedAgain !== true;
   }
 
   /** Whether a copy is of before a leave. */

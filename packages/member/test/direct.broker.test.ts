@@ -511,6 +511,22 @@ test('after a leave nothing of the channel surfaces, buffered or under way', asy
   expect(alice.state().counts.afterLeave).toBe(2);
 });
 
+test('nor does a copy of before the leave that comes behind a new join, which hears all that is new', async () => {
+  const daemon = await DirectDaemon.start();
+  const alice = await open();
+  await alice.join('team');
+  await alice.receive();
+  expect((await alice.leave('team')).kind).toBe('done');
+  await alice.join('team');
+  // The leave was up to 9.
+  daemon.hand(messageOf({ text: 'under way' }), { seq: 9 });
+  daemon.hand(messageOf({ text: 'owed' }), { seq: 10 });
+  await postAs(publisher, messageOf({ text: 'live' }));
+  await eventually(() => alice.state().direct?.taken === 2 || undefined);
+  await eventually(() => alice.state().waiting.live === 1 || undefined);
+  expect(texts(await alice.receive())).toEqual(['owed', 'live']);
+});
+
 test.each(['for good', 'and joined again'])(
   'a handler gets nothing more of a channel that was left %s, however long its call takes, but what is owed',
   async (how) => {

@@ -124,6 +124,10 @@ describe('after a leave', () => {
     expect([put(10), put(60)]).toEqual(['ignored', 'held']);
     clock.mockReturnValue(180_000);
     expect(put(10)).toBe('held');
+    // A leave that no daemon has answered has ended nothing: who joins again is owed all.
+    box.left('talk');
+    box.joined('talk');
+    expect(put(11)).toBe('held');
   });
 });
 
