@@ -168,18 +168,19 @@ export class Receiver {
     const untilMs = performance.now() + waitMs;
     const { mailbox, attachment } = this.#p;
     const wake = (): void => this.wake();
+    const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
     o.signal?.addEventListener('abort', wake);
     let end = await this.#begin();
     try {
       const isDue = this.#backlog.isDue(this.held.count, performance.now());
       let attachedNow = attachment.mode === 'none' || isDue;
       let asked = await this.#look(max, { attach: attachedNow, pull: true });
-      while (mailbox.empty && !this.#closed && o.signal?.aborted !== true) {
+      while (mailbox.empty && !isEnded()) {
         // What the daemon may hand over now is there once it has answered.
         if (!attachedNow) asked = await this.#look(max, { attach: true, pull: !this.#onlyDirect });
         attachedNow = false;
         const leftMs = untilMs - performance.now();
-        if (!mailbox.empty || leftMs <= 0) break;
+        if (!mailbox.empty || leftMs <= 0 || isEnded()) break;
         end();
         await this.#wait(Math.min(leftMs, PULL_WAIT_MAX_MS));
         end = await this.#begin();

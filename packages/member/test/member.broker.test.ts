@@ -329,6 +329,33 @@ describe('receiving', () => {
     await stop();
   });
 
+  test.each(['aborted', 'closed'])(
+    'a read that is %s while it asks the daemon does not begin to wait',
+    async (how) => {
+      let onAttach = (): void => undefined;
+      await startDaemon(link, {
+        handlers: {
+          attach: async (_, { mode, window }) => {
+            onAttach();
+            return { ok: true, data: { mode, window, renewMs: 600_000, handedOver: 0 } };
+          },
+        },
+      });
+      alice = await open();
+      await alice.receive();
+      const given = new AbortController();
+      let closed: Promise<void> | undefined;
+      onAttach = () => {
+        if (how === 'aborted') given.abort();
+        else closed ??= alice.close();
+      };
+      const fromMs = performance.now();
+      await alice.receive({ waitMs: 600_000, signal: given.signal });
+      await closed;
+      expect(performance.now() - fromMs).toBeLessThan(15_000); // one wait takes 30 s
+    },
+  );
+
   test('what a handler has read and not begun is there for the next read once it is stopped', async () => {
     await startDaemon(link);
     alice = await open();
