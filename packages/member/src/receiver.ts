@@ -175,7 +175,8 @@ export class Receiver {
       const isDue = this.#backlog.isDue(this.held.count, performance.now());
       let attachedNow = attachment.mode === 'none' || isDue;
       let asked = await this.#look(max, { attach: attachedNow, pull: true });
-      while (mailbox.empty && !isEnded()) {
+      // A notice ends the wait, but says nothing of whether there is mail.
+      while (mailbox.size === 0 && !isEnded()) {
         // What the daemon may hand over now is there once it has answered.
         if (!attachedNow) asked = await this.#look(max, { attach: true, pull: !this.#onlyDirect });
         attachedNow = false;
@@ -184,7 +185,8 @@ export class Receiver {
         end();
         await this.#wait(Math.min(leftMs, PULL_WAIT_MAX_MS));
         end = await this.#begin();
-        if (!mailbox.empty && !this.#isDirect) await this.#look(max, { attach: false, pull: true });
+        if (mailbox.size > 0 && !this.#isDirect)
+          await this.#look(max, { attach: false, pull: true });
       }
       return this.#give(o, max, asked, by);
     } finally {
@@ -225,7 +227,7 @@ export class Receiver {
     const room = max - mailbox.waiting('direct');
     const isFresh = performance.now() - this.#directAtMs < DIRECT_FRESH_MS;
     const isFull = room <= 0 || mailbox.bytes('direct') >= PULL_BYTES_MAX;
-    if (isFull || this.#closed || (isFresh && !mailbox.empty)) return ANSWERED;
+    if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     return this.#direct.now(room);
   }

@@ -494,6 +494,21 @@ describe('receiving', () => {
     expect(got).toHaveLength(7);
   });
 
+  test('nor does a notice stand for the answer', async () => {
+    const gaps = [{ channel: 'team', from: 1, to: 2, reason: 'evicted' }];
+    const list = async () => ({ ok: true, data: { memberships: [], gaps, channels: [] } }) as const;
+    const daemon = await startDaemon(link, { handlers: { list } });
+    alice = await open();
+    expect(await alice.receive()).toMatchObject({ items: [], mail: 'answered' });
+    await alice.list();
+    await daemon.server.stop();
+    expect(await alice.receive()).toMatchObject({
+      items: [],
+      notices: [{ reason: 'lost' }],
+      mail: 'unknown',
+    });
+  });
+
   test('nor does a daemon say it that cannot tell what is owed', async () => {
     await startDaemon(link, {
       handlers: {
