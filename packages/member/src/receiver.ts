@@ -52,6 +52,7 @@ export const rawOf = (m: Msg): RawCopy => ({
 });
 
 const ANSWERED: Asked = { answered: true, reason: undefined };
+const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
 const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
 /** Reads what is handed over and gives it to the host; nothing is confirmed by reading. */
@@ -188,6 +189,7 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
+      if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
       return this.#give(o, max, asked, by);
     } finally {
       end();
@@ -230,6 +232,11 @@ export class Receiver {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     return this.#direct.now(room);
+  }
+
+  /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */
+  get #unread(): number {
+    return this.#direct.behind + (this.#isDirect ? 0 : this.#handOver.behind);
   }
 
   get #isDirect(): boolean {

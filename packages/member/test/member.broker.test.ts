@@ -509,6 +509,19 @@ describe('receiving', () => {
     });
   });
 
+  test('nor is it said while a message waits behind what is none', async () => {
+    await startDaemon(link);
+    alice = await open();
+    const toAlice = `${NAMES.prefix}.inst.local.alice.local.eve`;
+    for (let n = 0; n < 5; n++) await publisher.publish(toAlice, new Uint8Array(1), []);
+    const bob = await open({ lifecycle: BOB });
+    await bob.direct(ALICE, 'behind them');
+    expect(await alice.receive({ maxEntries: 2 })).toMatchObject({ items: [], mail: 'unknown' });
+    const got = await alice.receive({ waitMs: 20_000 });
+    expect(got.items).toMatchObject([{ text: 'behind them' }]);
+    expect(await alice.receive()).toMatchObject({ items: [], mail: 'answered' });
+  });
+
   test('nor does a daemon say it that cannot tell what is owed', async () => {
     await startDaemon(link, {
       handlers: {
