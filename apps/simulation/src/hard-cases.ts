@@ -36,6 +36,8 @@ export const HARD_CASES = [
   'inbox lost its tail',
   'dlv lost its tail',
   'bucket put back',
+  'consumer deleted',
+  'hand-over stream made anew',
   'class changed',
   'connection cut',
   'answers late',

@@ -68,6 +68,8 @@ export class ClientPerson implements Inhabitant {
         const member = await Member.open({
           space: SPACE,
           lifecycle,
+          // Each of its processes may take its copies another way than the one before.
+          handOver: this.#chance.often(0.25) ? 'dlv' : 'direct',
           link: {
             name: lifecycle.actor,
             servers: [BROKER_URL],

@@ -123,6 +123,27 @@ const FAULTS: Readonly<Record<string, Fault>> = {
         for (const seat of world.seats) seat.process?.kill();
       });
   },
+  'consumer deleted': (world, chance) => {
+    const { jetstream } = world.account('space');
+    const { dlv, chat } = world.names.streams;
+    const kept = jetstream.streams.get(chance.often(0.7) ? dlv : chat);
+    if (kept === undefined || kept.consumers.size === 0) return;
+    const { name, config } = chance.pick([...kept.consumers.values()]);
+    jetstream.removeConsumer(kept, name);
+    if (config.durable_name !== undefined && chance.often(0.3)) jetstream.addConsumer(kept, config);
+    world.broker.flush();
+  },
+  'hand-over stream made anew': (world, chance) => {
+    const { jetstream } = world.account('space');
+    const old = jetstream.streams.get(world.names.streams.dlv)?.stream;
+    if (old === undefined) return;
+    jetstream.removeStream(old.name);
+    // As `cotal up` makes it, or by hand: then its sequences come a second time.
+    const last = chance.often(0.5) ? old.shelf.last : 0;
+    jetstream.add(old.config).stream.shelf.restore([], last);
+    world.ledger.wentBack(old.name, { messages: [], last });
+    world.broker.flush();
+  },
   'answers twice': (world, chance) => {
     const accounts = [world.account('space'), world.account('vault')];
     for (const a of accounts) a.repeatsOneIn = 1 + chance.below(10);

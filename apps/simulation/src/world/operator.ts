@@ -22,10 +22,10 @@ export class Operator {
     this.#calls = new Calls(client, world.names.prefix, lifecycle);
   }
 
-  /** Whether the daemon of each shard said that rights up to a revision are in force. */
-  async settled(revision: number): Promise<boolean> {
+  /** Whether the daemon of each shard said that a bucket is in force up to a revision. */
+  async settled(bucket: 'acl' | 'channels', revision: number): Promise<boolean> {
     const { names, shards } = this.#world;
-    const args = { bucket: names.buckets.acl, revision };
+    const args = { bucket: names.buckets[bucket], revision };
     const open = new Set(Array.from({ length: shards }, (_, shard) => shard));
     for (let n = 0; n < TRIES_MAX && open.size > 0; n++)
       for (const shard of open) {

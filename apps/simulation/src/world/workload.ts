@@ -63,7 +63,7 @@ export class Workload {
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));
     if (this.#chance.often(0.3)) this.#run('retirement', (c) => this.#retire(c));
     if (this.#chance.often(0.4)) this.#run('timers', (c) => askForTimers(this.#world, c));
-    if (this.#chance.often(0.4) && this.#world.shards === 1)
+    if (this.#chance.often(0.4))
       this.#run('classes', (c) =>
         changeClasses(this.#world, c, { isOver: () => this.#isOver, open: this.#changing }),
       );
@@ -224,7 +224,7 @@ export class Workload {
       if (this.#retired.has(member)) continue;
       this.#busy.add(actor);
       const left = CHANNELS.filter((c) => c !== channel);
-      if (await operator.settled(this.#world.grant(actor, left))) {
+      if (await operator.settled('acl', this.#world.grant(actor, left))) {
         ledger.narrowed(member, channel);
         ledger.saw('right taken away');
         await sleep(chance.between(500, 5_000));
@@ -251,7 +251,7 @@ export class Workload {
     const { jetstream } = this.#world.account('space');
     const dlv = jetstream.streams.get(names.streams.dlv);
     if (dlv !== undefined) jetstream.removeConsumer(dlv, handOverDurable(old.lifecycle));
-    while (!(await operator.settled(revision)));
+    while (!(await operator.settled('acl', revision)));
     ledger.retired(person.member);
     ledger.saw('member retired');
     person.retire();

@@ -1,6 +1,7 @@
 import {
   bucketStream,
   bucketSubject,
+  HEADER,
   type LifecycleKey,
   leaseKey,
   lifecycleKey,
@@ -13,6 +14,7 @@ import type { Connection } from '../broker/connection.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { StreamConfig } from '../broker/stream.ts';
 import { Filter } from '../broker/subjects.ts';
+import { headersOf, type Message } from '../broker/wire.ts';
 import { Agenda } from '../host/agenda.ts';
 import { Chance } from '../host/chance.ts';
 import { useMachine } from '../host/host.ts';
@@ -61,6 +63,8 @@ export class World {
   /** What the disk had of a store when the power went last. */
   readonly #lastLoss = new Map<string, { readonly messages: Stored[]; readonly last: number }>();
   #ambush: { readonly at: RegExp; readonly run: (line: Line | undefined) => void } | undefined;
+  /** By its subject: who wrote a shard's fence last. */
+  readonly #fencers = new Map<string, Process | undefined>();
   readonly #seed: number;
   readonly #without: ReadonlySet<string>;
   readonly #trace: ((line: string) => void) | undefined;
@@ -102,7 +106,7 @@ export class World {
       watch: this.ledger,
       onPublish: (c, m) => {
         if (o.trace !== undefined) this.#traced(c.name, `${m.subject} ${m.body.length}`);
-        if (this.#ambush?.at.test(m.subject) === true) this.#spring(c);
+        this.#heard(c, m);
       },
     });
     const { agenda, broker, brokerProcess } = this;
@@ -160,10 +164,22 @@ export class World {
     this.#ambush = { at, run };
   }
 
-  #spring(from: Connection): void {
+  #heard(from: Connection, { subject, headers }: Message): void {
+    const lineOf = () => [...this.network.lines].find((line) => line.client === from);
+    const { prefix } = this.names;
+    if (subject.startsWith(`${prefix}.dinbox._fence.`))
+      this.#fencers.set(subject, lineOf()?.process);
+    // No fence holds a direct frame back: those of a former holder are for its member to drop.
+    if (subject.startsWith(`${prefix}.hand.`)) {
+      const id = headersOf(headers).get(HEADER.entry);
+      const sender = lineOf()?.process;
+      const isHolders = sender !== undefined && [...this.#fencers.values()].includes(sender);
+      if (id !== undefined && isHolders) this.ledger.released(id);
+    }
     const ambush = this.#ambush;
+    if (ambush?.at.test(subject) !== true) return;
     this.#ambush = undefined;
-    ambush?.run([...this.network.lines].find((line) => line.client === from));
+    ambush.run(lineOf());
   }
 
   /** What stands in the vault, by a way that no fault reaches. Answers the revision. */
@@ -211,7 +227,7 @@ export class World {
     const before = rows();
     const lossBefore = this.#lastLoss.get(name);
     return () => {
-      if (rows() !== before) return;
+      if (rows() !== before || jetstream.streams.get(name)?.stream.shelf !== shelf) return;
       // What another power loss took since it was noted is on no disk any more.
       const loss = this.#lastLoss.get(name);
       const disk = loss === undefined || loss === lossBefore ? then : { ...loss };
