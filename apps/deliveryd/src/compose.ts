@@ -111,7 +111,8 @@ class DeliveryEngine implements Engine {
       onRestored: (look) => connections.vault.onRestored(look),
       onShorter: p.onFenceLost,
     });
-    this.#entries = entriesOfShard(new NatsEntryStore({ api: this.#inbox, names }), shard);
+    const entries = new NatsEntryStore({ api: this.#inbox, names });
+    this.#entries = entriesOfShard(this.#storeWatch.guardRemovals(entries), shard);
     this.#rights = new RightsDirectory(connections.vault, names, settings.viewFreshnessMs);
     this.#channels = new ChannelDirectory(connections.vault, names, settings.viewFreshnessMs);
     this.#classes = new ChannelClasses({
@@ -215,7 +216,10 @@ class DeliveryEngine implements Engine {
       fenceSeq: p.fence.inbox,
       reader: this.#reader,
       registry: this.#registry,
-      onPutBack: (entry) => this.#receipts.putBack(entry),
+      onPutBack: (entry) => {
+        this.#storeWatch.putBack(entry);
+        this.#receipts.putBack(entry);
+      },
     });
     this.#settler = new RightsSettler({
       letters: this.#letters,
@@ -313,12 +317,12 @@ class DeliveryEngine implements Engine {
 
   async #endParts(inDoubt: boolean): Promise<void> {
     this.#settler.stop();
-    this.#storeWatch.stop();
     this.#classes.stop();
     const server = this.#server?.stop();
     const reader = this.#reader.stop({ retract: !inDoubt });
     const fanOut = this.#fanOut.stop();
     await Promise.all([server, reader, fanOut]);
+    this.#storeWatch.stop(); // not before: the reader removes what is confirmed to the last
     await this.#receipts.stop();
     // From here on they only say good-bye to the broker, one call after the other. The lease waits
     // for none of it: a broker that is silent would take longer than a holder in doubt may.

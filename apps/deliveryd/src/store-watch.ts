@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Answer, CopyStore } from '@plane3/fan-out';
 import { accountStorage, type JetStreamApi, type StoredMessage } from '@plane3/link';
-import { HAND_OVER_HEADERS_MAX, HEADER } from '@plane3/protocol';
+import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
+import type { EntryStore, StoredEntry } from '@plane3/reader';
 
 const LOOK_EVERY_MS = 5_000;
 /** A broker that has just come back may not answer yet. */
@@ -12,7 +13,7 @@ const ASK_AGAIN_MS = 250;
  */
 const SHARE_MAX = 0.95;
 
-const END_OPEN: Answer = { kind: 'unknown', cause: 'nobody tells where the member store ends' };
+const END_OPEN = unknown('nobody tells where the member store ends');
 
 export interface StoreWatchParts {
   readonly vault: JetStreamApi;
@@ -28,7 +29,7 @@ export interface StoreWatchParts {
   /** Calls it each time the connection to the broker is back; answers how to end that. */
   readonly onRestored: (look: () => void) => () => void;
   /**
-   * The store ends before what was stored there: a broker that lost power has forgotten its last
+   * The store lacks what was stored there last: a broker that lost power has forgotten its last
    * writes. It gives their sequences to other entries, and by those a reader removes entries and
    * fan-out its old cursors.
    */
@@ -50,7 +51,7 @@ export class StoreWatch {
   /** How often the connection came back. */
   #returns = 0;
   #last: Last | undefined;
-  /** Nobody has told the store's end since the connection is back: what is stored now would hide it. */
+  /** Since the connection is back nobody has proved that the known sequences still hold. */
   #isEndOpen = false;
   /** By the last answer. Nobody else asks for the store while nothing is posted or read. */
   isMissing = false;
@@ -102,6 +103,21 @@ export class StoreWatch {
     return store;
   }
 
+  /** The store, from which nothing is removed by a sequence that may be another entry's by now. */
+  guardRemovals<S extends Pick<EntryStore, 'remove' | 'removeBelow'>>(store: S): S {
+    const remove = store.remove.bind(store);
+    const removeBelow = store.removeBelow.bind(store);
+    store.remove = (seq) => (this.#isEndOpen ? Promise.resolve(END_OPEN) : remove(seq));
+    store.removeBelow = (member, seq) =>
+      this.#isEndOpen ? Promise.resolve(END_OPEN) : removeBelow(member, seq);
+    return store;
+  }
+
+  /** Stored by another way than fan-out's. */
+  putBack({ storeSeq, entryId }: Pick<StoredEntry, 'storeSeq' | 'entryId'>): void {
+    this.#noted({ kind: 'stored', storeSeq, duplicate: false }, entryId);
+  }
+
   #noted(answer: Answer, id: string | undefined): Answer {
     if (answer.kind === 'stored' && answer.storeSeq > (this.#last?.seq ?? 0))
       this.#last = { seq: answer.storeSeq, id };
@@ -109,8 +125,9 @@ export class StoreWatch {
   }
 
   /**
-   * Whether the store still has what was stored last, asked until there is an answer. Other daemons may
-   * have written behind the end that is left, and beyond the old one: then somebody else's message is there.
+   * Whether the store still has what was stored last, asked until there is an answer. Its end proves
+   * nothing: other daemons may have written beyond the old one, and removed what they put in that place.
+   * Mostly it is a cursor, which stays until the next. An entry that has left costs a new term, no more.
    */
   async #lookAtEnd(): Promise<void> {
     const returns = ++this.#returns;
@@ -118,21 +135,16 @@ export class StoreWatch {
     if (last === undefined) return;
     this.#isEndOpen = true;
     const { vault, stream } = this.#p;
-    const ask = () => Promise.all([vault.streamInfo(stream), vault.atSeq(stream, last.seq)]);
-    let [info, there] = await ask();
-    while ((info.kind === 'unknown' || there.kind === 'unknown') && returns === this.#returns) {
+    let there = await vault.atSeq(stream, last.seq);
+    while (there.kind === 'unknown' && returns === this.#returns) {
       await sleep(ASK_AGAIN_MS);
-      [info, there] = await ask();
+      there = await vault.atSeq(stream, last.seq);
     }
     if (returns !== this.#returns) return;
-    this.#isEndOpen = false;
-    if (info.kind !== 'done' || there.kind !== 'done') return;
-    const end = info.value.state.last_seq;
-    const isOther = there.value !== undefined && !this.#isIt(last, there.value);
-    if (end >= last.seq && !isOther) return;
-    this.#last = undefined;
-    const instead = isOther ? `has another message at ${last.seq}` : `ends at ${end}`;
-    this.#p.onShorter(`the member store ${instead}, where ${last.seq} was stored`);
+    // A store that is missing says so to each call.
+    if (there.kind !== 'done' || (there.value !== undefined && this.#isIt(last, there.value)))
+      this.#isEndOpen = false;
+    else this.#p.onShorter(`the member store does not have what was stored at ${last.seq}`);
   }
 
   #isIt({ id }: Last, m: StoredMessage): boolean {

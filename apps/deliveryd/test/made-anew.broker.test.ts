@@ -1,5 +1,3 @@
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { incarnationOf, JetStreamApi, newLifeMark } from '@plane3/link';
 import { bucketStream, inboxCursorSubject } from '@plane3/protocol';
@@ -128,11 +126,7 @@ test('memberships that lost their end are gone on with: who is missing joins aga
 
 /** The broker forgets what `change` wrote into the bucket, and not the cursor that was written by it. */
 async function loseEnd(role: 'acl' | 'members', change: () => Promise<number>): Promise<void> {
-  const name = bucketStream(NAMES.buckets[role]);
-  const found = readdirSync(world.root, { recursive: true, encoding: 'utf8' });
-  const folder = path.join(world.root, found.find((f) => path.basename(f) === name) ?? '');
-  const copy = path.join(world.root, 'then');
-  cpSync(folder, copy, { recursive: true });
+  const cutPower = world.synced(bucketStream(NAMES.buckets[role]));
   const revision = await change();
   const vault = new JetStreamApi(await world.links.get('delivery-vault'));
   const subject = inboxCursorSubject(NAMES.prefix, 0);
@@ -141,8 +135,5 @@ async function loseEnd(role: 'acl' | 'members', change: () => Promise<number>): 
     return JSON.parse(Buffer.from(cursor?.body ?? '{}').toString()).revisions[role];
   };
   await expect.poll(noted).toBe(revision);
-  await world.nats.kill();
-  rmSync(folder, { recursive: true });
-  renameSync(copy, folder);
-  await world.restartBroker();
+  await cutPower();
 }

@@ -8,7 +8,7 @@ import { createLogger, type Delivery, resolveSettings, startDelivery } from '../
 import { makeShard } from '../src/shard.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon, WorldSettings } from './running-daemon.ts';
-import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
+import { must, NAMES, namesIn, SHORT_LEASE_MS, World } from './world.ts';
 
 const SHARDS = 2;
 
@@ -22,12 +22,6 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
-/** Names whose members fall into that shard. */
-function* namesIn(index: number, base: string): Generator<string, never> {
-  const { serves } = makeShard(index, SHARDS, NAMES);
-  for (let i = 0; ; i++)
-    if (serves(`local.${base}${i}.abcdefghijklmnopqrstuvwxyz`)) yield `${base}${i}`;
-}
 const texts = (frames: readonly { text: string }[]): string[] => frames.map((f) => f.text);
 const confirm = async (at: ForeignAgent, count: number): Promise<string[]> => {
   const got = await at.take(count);

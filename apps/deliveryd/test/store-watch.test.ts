@@ -1,6 +1,7 @@
 import type { Answer, CopyStore, CopyToStore, FanOutCursor } from '@plane3/fan-out';
 import type { JetStreamApi } from '@plane3/link';
-import { expect, test } from 'vitest';
+import { done, unknown } from '@plane3/protocol';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { StoreWatch } from '../src/store-watch.ts';
 
 /** An account of a broker that stores so many bytes. */
@@ -80,74 +81,69 @@ function watchOf(vault: JetStreamApi) {
 const message = (subject: string, id?: string) => ({ subject, header: () => id });
 const another = message('P.dinbox.local.eve.e', 'c1.9.eve.f7');
 
-test.each([
-  [
-    'a copy',
-    message('P.dinbox.local.bob.b', 'c1.9.bob~f5'),
-    (s: CopyStore) => s.put(copy, () => {}),
-  ],
+type Write = (store: CopyStore, watch: StoreWatch) => unknown;
+const WRITES: [string, ReturnType<typeof message>, Write][] = [
+  ['a copy', message('P.dinbox.local.bob.b', 'c1.9.bob~f5'), (s) => s.put(copy, () => {})],
   // Fan-out removes old ones by their sequences, and those may be entries by now.
+  ['a cursor', message(cursorSubject), (s) => s.writeCursor({} as FanOutCursor, {} as never)],
   [
-    'a cursor',
-    message(cursorSubject),
-    (s: CopyStore) => s.writeCursor({} as FanOutCursor, {} as never),
+    'a retried dead letter',
+    message('P.dinbox.local.bob.b', 'c1.9.bob~dead3'),
+    (_, watch) => watch.putBack({ storeSeq: 9, entryId: 'c1.9.bob' }),
   ],
-])(
-  'a store that lost %s that was stored there is noticed once the broker is back and answers, also behind what others have stored since',
-  async (_, mine, write) => {
-    let last = 9;
-    let there: typeof mine | undefined = mine;
-    let unanswered = 0;
-    const answer = async (value: unknown) =>
-      unanswered-- > 0 ? { kind: 'unknown', cause: 'timeout' } : { kind: 'done', value };
-    const vault = {
-      streamInfo: () => answer({ state: { last_seq: last } }),
-      atSeq: () => answer(there),
-    } as unknown as JetStreamApi;
-    const { watch, told, restored } = watchOf(vault);
-    const store = watch.guard(storeOf((_, onAnswer) => onAnswer(stored(9))));
-    await watch.start();
-    const comesBack = async (o: { last: number; there: typeof mine | undefined }) => {
-      ({ last, there } = o);
-      restored();
-      await new Promise(setImmediate);
-    };
-    await write(store);
-    await comesBack({ last: 9, there: mine });
-    await comesBack({ last: 20, there: undefined }); // confirmed and removed
-    expect(told).toHaveLength(0);
-    await comesBack({ last: 8, there: undefined });
-    expect(told).toHaveLength(1);
-    await write(store);
-    unanswered = 3;
-    await comesBack({ last: 20, there: another });
-    await expect.poll(() => told).toHaveLength(2);
-    watch.stop();
-  },
-);
+];
 
-test('nothing is stored behind an end that nobody could tell: it would hide what is missing', async () => {
-  const unanswered = { kind: 'unknown', cause: 'timeout' };
-  let info: unknown = { kind: 'done', value: { state: { last_seq: 9 } } };
-  const atSeq = async () => ({ kind: 'done', value: undefined });
-  const vault = { streamInfo: async () => info, atSeq } as unknown as JetStreamApi;
+/** A store in which `write` has put something at 9, and whose end lies far behind that. */
+async function afterWriting(write: Write) {
+  let there: unknown;
+  const vault = {
+    streamInfo: async () => done({ state: { last_seq: 20 } }),
+    atSeq: async () => there,
+  } as unknown as JetStreamApi;
   const { watch, told, restored } = watchOf(vault);
-  let writes = 0;
-  const store = watch.guard({
-    put: (_: CopyToStore, onAnswer: (answer: Answer) => void) => onAnswer(stored(++writes)),
-    writeCursor: async () => stored(9 + writes++),
-  } as unknown as CopyStore);
-  const cursor = () => store.writeCursor({} as FanOutCursor, {} as never);
+  const store = watch.guard(storeOf((_, onAnswer) => onAnswer(stored(9))));
+  const entries = watch.guardRemovals({
+    remove: async (_: number) => done(true),
+    removeBelow: async (_member: string, _seq: number) => done(1),
+  });
   await watch.start();
-  await cursor();
-  info = unanswered;
-  restored();
-  const answers: Answer[] = [await cursor()];
-  store.put(copy, (answer) => answers.push(answer));
-  expect(answers.map((a) => a.kind)).toEqual(['unknown', 'unknown']);
-  expect(writes).toBe(1);
-  info = { kind: 'done', value: { state: { last_seq: 8 } } };
-  await expect.poll(() => told).toEqual(['the member store ends at 8, where 9 was stored']);
-  expect((await cursor()).kind).toBe('stored');
-  watch.stop();
+  onTestFinished(() => watch.stop());
+  await write(store, watch);
+  const answers = (answer: unknown): void => {
+    there = answer;
+  };
+  /** What becomes of each way to write or to remove. */
+  const tried = async (): Promise<string[]> => {
+    const all = await Promise.all([
+      new Promise<Answer>((ok) => store.put(copy, ok)),
+      store.writeCursor({} as FanOutCursor, {} as never),
+      entries.remove(5),
+      entries.removeBelow('bob', 5),
+    ]);
+    return [...new Set(all.map((o) => o.kind))];
+  };
+  return { told, restored, answers, tried };
+}
+
+describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, write) => {
+  test('nothing is written or removed until it has shown that it still has it', async () => {
+    const { told, restored, answers, tried } = await afterWriting(write);
+    answers(unknown('timeout'));
+    restored();
+    expect(await tried()).toEqual(['unknown']);
+    answers(done(mine));
+    await expect.poll(tried).toEqual(['stored', 'done']);
+    expect(told).toEqual([]);
+  });
+
+  test.each([
+    ['a message of another daemon', another],
+    ['nothing, as that one has left already', undefined],
+  ])('the term is over where it has %s', async (_, there) => {
+    const { told, restored, answers, tried } = await afterWriting(write);
+    answers(done(there));
+    restored();
+    await expect.poll(() => told).toHaveLength(1);
+    expect(await tried()).toEqual(['unknown']);
+  });
 });

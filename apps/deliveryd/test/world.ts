@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,6 +29,7 @@ import {
   writeDefaults,
 } from '@plane3/space/nats';
 import { eventually, type NatsProc, type Relay, startNats, startRelay } from '@plane3/testkit';
+import { makeShard } from '../src/shard.ts';
 import { ForeignAgent } from './foreign-agent.ts';
 import { RunningDaemon, type WorldSettings } from './running-daemon.ts';
 
@@ -55,6 +56,13 @@ export const must = <T>(o: Outcome<T>): T => {
   if (o.kind === 'done') return o.value;
   throw new Error(JSON.stringify(o));
 };
+
+/** Names whose members fall into that one of two shards. */
+export function* namesIn(index: number, base: string): Generator<string, never> {
+  const { serves } = makeShard(index, 2, NAMES);
+  for (let i = 0; ; i++)
+    if (serves(`local.${base}${i}.abcdefghijklmnopqrstuvwxyz`)) yield `${base}${i}`;
+}
 
 type Asker = 'operator' | 'manager';
 
@@ -353,10 +361,7 @@ export class World {
   async remakeStream(name: string): Promise<void> {
     await this.links.close();
     await this.nats.kill('SIGTERM');
-    const folders = readdirSync(this.root, { recursive: true, encoding: 'utf8' });
-    const folder = folders.find((f) => path.basename(f) === name);
-    if (folder === undefined) throw new Error(`no folder of ${name}`);
-    rmSync(path.join(this.root, folder), { recursive: true });
+    rmSync(this.#folderOf(name), { recursive: true });
     await this.nats.restart();
     await eventually(async () => {
       await this.links.close(); // a connection that failed is not tried again
@@ -365,6 +370,26 @@ export class World {
       await this.provision();
       return true;
     });
+  }
+
+  /** Notes a stream as the disk has it now. Answers a power cut after which it has just that. */
+  synced(name: string): () => Promise<void> {
+    const folder = this.#folderOf(name);
+    const copy = path.join(this.root, 'then');
+    cpSync(folder, copy, { recursive: true });
+    return async () => {
+      await this.nats.kill();
+      rmSync(folder, { recursive: true });
+      renameSync(copy, folder);
+      await this.restartBroker();
+    };
+  }
+
+  #folderOf(stream: string): string {
+    const folders = readdirSync(this.root, { recursive: true, encoding: 'utf8' });
+    const folder = folders.find((f) => path.basename(f) === stream);
+    if (folder === undefined) throw new Error(`no folder of ${stream}`);
+    return path.join(this.root, folder);
   }
 
   /** What holds the truth is never made anew by `cotal up`; an operator may do it all the same. */

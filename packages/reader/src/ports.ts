@@ -52,7 +52,7 @@ export interface EntryStore {
     fromSeq: number,
     max: { readonly entries: number; readonly bytes: number },
   ): Promise<Outcome<SharedPage, StoreRefusal>>;
-  /** `false`: it was not there. Harmless when late or repeated. */
+  /** `false`: it was not there. Harmless when late or repeated, unless the store has lost its end. */
   remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>>;
   /** Removes whatever of the member lies below the sequence; answers how much that was. */
   removeBelow(member: LifecycleKey, belowSeq: number): Promise<Outcome<number, StoreRefusal>>;

@@ -24,6 +24,7 @@ function targetOf(world: World, chance: Chance, line?: Line): Target {
   return { seat, process: seat?.process, line: speaker ? line : chance.pick([...network.lines]) };
 }
 
+const CONFIRMATION = /^\$JS\.ACK\.DLV_|\.hand-ack\./;
 /**
  * Messages behind which something is half done. A daemon is at such work for a few thousandths of a
  * run, so a fault at a random moment seldom meets it.
@@ -33,7 +34,7 @@ const MOMENTS: readonly RegExp[] = [
   /\.dinbox\._cursor\./,
   /\._fence\./,
   /\.(dlv|hand)\.[^_]/,
-  /^\$JS\.ACK\.DLV_|\.hand-ack\./,
+  CONFIRMATION,
   /\.(DELETE|PURGE)\.INBOX_/,
   /\.DELETE\.DLV_/,
   /\.dead\.[^_]|\.DELETE\.DEAD_|\.delivery\.dead-letter-/,
@@ -109,10 +110,19 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     });
   },
   'broker killed': (world, chance) => killBroker(world, chance),
-  'power lost': (world, chance) => {
+  'power lost': (world, chance, { process }) => {
     // Of one of the two stores the disk has only what was there a moment ago.
     const lose = world.synced(chance.often(0.7) ? 'inbox' : 'dlv');
-    world.later(chance.next() * 3_000, () => killBroker(world, chance, lose));
+    const cut = (): void =>
+      killBroker(world, chance, () => {
+        lose();
+        if (process === undefined || chance.often(0.5)) return;
+        // Others are back first, and are given sequences that this one still knows.
+        world.network.refused.add(process);
+        world.later(chance.next() * 2_000, () => world.network.refused.delete(process));
+      });
+    const atConfirmation = (): void => world.ambush(CONFIRMATION, () => world.later(1, cut));
+    world.later(chance.next() * 3_000, chance.often(0.5) ? cut : atConfirmation);
   },
   'bucket put back': (world, chance) => {
     const bucket = chance.pick(['acl', 'channels', 'presence', 'state', 'members'] as const);
