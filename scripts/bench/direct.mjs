@@ -148,7 +148,7 @@ async function daemonRun(broker, keys, posts) {
         shard: 0,
         batchFrom: flags.sync === 'always' ? BATCH_FROM_SYNCING : undefined,
       }),
-      dead: new NatsDeadPosts({ api: vault.api, publisher: vault.publisher, names }),
+      dead: new NatsDeadPosts({ ...vault, names }),
       directory: {
         classOf: () => 'durable',
         membersOf: () => rows,

@@ -127,7 +127,7 @@ async function fanOutRun(broker, directory, posts) {
         shard: 0,
         batchFrom: BATCH_FROM,
       }),
-      dead: new NatsDeadPosts({ api, publisher, names }),
+      dead: new NatsDeadPosts({ link, api, publisher, names }),
       directory,
       losses: { note: () => fail('nothing is lost here') },
       clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },

@@ -76,7 +76,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
         ),
         shard,
       ),
-      dead: new NatsDeadPosts({ api: n.inbox, publisher, names }),
+      dead: new NatsDeadPosts({ link, api: n.inbox, publisher, names }),
       directory: {
         classOf: (channel, at) => n.classes.classOf(channel, at),
         membersOf: (channel, seq) => n.registry.membersOf(channel, seq),

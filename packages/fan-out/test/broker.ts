@@ -149,7 +149,7 @@ export class Mesh {
       {
         source: new NatsPostSource({ link, api, names: NAMES }),
         store: this.store(to),
-        dead: new NatsDeadPosts({ api, publisher, names: NAMES }),
+        dead: new NatsDeadPosts({ link, api, publisher, names: NAMES }),
         directory: this.directory,
         losses: gaps,
         clock: systemClock,

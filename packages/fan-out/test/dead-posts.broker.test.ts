@@ -31,24 +31,36 @@ const kept = async (): Promise<{ count: number; first: number }> => {
 
 test('nonsense of a sender takes no more of the vault than the entries of one member, also over several daemons', async () => {
   const letter = await mesh.publish(`${NAMES.prefix}.dead.local.bob.u`, new Uint8Array(1));
-  const { api, publisher } = mesh.tools;
   let seq = 0;
   for (const posts of [FIT - 10, FIT - 20, FIT - 30]) {
-    const dead = new NatsDeadPosts({ api, publisher, names: NAMES });
+    const dead = new NatsDeadPosts({ ...mesh.tools, names: NAMES });
     for (let i = 0; i < posts; i++) await bury(dead, ++seq);
   }
   await expect.poll(kept).toEqual({ count: FIT, first: seq - FIT + 1 });
-  const others = await api.atSeq(NAMES.streams.dead, letter);
+  const others = await mesh.tools.api.atSeq(NAMES.streams.dead, letter);
   expect(others).toMatchObject({ kind: 'done', value: { seq: letter } });
 });
 
 test('shards that bury the same posts keep no more of them than one', async () => {
-  const { api, publisher } = mesh.tools;
-  const shards = [1, 2].map(() => new NatsDeadPosts({ api, publisher, names: NAMES }));
+  const shards = [1, 2].map(() => new NatsDeadPosts({ ...mesh.tools, names: NAMES }));
   const posts = FIT + 10;
   for (let seq = 1; seq <= posts; seq++) {
     for (const dead of shards) await bury(dead, seq, 'b2');
     shards.reverse(); // now one is the first, now the other
   }
   await expect.poll(kept, { timeout: 30_000 }).toEqual({ count: FIT, first: posts - FIT + 1 });
+});
+
+test("a member's dead letter does not give way for a post whose sequence it got after a power cut", async () => {
+  const access = await mesh.access();
+  const dead = new NatsDeadPosts({ ...access, names: NAMES });
+  await mesh.remake(NAMES.streams.dead);
+  await bury(dead, 1, 'c3');
+  await mesh.remake(NAMES.streams.dead); // all of it was its end
+  await access.link.redial(30_000);
+  const subject = `${NAMES.prefix}.dead.local.bob.u`;
+  const letter = await mesh.publish(subject, new Uint8Array(1));
+  for (let seq = 2; seq <= FIT + 2; seq++) await bury(dead, seq, 'c3');
+  await expect.poll(kept).toEqual({ count: FIT, first: 3 });
+  expect(await access.api.atSeq(NAMES.streams.dead, letter)).toMatchObject({ value: { subject } });
 });

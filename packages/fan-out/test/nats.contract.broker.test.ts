@@ -86,8 +86,7 @@ describe('the dead posts on a broker', () => {
     test(c.name, () =>
       c.run(async () => {
         await mesh.remake(NAMES.streams.dead, { max_msg_size: 64 * 1024 });
-        const { api, publisher } = await mesh.access();
-        return new NatsDeadPosts({ api, publisher, names: NAMES });
+        return new NatsDeadPosts({ ...(await mesh.access()), names: NAMES });
       }),
     );
   }

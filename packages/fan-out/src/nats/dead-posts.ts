@@ -1,4 +1,4 @@
-import type { HeaderList, JetStreamApi, Publisher } from '@plane3/link';
+import type { HeaderList, JetStreamApi, Link, Publisher } from '@plane3/link';
 import {
   deadPostSubject,
   done,
@@ -34,6 +34,7 @@ interface Kept {
  * give way. Without that one agent fills the vault, in which the lease is renewed.
  */
 export class NatsDeadPosts implements DeadPosts {
+  private readonly link: Link;
   private readonly api: JetStreamApi;
   private readonly publisher: Publisher;
   private readonly stream: string;
@@ -44,12 +45,17 @@ export class NatsDeadPosts implements DeadPosts {
   private trimming = false;
   /** Whether those of earlier processes are among them. */
   private isComplete = false;
+  /** Of the connection on which their sequences were told. */
+  private generation = 0;
 
   constructor(o: {
+    /** That of the other two. */
+    readonly link: Link;
     readonly api: JetStreamApi;
     readonly publisher: Publisher;
     readonly names: SpaceNames;
   }) {
+    this.link = o.link;
     this.api = o.api;
     this.publisher = o.publisher;
     this.stream = o.names.streams.dead;
@@ -82,10 +88,19 @@ export class NatsDeadPosts implements DeadPosts {
   private noted(answer: Answer, bytes: number): Answer {
     // Other shards bury the same posts: each counts them all, whoever was the first.
     if (answer.kind !== 'stored') return answer;
+    if (this.generation !== this.link.generation) this.forget();
     this.kept.push({ seq: answer.storeSeq, bytes });
     this.bytes += bytes;
     if (!this.trimming && (this.areTooMany || !this.isComplete)) void this.trim();
     return answer;
+  }
+
+  /** A broker that comes back from a power cut gives its last sequences again, to members' letters too. */
+  private forget(): void {
+    this.generation = this.link.generation;
+    this.kept = new Fifo();
+    this.bytes = 0;
+    this.isComplete = false;
   }
 
   private get areTooMany(): boolean {
