@@ -319,6 +319,8 @@ class DeliveryEngine implements Engine {
     this.#settler.stop();
     this.#classes.stop();
     const server = this.#server?.stop();
+    // In doubt at once: the endpoint waits for what it has taken on, and none of that may go on.
+    if (inDoubt) void this.#registry.stop();
     const reader = this.#reader.stop({ retract: !inDoubt });
     const fanOut = this.#fanOut.stop();
     await Promise.all([server, reader, fanOut]);

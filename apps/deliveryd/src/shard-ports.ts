@@ -19,7 +19,7 @@ import type { Shard } from './shard.ts';
 type Serves = Shard['serves'];
 
 /** The same port, some of whose methods are others. */
-function withMethods<T extends object>(port: T, methods: Partial<T>): T {
+export function withMethods<T extends object>(port: T, methods: Partial<T>): T {
   const bound = new Map<PropertyKey, unknown>(Object.entries(methods));
   return new Proxy(port, {
     get(target, key) {
