@@ -36,6 +36,9 @@ export class EntryLedger {
   asking(act: 'retry' | 'drop', id: string): void {
     (act === 'retry' ? this.#retried : this.#dropped).add(slotOf(id));
   }
+  wasRefused(id: string): boolean {
+    return this.#refused.has(slotOf(id));
+  }
   isDropped(member: string, seq: number): boolean {
     return this.#dropped.has(`${seq} ${member}`);
   }
@@ -60,7 +63,7 @@ export class EntryLedger {
     this.#letters.set(seq, { id, storeSeq });
     if (isTwice) return broken('one letter for a death', id);
     // Kills come at random, so one entry may be in hand at each of them.
-    if (reason === 'crashed' || this.#refused.has(slotOf(id))) return undefined;
+    if (reason === 'crashed' || this.wasRefused(id)) return undefined;
     return broken('only its own failures are charged', `${id} died as ${reason}`);
   }
 

@@ -393,7 +393,9 @@ export class Ledger {
     this.#copies.set(m.subject, copies);
     copies.add(m.named.get('Cotal-Entry') ?? '');
     if (copies.size <= this.#windowEntries) return undefined;
-    const unconfirmed = [...copies].filter((id) => !this.#isAcked(id)).length;
+    // A copy that was refused is as spent as one that was confirmed, and goes a moment later.
+    const isSpent = (id: string): boolean => this.#isAcked(id) || this.entries.wasRefused(id);
+    const unconfirmed = [...copies].filter((id) => !isSpent(id)).length;
     if (unconfirmed <= this.#windowEntries) return undefined;
     return broken('no queue without a bound', `${unconfirmed} copies on ${m.subject}`);
   }
