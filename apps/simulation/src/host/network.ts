@@ -69,8 +69,6 @@ class Pipe {
 /** A connection of a process to the broker, as the network sees it. */
 export interface Line {
   readonly process: Process;
-  /** Of the client, once it said it. */
-  readonly name: string;
   /** The broker's end of it. */
   readonly client: Connection | undefined;
   /** Delays everything on it; the ends notice nothing. */
@@ -146,9 +144,6 @@ export class Network {
     };
     const line: Line = {
       process,
-      get name() {
-        return client?.name ?? '';
-      },
       get client() {
         return client;
       },

@@ -1,9 +1,8 @@
 import type { Chance } from '../host/chance.ts';
 import { Operator } from './operator.ts';
+import { sleep } from './sleep.ts';
 import { DURABLE } from './stage.ts';
 import type { World } from './world.ts';
-
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /**
  * Makes a durable channel live for a while, under load. What is posted from then on until each

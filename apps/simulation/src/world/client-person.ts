@@ -3,10 +3,9 @@ import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import type { Inhabitant } from './person.ts';
+import { sleep } from './sleep.ts';
 import { type Actor, BROKER_URL, DURABLE, SPACE } from './stage.ts';
 import type { World } from './world.ts';
-
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {

@@ -55,6 +55,12 @@ interface Told {
   readonly to: number;
 }
 
+/** What an operator pauses: a member, or one channel of it. */
+export interface Hold {
+  readonly member: LifecycleKey;
+  readonly channel?: string;
+}
+
 const pair = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
 const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
 const isMentioned = (member: LifecycleKey, post: Post): boolean =>
@@ -86,7 +92,7 @@ export class Ledger {
   readonly #mentionable = new Set<LifecycleKey>();
   /** Store ids of mentions that a leave has taken. */
   readonly #leftMentions = new Set<string>();
-  #paused: { readonly member: LifecycleKey; readonly channel?: string } | undefined;
+  #paused: Hold | undefined;
   readonly #acked = new Set<string>();
   readonly #seqOfText = new Map<string, number>();
   /** The frontier when a leave was answered. */
@@ -140,7 +146,7 @@ export class Ledger {
   }
 
   /** Its name is its alone, and has been from the first post on. */
-  isMentionable(member: LifecycleKey): void {
+  owedMentions(member: LifecycleKey): void {
     this.#mentionable.add(member);
   }
 
@@ -156,7 +162,7 @@ export class Ledger {
   }
 
   /** The daemon said that the member, or that channel of it, is on hold; `undefined`: nobody is. */
-  paused(what: { readonly member: LifecycleKey; readonly channel?: string } | undefined): void {
+  paused(what: Hold | undefined): void {
     this.#paused = what;
   }
 

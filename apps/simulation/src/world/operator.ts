@@ -1,14 +1,14 @@
-import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
+import { lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Calls } from './calls.ts';
+import type { Hold } from './ledger.ts';
+import { sleep } from './sleep.ts';
 import { type Actor, CHANNELS } from './stage.ts';
 import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
 
 /** A daemon may be away for so many deadlines. */
 const TRIES_MAX = 5;
-
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /** What an operator does, on a connection of its own. To be made inside its process. */
 export class Operator {
@@ -63,7 +63,7 @@ export class Operator {
   async pause(actors: readonly Actor[], chance: Chance, isOver: () => boolean): Promise<void> {
     const { ledger } = this.#world;
     /** A `hold` without an answer may still be carried out. */
-    const inDoubt: { readonly member: LifecycleKey; readonly channel?: string }[] = [];
+    const inDoubt: Hold[] = [];
     while (!isOver()) {
       const member = lifecycleKey(chance.pick(actors).lifecycle);
       const args = chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) };
@@ -80,7 +80,7 @@ export class Operator {
       for (const args of inDoubt) await this.#resume(args);
   }
 
-  async #resume(args: { readonly member: LifecycleKey; readonly channel?: string }): Promise<void> {
+  async #resume(args: Hold): Promise<void> {
     for (; ; await sleep(300)) {
       const answer = await this.#calls.call('resume', args);
       if (answer.kind === 'yes' || (answer.kind === 'no' && answer.code === 'not-found')) return;

@@ -2,6 +2,7 @@ import { handOverDurable, type LifecycleKey, lifecycleKey } from '@plane3/protoc
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { Calls } from './calls.ts';
+import { sleep } from './sleep.ts';
 import { type Actor, DURABLE, LIVE } from './stage.ts';
 import { WireClient, type WireMessage } from './wire-client.ts';
 import type { World } from './world.ts';
@@ -9,8 +10,6 @@ import type { World } from './world.ts';
 const PULL_MS = 3_000;
 const LIST_EVERY_MS = 8_000;
 const NS_PER_MS = 1_000_000;
-
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /** Somebody who has a place in the space, whatever its client is. */
 export interface Inhabitant {

@@ -1,12 +1,11 @@
 import { checkpointStatusKey, timerSubject } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
+import { sleep } from './sleep.ts';
 import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
 
 const TIMERS_MAX = 6;
 const LONGEST_MS = 20_000;
-
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /** The author of a workflow: writes a checkpoint, asks for its timer until that is stored. */
 export async function askForTimers(world: World, chance: Chance): Promise<void> {

@@ -17,13 +17,13 @@ import { ClientPerson } from './client-person.ts';
 import { BAD } from './ledger.ts';
 import { Operator } from './operator.ts';
 import { type Inhabitant, Person } from './person.ts';
+import { sleep } from './sleep.ts';
 import { type Actor, CHANNELS, DURABLE, LIVE } from './stage.ts';
 import { askForTimers } from './timers.ts';
 import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
 
 const NS_PER_MS = 1_000_000;
-const sleep = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
 /** What people do in a run, until they are told to calm down. */
 export class Workload {
@@ -57,7 +57,7 @@ export class Workload {
     for (const actor of [...actors, ...stage.posters]) this.#admit(actor);
     const withClient = this.#chance.often(0.4) ? actors.at(-1) : undefined;
     for (const actor of actors) this.#settle(actor, actor === withClient);
-    for (const { member } of this.people) this.#world.ledger.isMentionable(member);
+    for (const { member } of this.people) this.#world.ledger.owedMentions(member);
     for (const actor of [...stage.posters, actors[0] as Actor])
       this.#run(`${actor.lifecycle.actor}'s posts`, (c) => this.#post(actor, actors, c));
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));

@@ -65,6 +65,8 @@ export class World {
   #ambush: { readonly at: RegExp; readonly run: (line: Line | undefined) => void } | undefined;
   /** By its subject: who wrote a shard's fence last. */
   readonly #fencers = new Map<string, Process | undefined>();
+  /** How the subjects begin that each message is compared with. */
+  readonly #heads: { readonly fence: string; readonly hand: string };
   readonly #seed: number;
   readonly #without: ReadonlySet<string>;
   readonly #trace: ((line: string) => void) | undefined;
@@ -75,6 +77,8 @@ export class World {
     resetPids();
     this.stage = o.stage;
     this.names = o.stage.names;
+    const { prefix } = this.names;
+    this.#heads = { fence: `${prefix}.dinbox._fence.`, hand: `${prefix}.hand.` };
     this.#trace = o.trace;
     this.#root = o.stage.root;
     this.logLevel = o.trace === undefined ? 'warn' : 'debug';
@@ -166,11 +170,9 @@ export class World {
 
   #heard(from: Connection, { subject, headers }: Message): void {
     const lineOf = () => [...this.network.lines].find((line) => line.client === from);
-    const { prefix } = this.names;
-    if (subject.startsWith(`${prefix}.dinbox._fence.`))
-      this.#fencers.set(subject, lineOf()?.process);
+    if (subject.startsWith(this.#heads.fence)) this.#fencers.set(subject, lineOf()?.process);
     // No fence holds a direct frame back: those of a former holder are for its member to drop.
-    if (subject.startsWith(`${prefix}.hand.`)) {
+    if (subject.startsWith(this.#heads.hand)) {
       const id = headersOf(headers).get(HEADER.entry);
       const sender = lineOf()?.process;
       const isHolders = sender !== undefined && [...this.#fencers.values()].includes(sender);
