@@ -2,7 +2,7 @@ import { Publisher } from '@plane3/link';
 import { CHANNEL_DEFAULTS_KEY, done } from '@plane3/protocol';
 import { setChannel } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ChannelClasses } from '../src/channel-classes.ts';
+import { ChannelClasses, type ClassParts } from '../src/channel-classes.ts';
 import { ChannelDirectory } from '../src/channels.ts';
 import { must, NAMES, World } from './world.ts';
 
@@ -12,15 +12,38 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
-test('a class that is changed and changed back before any post was decided holds nothing up', async () => {
+/** A view of the channels as they are now, and classes that go by it; all of it ends with the test. */
+async function viewed() {
   const link = await world.links.get('delivery-vault');
   const channels = new ChannelDirectory(link, NAMES, 5_000);
   must(await channels.start());
   const publisher = new Publisher(link);
+  const made: ChannelClasses[] = [];
+  onTestFinished(async () => {
+    for (const classes of made) classes.stop();
+    await channels.view.stop();
+  });
+  /** Not started. `lastSeq`: of the channel stream. */
+  const classesOf = (decided: ClassParts['decided'], lastSeq = () => 7): ChannelClasses => {
+    const frontier = async () => done(lastSeq());
+    const classes = new ChannelClasses({
+      link,
+      publisher,
+      names: NAMES,
+      channels,
+      decided,
+      frontier,
+    });
+    made.push(classes);
+    return classes;
+  };
+  return { channels, publisher, classesOf };
+}
+
+test('a class that is changed and changed back before any post was decided holds nothing up', async () => {
+  const { channels, classesOf } = await viewed();
   const decided = (): undefined => undefined;
-  const frontier = async () => done(0);
-  const parts = { link, publisher, names: NAMES, channels, decided, frontier };
-  const classes = new ChannelClasses(parts);
+  const classes = classesOf(decided, () => 0);
   await world.channel('team', 'durable');
   await expect.poll(() => channels.classOf('team')).toBe('durable');
   must(await classes.start('a1'));
@@ -28,20 +51,13 @@ test('a class that is changed and changed back before any post was decided holds
   await expect.poll(() => classes.isCurrent).toBe(false);
   await world.channel('team', 'durable');
   await expect.poll(() => classes.isCurrent).toBe(true);
-  classes.stop();
-  await channels.view.stop();
 });
 
 test('posts that wait for their decision when a channel is made live are durable', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   await world.channel('busy', 'durable');
-  must(await channels.start());
-  const publisher = new Publisher(link);
+  const { classesOf } = await viewed();
   const decided = () => ({ incarnation: 'a1', seq: 3 });
-  const frontier = async () => done(7);
-  const parts = { link, publisher, names: NAMES, channels, decided, frontier };
-  const classes = new ChannelClasses(parts);
+  const classes = classesOf(decided);
   must(await classes.start('a1'));
   const at = (seq: number) => classes.classOf('busy', { seq, storedAtMs: Date.now() });
   await world.channel('busy', 'live');
@@ -51,24 +67,15 @@ test('posts that wait for their decision when a channel is made live are durable
   await expect.poll(() => at(8)).toBe('durable');
   classes.stop();
   // New posts would be given the sequences of those that were live.
-  const shorter = new ChannelClasses({ ...parts, frontier: async () => done(2) });
+  const shorter = classesOf(decided, () => 2);
   expect(await shorter.start('a1')).toMatchObject({ kind: 'refused', reason: 'end-lost' });
-  await channels.view.stop();
 });
 
 test('posts that wait for their decision when a channel is made durable keep their mentions', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   await world.channel('lobby', 'live');
-  must(await channels.start());
-  const publisher = new Publisher(link);
+  const { classesOf } = await viewed();
   const decided = () => ({ incarnation: 'a1', seq: 3 });
-  const parts = { link, publisher, names: NAMES, channels, decided, frontier: async () => done(7) };
-  const classes = new ChannelClasses(parts);
-  onTestFinished(async () => {
-    classes.stop();
-    await channels.view.stop();
-  });
+  const classes = classesOf(decided);
   must(await classes.start('a1'));
   const at = (seq: number) => classes.classOf('lobby', { seq, storedAtMs: Date.now() + 60_000 });
   await world.channel('lobby', 'durable');
@@ -91,19 +98,11 @@ test('a channel that was live by default keeps its mentions when it is made dura
 });
 
 test('a change is not written down by a cursor that still counts in the stream of before', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   await world.channel('anew', 'durable');
-  must(await channels.start());
-  const publisher = new Publisher(link);
+  const { classesOf } = await viewed();
   const incarnations = ['a0']; // until the first cursor of the new stream is stored
   const decided = () => ({ incarnation: incarnations.pop() ?? 'a1', seq: 3 });
-  const parts = { link, publisher, names: NAMES, channels, decided, frontier: async () => done(7) };
-  const classes = new ChannelClasses(parts);
-  onTestFinished(async () => {
-    classes.stop();
-    await channels.view.stop();
-  });
+  const classes = classesOf(decided);
   must(await classes.start('a1'));
   const at = (seq: number) => classes.classOf('anew', { seq, storedAtMs: Date.now() + 60_000 });
   await world.channel('anew', 'live');
@@ -112,14 +111,11 @@ test('a change is not written down by a cursor that still counts in the stream o
 });
 
 test('a post from before the first word on its channel, which no daemon heard, is durable', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   const beforeMs = Date.now() - 60_000;
   await world.channel('fresh', 'live');
-  must(await channels.start());
-  const publisher = new Publisher(link);
-  const parts = { link, publisher, names: NAMES, channels, decided: () => undefined };
-  const classes = new ChannelClasses({ ...parts, frontier: async () => done(7) });
+  const { channels, classesOf } = await viewed();
+  const decided = (): undefined => undefined;
+  const classes = classesOf(decided);
   must(await classes.start('a1'));
   expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('durable');
   expect(classes.classOf('fresh', { seq: 2, storedAtMs: Date.now() + 60_000 })).toBe('live');
@@ -129,19 +125,14 @@ test('a post from before the first word on its channel, which no daemon heard, i
   await expect.poll(Date.now).toBeGreaterThan(liveAtMs);
   await world.channel('fresh', 'durable');
   await expect.poll(() => channels.classOf('fresh')).toBe('durable');
-  const next = new ChannelClasses({ ...parts, frontier: async () => done(7) });
+  const next = classesOf(decided);
   must(await next.start('a1'));
   expect(next.classOf('fresh', { seq: 2, storedAtMs: liveAtMs })).toBe('either');
-  next.stop();
-  await channels.view.stop();
 });
 
 test('a channel that gets its first class while a daemon starts has that class', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   await world.channel('early', 'live');
-  must(await channels.start());
-  const publisher = new Publisher(link);
+  const { channels, publisher, classesOf } = await viewed();
   const publish = publisher.publish.bind(publisher);
   publisher.publish = async (subject, ...rest) => {
     publisher.publish = publish;
@@ -150,29 +141,17 @@ test('a channel that gets its first class while a daemon starts has that class',
     return publish(subject, ...rest);
   };
   const decided = () => ({ incarnation: 'a1', seq: 3 });
-  const parts = { link, publisher, names: NAMES, channels, decided, frontier: async () => done(7) };
-  const classes = new ChannelClasses(parts);
+  const classes = classesOf(decided);
   must(await classes.start('a1'));
   const late = () => classes.classOf('late', { seq: 8, storedAtMs: Date.now() });
   await expect.poll(late).toBe('live');
-  classes.stop();
-  await channels.view.stop();
 });
 
 test('daemons of one shard that write together all find a class that was changed while none ran', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   for (const name of ['one', 'two', 'three']) await world.channel(name, 'live');
-  must(await channels.start());
-  const publisher = new Publisher(link);
-  const parts = { link, publisher, names: NAMES, channels, decided: () => undefined };
-  const daemons = [0, 1, 2, 3].map(
-    () => new ChannelClasses({ ...parts, frontier: async () => done(7) }),
-  );
-  onTestFinished(async () => {
-    for (const classes of daemons) classes.stop();
-    await channels.view.stop();
-  });
+  const { classesOf } = await viewed();
+  const decided = (): undefined => undefined;
+  const daemons = [0, 1, 2, 3].map(() => classesOf(decided));
   for (const started of await Promise.all(daemons.map((s) => s.start('a1')))) must(started);
   const later = { seq: 8, storedAtMs: Date.now() + 60_000 };
   expect(daemons.map((s) => s.classOf('three', later))).toEqual(['live', 'live', 'live', 'live']);
@@ -206,15 +185,11 @@ test('a post that came while nobody can say which class it met is durable', asyn
 });
 
 test('a channel that is durable only while a change to live is written down has been durable', async () => {
-  const link = await world.links.get('delivery-vault');
-  const channels = new ChannelDirectory(link, NAMES, 5_000);
   await world.channel('fickle', 'durable');
-  must(await channels.start());
-  const publisher = new Publisher(link);
+  const { channels, publisher, classesOf } = await viewed();
   let last = 7;
   const decided = () => ({ incarnation: 'a1', seq: 7 });
-  const parts = { link, publisher, names: NAMES, channels, decided };
-  const classes = new ChannelClasses({ ...parts, frontier: async () => done(last) });
+  const classes = classesOf(decided, () => last);
   must(await classes.start('a1'));
   const publish = publisher.publish.bind(publisher);
   publisher.publish = async (...written) => {
@@ -230,8 +205,6 @@ test('a channel that is durable only while a change to live is written down has 
   const at = (seq: number) => classes.classOf('fickle', { seq, storedAtMs: Date.now() });
   await expect.poll(() => classes.isCurrent && at(9)).toBe('live');
   expect([at(7), at(8)]).toEqual(['durable', 'either']);
-  classes.stop();
-  await channels.view.stop();
 });
 
 test('a live channel that was durable while no daemon ran loses neither posts nor mentions', async () => {
