@@ -14,12 +14,11 @@ import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@pl
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { previous } from './credentials.ts';
+import { SETTLE_DEADLINE_MS } from './holder.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
 import { table } from './table.ts';
-
-const SETTLE_DEADLINE_MS = 5_000;
 
 export interface AgentFlags {
   readonly read?: readonly string[];

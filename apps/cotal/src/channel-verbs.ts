@@ -1,12 +1,10 @@
 import { CHANNEL_DEFAULTS_KEY, type DeliveryClass, Plane3Error } from '@plane3/protocol';
 import { listChannels, setChannel } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
-import { Holder } from './holder.ts';
+import { Holder, SETTLE_DEADLINE_MS } from './holder.ts';
 import { requireChannel } from './member-verbs.ts';
 import { proved } from './proved.ts';
 import { table } from './table.ts';
-
-const SETTLE_DEADLINE_MS = 5_000;
 
 export async function channelSet(
   mesh: MeshContext,

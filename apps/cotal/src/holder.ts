@@ -9,6 +9,8 @@ import { proved } from './proved.ts';
 import { type RowRead, type Seat, seatOf } from './seat.ts';
 
 const ASK_DEADLINE_MS = 1_000;
+/** For a daemon to say that a change of rights or of a class is in force. */
+export const SETTLE_DEADLINE_MS = 5_000;
 
 export interface SeatLook {
   readonly seat: Seat;
