@@ -28,16 +28,12 @@ export class EntryLedger {
     return [...this.#letters.keys()];
   }
 
-  /** A member is about to say that it will not take the post. */
   refusing(member: string, seq: number): void {
     this.#refused.add(`${seq} ${member}`);
   }
   /** An operator is about to ask for that; it may be done at any later time. */
   asking(act: 'retry' | 'drop', id: string): void {
     (act === 'retry' ? this.#retried : this.#dropped).add(slotOf(id));
-  }
-  wasRefused(id: string): boolean {
-    return this.#refused.has(slotOf(id));
   }
   isDropped(member: string, seq: number): boolean {
     return this.#dropped.has(`${seq} ${member}`);
@@ -63,7 +59,7 @@ export class EntryLedger {
     this.#letters.set(seq, { id, storeSeq });
     if (isTwice) return broken('one letter for a death', id);
     // Kills come at random, so one entry may be in hand at each of them.
-    if (reason === 'crashed' || this.wasRefused(id)) return undefined;
+    if (reason === 'crashed' || this.#refused.has(slotOf(id))) return undefined;
     return broken('only its own failures are charged', `${id} died as ${reason}`);
   }
 

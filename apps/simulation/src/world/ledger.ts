@@ -11,6 +11,7 @@ import {
 import type { ApiError } from '../broker/errors.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
+import { CopyLedger } from './copy-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
 import { TimerLedger } from './timer-ledger.ts';
@@ -75,10 +76,10 @@ export class Ledger {
   readonly sometimes = new Map<string, number>();
   readonly timers: TimerLedger;
   readonly entries = new EntryLedger();
+  readonly copies: CopyLedger;
   /** Leaves of the live channel that were answered. */
   mentionLeaves = 0;
   readonly #names: SpaceNames;
-  readonly #windowEntries: number;
   readonly #onViolation: (v: Violation) => void;
   readonly #memberships = new Map<string, Membership>();
   /** Entries of lower generations may not be handed out any more. */
@@ -100,8 +101,6 @@ export class Ledger {
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
   readonly #gaps: Told[] = [];
   readonly #live: Live[] = [];
-  /** Entries of which a copy lies within reach, by subject. */
-  readonly #copies = new Map<string, Set<string>>();
 
   constructor(o: {
     readonly names: SpaceNames;
@@ -110,7 +109,10 @@ export class Ledger {
     readonly onViolation: (v: Violation) => void;
   }) {
     this.#names = o.names;
-    this.#windowEntries = o.windowEntries;
+    this.copies = new CopyLedger({
+      windowEntries: o.windowEntries,
+      isAcked: (id) => this.#isAcked(id),
+    });
     this.#onViolation = o.onViolation;
     this.timers = new TimerLedger(o.names.prefix);
   }
@@ -223,6 +225,12 @@ export class Ledger {
     this.acked(member, this.#seqOfText.get(text));
   }
 
+  /** A member is about to say that it will not take the post. */
+  refusing(member: LifecycleKey, seq: number): void {
+    this.entries.refusing(member, seq);
+    this.copies.refusing(`${this.#names.prefix}.dlv.${member}`, seq);
+  }
+
   stored(stream: string, m: Stored): void {
     const { streams, prefix } = this.#names;
     if (stream === streams.chat) this.#posted(m);
@@ -233,8 +241,7 @@ export class Ledger {
       const reason = m.named.get(HEADER.reason) ?? '';
       this.saw(`dead letter: ${reason}`);
       this.#judge(this.entries.letterStored(idOf(m), m.seq, reason));
-    } else if (stream === streams.dlv && m.named.has('Cotal-Entry'))
-      this.#judge(this.#copyFault(m));
+    } else if (stream === streams.dlv) this.#judge(this.#copyFault(m));
   }
 
   refused(stream: string, _: Message, error: ApiError): void {
@@ -248,7 +255,7 @@ export class Ledger {
   removed(stream: string, m: Stored): void {
     const { streams, prefix } = this.#names;
     const id = idOf(m);
-    if (stream === streams.dlv) this.#copies.get(m.subject)?.delete(id);
+    if (stream === streams.dlv) this.copies.removed(m.subject, id);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.entries.entryRemoved(id);
     else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
@@ -273,8 +280,8 @@ export class Ledger {
     if (stream === inbox)
       this.entries.wentBack(new Map(then.messages.map((m) => [idOf(m), m.seq])), then.last);
     if (stream !== dlv) return;
-    this.#copies.clear();
-    for (const m of then.messages) if (m.named.has('Cotal-Entry')) this.#copyFault(m);
+    this.copies.clear();
+    for (const m of then.messages) this.#copyFault(m);
   }
 
   handedOut(stream: string, consumer: string, m: Stored): void {
@@ -309,11 +316,6 @@ export class Ledger {
     if (generation === 0 && !isMentioned(member, post))
       return broken('nothing without a mention', what);
     return undefined;
-  }
-
-  /** Entries of which a copy lies on a hand-over subject; what others had put there is none. */
-  copiesOf(subject: string): number {
-    return this.#copies.get(subject)?.size ?? 0;
   }
 
   /** What is owed and was not surfaced, of all that was promised and never taken back. */
@@ -394,15 +396,9 @@ export class Ledger {
     return undefined;
   }
 
+  /** What others had the broker put on a hand-over subject names no entry, and is no copy. */
   #copyFault(m: Stored): Violation | undefined {
-    const copies = this.#copies.get(m.subject) ?? new Set();
-    this.#copies.set(m.subject, copies);
-    copies.add(m.named.get('Cotal-Entry') ?? '');
-    if (copies.size <= this.#windowEntries) return undefined;
-    // A copy that was refused is as spent as one that was confirmed, and goes a moment later.
-    const isSpent = (id: string): boolean => this.#isAcked(id) || this.entries.wasRefused(id);
-    const unconfirmed = [...copies].filter((id) => !isSpent(id)).length;
-    if (unconfirmed <= this.#windowEntries) return undefined;
-    return broken('no queue without a bound', `${unconfirmed} copies on ${m.subject}`);
+    const id = m.named.get(HEADER.entry);
+    return id === undefined ? undefined : this.copies.stored(m.subject, id, m.seq);
   }
 }

@@ -90,7 +90,7 @@ export class Workload {
     const oneIn = 1 + chance.below(4);
     return (seq) => {
       const refuses = !this.#isOver && seq % oneIn === 0 && chance.often(0.8);
-      if (refuses) this.#world.ledger.entries.refusing(lifecycleKey(actor.lifecycle), seq);
+      if (refuses) this.#world.ledger.refusing(lifecycleKey(actor.lifecycle), seq);
       return refuses;
     };
   }

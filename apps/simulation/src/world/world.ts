@@ -62,7 +62,7 @@ export class World {
   torn: ((bytes: Buffer) => Buffer) | undefined;
   /** What the disk had of a store when the power went last. */
   readonly #lastLoss = new Map<string, { readonly messages: Stored[]; readonly last: number }>();
-  #ambush: { readonly at: RegExp; readonly run: (line: Line | undefined) => void } | undefined;
+  readonly #ambushes = new Set<{ readonly at: RegExp; run(line: Line | undefined): void }>();
   /** By its subject: who wrote a shard's fence last. */
   readonly #fencers = new Map<string, Process | undefined>();
   /** How the subjects begin that each message is compared with. */
@@ -162,10 +162,10 @@ export class World {
 
   /**
    * Runs when the broker next gets a message on such a subject, before that has any effect, with the
-   * line that brought it. One waits at a time: a later one takes its place.
+   * line that brought it.
    */
   ambush(at: RegExp, run: (line: Line | undefined) => void): void {
-    this.#ambush = { at, run };
+    this.#ambushes.add({ at, run });
   }
 
   #heard(from: Connection, { subject, headers }: Message): void {
@@ -178,10 +178,11 @@ export class World {
       const isHolders = sender !== undefined && [...this.#fencers.values()].includes(sender);
       if (id !== undefined && isHolders) this.ledger.released(id);
     }
-    const ambush = this.#ambush;
-    if (ambush?.at.test(subject) !== true) return;
-    this.#ambush = undefined;
-    ambush.run(lineOf());
+    for (const ambush of this.#ambushes) {
+      if (!ambush.at.test(subject)) continue;
+      this.#ambushes.delete(ambush);
+      ambush.run(lineOf());
+    }
   }
 
   /** What stands in the vault, by a way that no fault reaches. Answers the revision. */
@@ -267,7 +268,7 @@ export class World {
     const entries = this.account('vault').jetstream.streams.get(streams.inbox)?.stream.shelf;
     return members.flatMap((member) => {
       const stored = entries?.countOf(`${prefix}.dinbox.${member}`) ?? 0;
-      const copies = this.ledger.copiesOf(`${prefix}.dlv.${member}`);
+      const copies = this.ledger.copies.countOn(`${prefix}.dlv.${member}`);
       return stored + copies === 0 ? [] : [`${stored} entries and ${copies} copies of ${member}`];
     });
   }
