@@ -1,23 +1,11 @@
 import type { StatusData } from '@plane3/endpoint';
 import { DELIVERY_ENDPOINT } from '@plane3/endpoint';
 import { type EndpointServer, serve } from '@plane3/endpoint/nats';
-import { type FanOut, type FanOutEvent, GapLedger } from '@plane3/fan-out';
-import { NatsGapStore } from '@plane3/fan-out/nats';
-import { type BucketView, JetStreamApi } from '@plane3/link';
-import {
-  done,
-  inboxCursorSubject,
-  type Outcome,
-  Plane3Error,
-  type Presence,
-} from '@plane3/protocol';
-import type { EntryFacts, EntryStore, Reader } from '@plane3/reader';
-import { NatsEntryStore } from '@plane3/reader/nats';
+import type { FanOut, FanOutEvent } from '@plane3/fan-out';
+import { done, type Outcome, Plane3Error } from '@plane3/protocol';
+import type { EntryFacts, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
-import { NatsMembershipStore } from '@plane3/registry/nats';
 import { ChannelClasses } from './channel-classes.ts';
-import { ChannelStream } from './channel-stream.ts';
-import { ChannelDirectory } from './channels.ts';
 import { DeadLetterBook } from './dead-letters.ts';
 import type { Engine, EngineParts } from './engine.ts';
 import { fanOutLog } from './fan-out-log.ts';
@@ -25,23 +13,20 @@ import { fanOutOf } from './fan-out-part.ts';
 import { refuseForgotten, SeenRevisions } from './forgotten-rows.ts';
 import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
-import { HoldList } from './holds.ts';
 import { goesInStep, keepInStep } from './in-step.ts';
 import { recordInstance, tellContracts } from './instance-record.ts';
 import { must } from './must.ts';
-import { followPresence, presenceOf } from './presence.ts';
+import { followPresence } from './presence.ts';
 import { Progress } from './progress.ts';
 import { readerOf } from './reader-part.ts';
 import { Receipts } from './receipts/receipts.ts';
 import { registryOf } from './registry-part.ts';
-import { RightsDirectory } from './rights.ts';
 import { RightsSettler } from './rights-settler.ts';
 import { loadServeKey, type ServeKey } from './serve-key.ts';
 import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
-import { entriesOfShard } from './shard-ports.ts';
 import { overallState, statusParts } from './status-parts.ts';
-import { StoreWatch } from './store-watch.ts';
+import { type Stores, storesOf } from './stores.ts';
 
 /**
  * The composition: the only place where the six domain packages meet. One engine is one term of
@@ -62,25 +47,15 @@ export async function startEngine(p: EngineParts): Promise<Engine> {
 
 class DeliveryEngine implements Engine {
   readonly #p: EngineParts;
-  readonly #rights: RightsDirectory;
-  readonly #channels: ChannelDirectory;
+  readonly #stores: Stores;
   readonly #classes: ChannelClasses;
-  readonly #presence: BucketView<Presence>;
-  readonly #memberships: NatsMembershipStore;
   readonly #registry: Registry;
-  readonly #gaps: GapLedger;
   readonly #fanOut: FanOut;
   readonly #reader: Reader;
   readonly #letters: DeadLetterBook;
   readonly #receipts: Receipts;
   readonly #settler: RightsSettler;
-  readonly #holds: HoldList;
   readonly #handOverFence: HandOverFence;
-  readonly #chat: JetStreamApi;
-  readonly #stream: ChannelStream;
-  readonly #inbox: JetStreamApi;
-  readonly #entries: EntryStore;
-  readonly #storeWatch: StoreWatch;
   readonly #progress: Progress;
   readonly #revisions: SeenRevisions;
   readonly #sinceMs = Date.now();
@@ -90,65 +65,27 @@ class DeliveryEngine implements Engine {
   #stopped = false;
 
   constructor(p: EngineParts) {
-    const { names, settings, connections, shard } = p;
+    const { names, connections, shard } = p;
+    const stores = storesOf(p);
+    const vault = { link: connections.vault, publisher: connections.vaultWrites };
     this.#p = p;
+    this.#stores = stores;
     this.#writeFanOut = fanOutLog(p.log);
     this.#progress = new Progress(() => ({
       fanOut: this.#fanOut,
       registry: this.#registry,
       letters: this.#letters,
     }));
-    this.#chat = new JetStreamApi(connections.space);
-    this.#stream = new ChannelStream(this.#chat, names.streams.chat, p.onFenceLost);
-    this.#inbox = new JetStreamApi(connections.vault);
-    this.#storeWatch = new StoreWatch({
-      vault: this.#inbox,
-      space: this.#chat,
-      stream: names.streams.inbox,
-      cursorSubject: inboxCursorSubject(names.prefix, shard.index),
-      bytesMax: () => p.mesh.storeBytesMax?.(),
-      payloadMax: () => connections.space.maxPayload,
-      onRestored: (look) => connections.vault.onRestored(look),
-      onShorter: p.onFenceLost,
-    });
-    const entries = new NatsEntryStore({ api: this.#inbox, names });
-    this.#entries = entriesOfShard(this.#storeWatch.guardRemovals(entries), shard);
-    this.#rights = new RightsDirectory(connections.vault, names, settings.viewFreshnessMs);
-    this.#channels = new ChannelDirectory(connections.vault, names, settings.viewFreshnessMs);
     this.#classes = new ChannelClasses({
-      link: connections.vault,
-      publisher: connections.vaultWrites,
+      ...vault,
       names,
-      channels: this.#channels,
+      channels: stores.channels,
       decided: () => this.#progress.decided(),
-      frontier: this.#stream.frontier,
+      frontier: stores.stream.frontier,
     });
-    this.#presence = presenceOf(p);
-    this.#gaps = new GapLedger(
-      new NatsGapStore({
-        link: connections.vault,
-        publisher: connections.vaultWrites,
-        bucket: names.buckets.state,
-      }),
-      p.time.clock,
-    );
-    this.#memberships = new NatsMembershipStore({
-      link: connections.vault,
-      publisher: connections.vaultWrites,
-      bucket: names.buckets.members,
-      freshnessMs: settings.viewFreshnessMs,
-    });
-    this.#holds = new HoldList({
-      link: connections.vault,
-      publisher: connections.vaultWrites,
-      bucket: names.buckets.state,
-    });
-    const holdsFence = () => holdsStoreFence(p, this.#inbox);
+    const holdsFence = () => holdsStoreFence(p, stores.inbox);
     this.#registry = registryOf(p, {
-      memberships: this.#memberships,
-      rights: this.#rights,
-      gaps: this.#gaps,
-      stream: this.#stream,
+      ...stores,
       // Made after it, and asked only once all of them run.
       fanOut: () => this.#fanOut,
       letters: () => this.#letters,
@@ -156,21 +93,16 @@ class DeliveryEngine implements Engine {
       holdsFence,
     });
     this.#fanOut = fanOutOf(p, {
-      chat: this.#chat,
-      inbox: this.#inbox,
-      watch: this.#storeWatch,
-      losses: this.#gaps,
-      stream: this.#stream,
-      rights: this.#rights,
-      channels: this.#channels,
+      ...stores,
+      losses: stores.gaps,
       classes: this.#classes,
       registry: this.#registry,
       revisions: () => this.#revisions.look(),
     });
     const revisions = () => ({
-      acl: this.#rights.view.revision,
-      channels: this.#channels.view.revision,
-      members: this.#memberships.revision,
+      acl: stores.rights.view.revision,
+      channels: stores.channels.view.revision,
+      members: stores.memberships.revision,
     });
     this.#revisions = new SeenRevisions(revisions, p.onFenceLost);
     const mayWrite = () => !this.#stopped && p.lease.trusted();
@@ -179,11 +111,8 @@ class DeliveryEngine implements Engine {
       holds: holdsFence,
     });
     this.#reader = readerOf(p, {
-      entries: this.#entries,
-      presence: this.#presence,
-      rights: this.#rights,
+      ...stores,
       registry: this.#registry,
-      holds: this.#holds,
       mayWrite,
       sign: (e) => this.#serveKey?.sign(e) ?? '',
       renewFence: (refused) => this.#handOverFence.renew(refused),
@@ -198,18 +127,16 @@ class DeliveryEngine implements Engine {
       },
     });
     this.#receipts = new Receipts({
-      link: connections.vault,
-      publisher: connections.vaultWrites,
+      ...stores,
+      ...vault,
       names,
-      chat: this.#chat,
-      inbox: this.#inbox,
       fanOut: this.#fanOut,
       reader: this.#reader,
       serves: shard.serves,
       mayWrite: () => p.lease.trusted(),
     });
     this.#letters = new DeadLetterBook({
-      api: this.#inbox,
+      api: stores.inbox,
       publisher: connections.vaultWrites,
       names,
       shard,
@@ -217,18 +144,16 @@ class DeliveryEngine implements Engine {
       reader: this.#reader,
       registry: this.#registry,
       onPutBack: (entry) => {
-        this.#storeWatch.putBack(entry);
+        stores.watch.putBack(entry);
         this.#receipts.putBack(entry);
       },
     });
     this.#settler = new RightsSettler({
+      ...stores,
       letters: this.#letters,
-      rights: this.#rights,
       reader: this.#reader,
       registry: this.#registry,
-      gaps: this.#gaps,
       fanOut: this.#fanOut,
-      entries: this.#entries,
       serves: shard.serves,
       log: p.log,
     });
@@ -237,13 +162,15 @@ class DeliveryEngine implements Engine {
 
   async start(): Promise<void> {
     const { fence, incarnation, connections, names, shard } = this.#p;
-    await this.#step('rights', () => this.#rights.view.start());
-    await this.#step('channels', () => this.#channels.start());
-    void followPresence(this.#presence, () => this.#stopped);
-    if (shard.index === 0) this.#channels.displayWith(connections.spaceWrites);
-    await this.#step('classes', async () => this.#classes.start(await this.#stream.read()));
-    await this.#step('notices', () => this.#gaps.load());
-    await this.#step('pauses', () => this.#holds.load());
+    const { rights, channels, presence, stream, gaps, holds, memberships, inbox, watch } =
+      this.#stores;
+    await this.#step('rights', () => rights.view.start());
+    await this.#step('channels', () => channels.start());
+    void followPresence(presence, () => this.#stopped);
+    if (shard.index === 0) channels.displayWith(connections.spaceWrites);
+    await this.#step('classes', async () => this.#classes.start(await stream.read()));
+    await this.#step('notices', () => gaps.load());
+    await this.#step('pauses', () => holds.load());
     this.#serveKey = await this.#step('serve key', () =>
       loadServeKey({
         link: connections.vault,
@@ -256,20 +183,20 @@ class DeliveryEngine implements Engine {
     // Without a cursor (a space's first start) every post that is kept is decided.
     const { onRecreated } = this.#p.settings;
     if (onRecreated === 'refuse') {
-      const where = { api: this.#inbox, names, shard: shard.index, log: this.#p.log };
+      const where = { api: inbox, names, shard: shard.index, log: this.#p.log };
       await this.#step('memberships and rights', () =>
         refuseForgotten(where, {
-          acl: this.#rights.view,
-          channels: this.#channels.view,
-          members: this.#memberships.facts(),
+          acl: rights.view,
+          channels: channels.view,
+          members: memberships.facts(),
         }),
       );
     }
-    await this.#step('member store', async () => done(await this.#storeWatch.start()));
+    await this.#step('member store', async () => done(await watch.start()));
     await this.#step('fan-out', () =>
       this.#fanOut.start({ fenceSeq: fence.inbox, incarnation, onRecreated }),
     );
-    const judgedBy = this.#rights.view.revision;
+    const judgedBy = rights.view.revision;
     await this.#step('reader', () => this.#reader.start({ fenceSeq: fence.dlv, incarnation }));
     await this.#step('changed rights', () => this.#settler.start(judgedBy));
     await tellContracts(this.#p);
@@ -316,6 +243,7 @@ class DeliveryEngine implements Engine {
   }
 
   async #endParts(inDoubt: boolean): Promise<void> {
+    const { rights, channels, presence, watch } = this.#stores;
     this.#settler.stop();
     this.#classes.stop();
     const server = this.#server?.stop();
@@ -324,15 +252,15 @@ class DeliveryEngine implements Engine {
     const reader = this.#reader.stop({ retract: !inDoubt });
     const fanOut = this.#fanOut.stop();
     await Promise.all([server, reader, fanOut]);
-    this.#storeWatch.stop(); // not before: the reader removes what is confirmed to the last
+    watch.stop(); // not before: the reader removes what is confirmed to the last
     await this.#receipts.stop();
     // From here on they only say good-bye to the broker, one call after the other. The lease waits
     // for none of it: a broker that is silent would take longer than a holder in doubt may.
     const closed = Promise.all([
       this.#registry.stop(),
-      this.#rights.view.stop(),
-      this.#channels.view.stop(),
-      this.#presence.stop(),
+      rights.view.stop(),
+      channels.view.stop(),
+      presence.stop(),
     ]);
     if (!inDoubt) await closed;
   }
@@ -346,7 +274,7 @@ class DeliveryEngine implements Engine {
       this.#reader.progressed();
       void this.#reader.membershipChanged(member);
     });
-    this.#rights.view.onState(() => this.#revisions.look());
+    this.#stores.rights.view.onState(() => this.#revisions.look());
     this.#fanOut.onEvent((e) => this.#fanOutEvent(e));
     this.#reader.onEvent((e) => {
       if (e.kind === 'fence-lost') onFenceLost(`hand-over: ${e.detail}`);
@@ -368,7 +296,8 @@ class DeliveryEngine implements Engine {
         }),
       );
     else this.#writeFanOut(e);
-    if (e.kind === 'store-recreated' && !e.refused) this.#stream.met(e.recreated.found.incarnation);
+    if (e.kind === 'store-recreated' && !e.refused)
+      this.#stores.stream.met(e.recreated.found.incarnation);
   }
 
   /** Known before the step is judged, so that a doubt meanwhile ends it: it would swallow requests. */
@@ -395,27 +324,22 @@ class DeliveryEngine implements Engine {
       commands: {
         ...this.#p.host,
         ...deliveryHandlers({
+          ...this.#stores,
           names,
           registry: this.#registry,
           reader: this.#reader,
-          gaps: this.#gaps,
           fanOut: this.#fanOut,
           log,
           letters: this.#letters,
           receipts: this.#receipts,
-          chat: this.#chat,
           classes: this.#classes,
           decided: () => this.#progress.decided(),
-          entries: this.#entries,
-          rights: this.#rights,
-          channels: this.#channels,
           lease,
           holder: this.#p.holder,
           incarnation,
           sinceMs: this.#sinceMs,
-          frontier: this.#stream.frontier,
+          frontier: this.#stores.stream.frontier,
           answerBytesMax: () => connections.space.maxPayload,
-          holds: this.#holds,
           onDrain: this.#p.onDrain,
           settledRights: (revision, timeoutMs) => this.#settler.settled(revision, timeoutMs),
           state: () => this.#state(),
@@ -430,19 +354,20 @@ class DeliveryEngine implements Engine {
   }
 
   #parts(): StatusData['parts'] {
+    const { rights, channels, presence, memberships, gaps, watch } = this.#stores;
     return statusParts({
       fanOut: this.#fanOut.status(),
       reader: this.#reader.status(),
-      storeMissing: this.#storeWatch.isMissing,
-      lossNotices: this.#gaps.status().notices,
+      storeMissing: watch.isMissing,
+      lossNotices: gaps.status().notices,
       registry: this.#registry.status(),
       fenceRepairs: this.#handOverFence.repairs,
       endpoint: this.#server?.stats(),
       views: {
-        rights: this.#rights.view.facts(),
-        channels: this.#channels.view.facts(),
-        presence: this.#presence.facts(),
-        memberships: this.#memberships.facts(),
+        rights: rights.view.facts(),
+        channels: channels.view.facts(),
+        presence: presence.facts(),
+        memberships: memberships.facts(),
       },
       schedules: this.#p.schedules(),
       feed: this.#p.feed(),

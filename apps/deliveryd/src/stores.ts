@@ -1,0 +1,64 @@
+import { GapLedger } from '@plane3/fan-out';
+import { NatsGapStore } from '@plane3/fan-out/nats';
+import { type BucketView, JetStreamApi } from '@plane3/link';
+import { inboxCursorSubject, type Presence } from '@plane3/protocol';
+import type { EntryStore } from '@plane3/reader';
+import { NatsEntryStore } from '@plane3/reader/nats';
+import { NatsMembershipStore } from '@plane3/registry/nats';
+import { ChannelStream } from './channel-stream.ts';
+import { ChannelDirectory } from './channels.ts';
+import type { EngineParts } from './engine.ts';
+import { HoldList } from './holds.ts';
+import { presenceOf } from './presence.ts';
+import { RightsDirectory } from './rights.ts';
+import { entriesOfShard } from './shard-ports.ts';
+import { StoreWatch } from './store-watch.ts';
+
+/** What lies at the broker, as one engine sees it. None of them knows of a runtime; the runtimes share them. */
+export interface Stores {
+  /** JetStream of the space's account, where the channel stream is. */
+  readonly chat: JetStreamApi;
+  /** JetStream of the vault, where the member store is. */
+  readonly inbox: JetStreamApi;
+  readonly stream: ChannelStream;
+  readonly watch: StoreWatch;
+  readonly entries: EntryStore;
+  readonly rights: RightsDirectory;
+  readonly channels: ChannelDirectory;
+  readonly presence: BucketView<Presence>;
+  readonly gaps: GapLedger;
+  readonly memberships: NatsMembershipStore;
+  readonly holds: HoldList;
+}
+
+/** Asks the broker nothing: the engine starts each in its turn. */
+export function storesOf(p: EngineParts): Stores {
+  const { names, connections, shard } = p;
+  const freshnessMs = p.settings.viewFreshnessMs;
+  const vault = { link: connections.vault, publisher: connections.vaultWrites };
+  const chat = new JetStreamApi(connections.space);
+  const inbox = new JetStreamApi(connections.vault);
+  const watch = new StoreWatch({
+    vault: inbox,
+    space: chat,
+    stream: names.streams.inbox,
+    cursorSubject: inboxCursorSubject(names.prefix, shard.index),
+    bytesMax: () => p.mesh.storeBytesMax?.(),
+    payloadMax: () => connections.space.maxPayload,
+    onRestored: (look) => connections.vault.onRestored(look),
+    onShorter: p.onFenceLost,
+  });
+  return {
+    chat,
+    inbox,
+    stream: new ChannelStream(chat, names.streams.chat, p.onFenceLost),
+    watch,
+    entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
+    rights: new RightsDirectory(connections.vault, names, freshnessMs),
+    channels: new ChannelDirectory(connections.vault, names, freshnessMs),
+    presence: presenceOf(p),
+    gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
+    memberships: new NatsMembershipStore({ ...vault, bucket: names.buckets.members, freshnessMs }),
+    holds: new HoldList({ ...vault, bucket: names.buckets.state }),
+  };
+}
