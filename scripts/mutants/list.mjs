@@ -2,7 +2,7 @@
 // its file, and what takes its place. `npm run mutants` says which of them the fast tests miss.
 import { readFileSync } from 'node:fs';
 
-const textOf = (file) => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
+export const textOf = (file) => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
 
 /** Its text does not stand exactly once in its file. */
 export const isStale = ({ file, from }) => textOf(file).split(from).length !== 2;
