@@ -119,9 +119,12 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       // No membership ended, as on a live channel: what waits of it are mentions.
       const mentions = { channel: a.channel, generation: MENTION_GENERATION };
       const member = lifecycleKey(c.caller);
+      // A member holds off the copies under way by the cursor. Read first, and not the frontier: all
+      // up to here is disposed of now, and a mention that is copied later is owed.
+      const leaveCursor = Math.max(answer.data.leaveCursor, p.fanOut.decided() ?? 0);
       const closed = await c.stepAside(closeBoundary(p, { member, ...mentions }));
       return closed.kind === 'done'
-        ? yes({ ...answer.data, ...closed.value })
+        ? yes({ ...answer.data, ...closed.value, leaveCursor })
         : no('unavailable', 'what waits of the channel is not taken away yet', 'unknown');
     },
     list: async (c) => {

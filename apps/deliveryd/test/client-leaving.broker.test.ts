@@ -1,7 +1,7 @@
 import type { Member } from '@plane3/member';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { SHORT_LEASE_MS, World } from './world.ts';
@@ -36,6 +36,41 @@ test('a mention reaches a member that has left its live channel, and fills no pl
   await poster.post('talk', 'bob, are you there?', { mentions: ['bob'] });
   expect(await next()).toBe('bob, are you there?');
   await expect.poll(() => world.pending(bob)).toBe(0);
+});
+
+/** A member whose direct copies stay under way until the test lets them arrive. */
+async function withSlowCopies(agent: IssuedAgent) {
+  const link = await world.link(agent);
+  const subscribe = link.subscribe.bind(link);
+  const underWay: (() => void)[] = [];
+  vi.spyOn(link, 'subscribe').mockImplementation((subject, onMessage, ...more) =>
+    subscribe(
+      subject,
+      (m) => {
+        if (subject.includes('.hand.') && m.data.length > 0) underWay.push(() => onMessage(m));
+        else onMessage(m);
+      },
+      ...more,
+    ),
+  );
+  return { slow: await world.member(agent, { link }), underWay };
+}
+
+test.each([
+  ['a leave', ['leave']],
+  ['a repeated leave', ['leave', 'leave']],
+  ['a leave and a new join', ['leave', 'join']],
+] as const)('a mention that is under way is over after %s, the next is not', async (_, verbs) => {
+  const eve = await world.agent('eve', { read: CHANNELS });
+  const { slow, underWay } = await withSlowCopies(eve);
+  await poster.post('talk', 'before', { mentions: ['eve'] });
+  await eventually(() => underWay.length === 1);
+  for (const verb of verbs) await slow[verb]('talk');
+  expect(await world.pending(eve)).toBe(0);
+  await poster.post('talk', 'after', { mentions: ['eve'] });
+  await eventually(() => underWay.length === 2);
+  for (const arrive of underWay) arrive();
+  expect((await slow.receive()).items).toMatchObject([{ text: 'after', kind: 'durable' }]);
 });
 
 test('a leave that no daemon took is made up for: what is posted there holds up nothing else', async () => {
