@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Link, type Msg, within } from '@plane3/link';
@@ -129,6 +130,8 @@ export class Receiver {
 
   /** `by`: who has what it answers. */
   receive(o: ReceiveOptions, by: 'surfaced' | 'handling' = 'surfaced'): Promise<Received> {
+    // Not at once: a host that reads in a loop would leave no turn to the rest of the close.
+    if (this.#closed) return nextTurn().then(() => this.#afterClose());
     const read: Promise<Received> = this.#receive(o, by).finally(() => {
       this.#reads.delete(read);
       this.#readAtMs = performance.now();
@@ -189,12 +192,19 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
+      if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
       return this.#give(o, max, asked, by);
     } finally {
       end();
       o.signal?.removeEventListener('abort', wake);
     }
+  }
+
+  /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */
+  #afterClose(): Received {
+    const reason = 'the member was closed';
+    return { items: [], slice: undefined, notices: [], mail: 'unknown', reason, more: 0 };
   }
 
   /** One read looks at a time, and none while it only waits. Answers what ends its turn. */

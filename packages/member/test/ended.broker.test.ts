@@ -1,0 +1,83 @@
+import { type Link, Publisher } from '@plane3/link';
+import type { Member } from '@plane3/member';
+import { type NatsProc, startNats } from '@plane3/testkit';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import {
+  handOver,
+  messageOf,
+  openAlice,
+  openTestLink,
+  postAs,
+  provision,
+  startDaemon,
+} from './world.ts';
+
+const NOTHING = { items: [], slice: undefined, mail: 'unknown' };
+
+let broker: NatsProc;
+let link: Link;
+let publisher: Publisher;
+let alice: Member;
+beforeEach(async () => {
+  broker = await startNats();
+  link = await openTestLink(broker, 'world');
+  publisher = new Publisher(link);
+  await provision(link);
+  await startDaemon(link);
+  alice = await openAlice(link);
+  await alice.receive();
+});
+afterEach(async () => {
+  await alice.close();
+  publisher.close();
+  await link.close();
+  await broker.stop();
+});
+
+describe('a member that is closed', () => {
+  /** An owed post and a live one wait in the mailbox. */
+  async function fill(): Promise<void> {
+    const text = 'x'.repeat(1_000);
+    await alice.join('talk');
+    await postAs(publisher, messageOf({ channel: 'talk', text }));
+    await handOver(publisher, messageOf({ text }), { seq: 1 });
+    await alice.receive({ maxBytes: 256 }); // a first slice takes nothing
+    await expect.poll(() => alice.state().waiting).toMatchObject({ durable: 1, live: 1 });
+  }
+
+  test.each([{}, { peek: true }, { maxBytes: 256 }, { waitMs: 600_000 }])(
+    'gives a read of %o nothing',
+    async (options) => {
+      await fill();
+      await alice.close();
+      expect(await alice.receive(options)).toMatchObject(NOTHING);
+    },
+  );
+
+  test('gives nothing to a read that was under way: the next process has it', async () => {
+    await fill();
+    const read = alice.receive();
+    await alice.close();
+    expect(await read).toMatchObject(NOTHING);
+    alice = await openAlice(link);
+    expect((await alice.receive({ waitMs: 20_000 })).items).toMatchObject([{ seq: 1 }]);
+  });
+
+  test('asks nobody, and leaves no subscription on the connection of its host', async () => {
+    const unread = await openAlice(link);
+    await unread.close();
+    const used = [vi.spyOn(link, 'subscribe'), vi.spyOn(link, 'publish')];
+    await unread.receive();
+    for (const spy of used) expect(spy).not.toHaveBeenCalled();
+  });
+
+  test('is not kept from closing by a host that reads in a loop', async () => {
+    let isClosed = false;
+    const closed = alice.close().then(() => {
+      isClosed = true;
+    });
+    for (let n = 0; n < 100_000 && !isClosed; n++) await alice.receive();
+    expect(isClosed).toBe(true);
+    await closed;
+  });
+});
