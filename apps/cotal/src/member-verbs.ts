@@ -258,7 +258,7 @@ export async function drain(
     }
     await Promise.all(confirms);
     const doubt = last.mail === 'unknown' ? (last.reason ?? 'no answer') : undefined;
-    if (follow && doubt !== told)
+    if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
     if (!follow && (last.items.length === 0 || peek)) break;

@@ -39,6 +39,20 @@ test('where nobody can tell whether there is more, what is known to wait is told
   expect([end, told]).toEqual([3, ['5 more wait', expect.stringContaining('unknown')]]);
 });
 
+test('who stops following is not told of a doubt that comes of just that', async () => {
+  const stop = new AbortController();
+  const note = vi.fn();
+  const receive = async () => {
+    stop.abort();
+    return { items: [], notices: [], mail: 'unknown', more: 0 };
+  };
+  const mesh = { out: { note } } as unknown as MeshContext;
+  expect(await drain(mesh, { receive } as unknown as Member, { follow: true }, stop.signal)).toBe(
+    0,
+  );
+  expect(note).not.toHaveBeenCalled();
+});
+
 test('an unanswered post is sent again under the same id', async () => {
   const answers: Outcome<number>[] = [unknown('timeout'), unknown('disconnected'), done(7)];
   const ids: string[] = [];

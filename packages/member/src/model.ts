@@ -76,7 +76,7 @@ export interface ReceiveOptions {
   readonly waitMs?: number;
   /** Shows without taking: everything is given back at once and comes again. */
   readonly peek?: boolean;
-  /** Ends the waiting early. */
+  /** Ends the waiting early; without a message the read then says `unknown`. */
   readonly signal?: AbortSignal;
 }
 export const RECEIVE_ENTRIES_MAX = 256;

@@ -54,6 +54,7 @@ export const rawOf = (m: Msg): RawCopy => ({
 
 const ANSWERED: Asked = { answered: true, reason: undefined };
 const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
+const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
 /** Reads what is handed over and gives it to the host; nothing is confirmed by reading. */
@@ -194,6 +195,8 @@ export class Receiver {
       }
       if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
+      // It has skipped the question that a read without mail ends with.
+      if (mailbox.size === 0 && isEnded()) asked = both(asked, ABORTED);
       return this.#give(o, max, asked, by);
     } finally {
       end();

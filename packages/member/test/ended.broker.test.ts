@@ -1,10 +1,14 @@
-import { type Link, Publisher } from '@plane3/link';
+import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { type NatsProc, startNats } from '@plane3/testkit';
+import { handOverDurable } from '@plane3/protocol';
+import { eventually, type NatsProc, startNats } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
+  ALICE,
+  type Daemon,
   handOver,
   messageOf,
+  NAMES,
   openAlice,
   openTestLink,
   postAs,
@@ -17,13 +21,14 @@ const NOTHING = { items: [], slice: undefined, mail: 'unknown' };
 let broker: NatsProc;
 let link: Link;
 let publisher: Publisher;
+let daemon: Daemon;
 let alice: Member;
 beforeEach(async () => {
   broker = await startNats();
   link = await openTestLink(broker, 'world');
   publisher = new Publisher(link);
   await provision(link);
-  await startDaemon(link);
+  daemon = await startDaemon(link);
   alice = await openAlice(link);
   await alice.receive();
 });
@@ -79,5 +84,33 @@ describe('a member that is closed', () => {
     for (let n = 0; n < 100_000 && !isClosed; n++) await alice.receive();
     expect(isClosed).toBe(true);
     await closed;
+  });
+});
+
+describe('a read that is aborted', () => {
+  test('before it has asked the daemon does not say "no mail"', async () => {
+    await daemon.server.stop();
+    expect(await alice.receive({ signal: AbortSignal.abort() })).toMatchObject(NOTHING);
+  });
+
+  test('while it waits does not say it by the answer of before', async () => {
+    const stop = new AbortController();
+    const read = alice.receive({ waitMs: 600_000, signal: stop.signal });
+    const api = new JetStreamApi(link);
+    await eventually(async () => {
+      const info = await api.consumerInfo(NAMES.streams.dlv, handOverDurable(ALICE));
+      return info.kind === 'done' && info.value.num_waiting === 1;
+    });
+    await daemon.server.stop();
+    stop.abort();
+    expect(await read).toMatchObject(NOTHING);
+  });
+
+  test('gives what is there, and is no fault of the hand-over', async () => {
+    await handOver(publisher, messageOf({}), { seq: 1 });
+    const signal = AbortSignal.abort();
+    expect((await alice.receive({ signal })).items).toHaveLength(1);
+    await alice.receive({ signal });
+    expect(alice.state().receiving.state).toBe('ready');
   });
 });
