@@ -164,6 +164,7 @@ export class ShardDaemon {
     );
     this.#lease.on((n) => this.#notice(n));
     const serving = this.#acquireAndServe();
+    this.#turn = serving.catch(() => {}); // whoever starts it hears why
     try {
       await orStopped(serving);
       if (shard === 0) this.#lodger.start();
@@ -252,7 +253,11 @@ export class ShardDaemon {
   /** Fence, engine, ready; everything is new in each term. */
   async #serveTerm(): Promise<void> {
     const { log, settings, shard, connections, mesh, time } = this.#p;
+    const doubts = this.#doubts;
     await this.#p.onHeld?.(this.incarnation); // another one may have served since the last time
+    // The fence would be that of the next term, which starts an engine of its own.
+    if (this.#doubts !== doubts)
+      throw new Plane3Error('lease-lost', { detail: 'in doubt while its host was told of it' });
     const fence = await this.#lease.establishFence();
     if (fence.kind === 'refused') throw whyNot('fence', fence);
     let begun: Engine | undefined;
@@ -327,6 +332,7 @@ export class ShardDaemon {
    * it was mine again.
    */
   async #restart(doubts: number): Promise<void> {
+    if (!this.#served) return; // the start has failed, and gives the lease back
     const { connections, log, settings } = this.#p;
     // Who was told its shards shares the space with others.
     const isShared = settings.shard !== undefined;

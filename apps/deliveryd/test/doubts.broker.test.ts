@@ -142,3 +142,38 @@ test('of a term that is over the daemon keeps nothing in memory', async () => {
   await expect.poll(() => queryObjects(NatsMembershipStore)).toBe(inMemory);
   await d.end();
 });
+
+/** A daemon whose lease is doubted and regained while its host is told of it for the `nth` time. */
+async function regainedWhileTold(nth: number) {
+  const events: string[] = [];
+  const write = (line: string): void => void events.push(JSON.parse(line).event);
+  const count = (event: string): number => events.filter((e) => e === event).length;
+  const rows = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.lease);
+  const regain = async (): Promise<void> => {
+    const before = count('lease.regained');
+    must(await rows.remove(leaseKey(0)));
+    await eventually(() => count('lease.regained') > before);
+  };
+  let told = 0;
+  const starting = startDelivery({
+    settings: resolveSettings({ flags: { space: 'main', root: world.root }, env: {} }),
+    log: createLogger({ space: 'main', level: 'info', destination: { write } }),
+    onHeld: async () => (++told === nth ? regain() : undefined),
+  });
+  return { starting, regain, count, told: () => told };
+}
+
+test('a lease that is regained while the host is told of the term before gets one engine', async () => {
+  const d = await regainedWhileTold(2);
+  const delivery = await d.starting;
+  await d.regain();
+  await eventually(() => d.told() === 3 && delivery.status().state === 'serving');
+  await delivery.close();
+  expect(d.count('registry.loaded')).toBe(2);
+});
+
+test('a start in which that happens is refused like any that is in doubt, and no term follows it', async () => {
+  const d = await regainedWhileTold(1);
+  await expect(d.starting).rejects.toMatchObject({ code: 'lease-lost' });
+  expect([d.told(), d.count('registry.loaded')]).toEqual([1, 0]);
+});
