@@ -148,21 +148,38 @@ test('a letter stays when nothing is left of its membership', async () => {
   expect(await act('retry', ids)).toEqual(['owed-no-more']);
 });
 
-/** Nobody answers for the write of this retry; it reaches the broker when the answer is called. */
-async function retryUnanswered(ids: number[]): Promise<() => Promise<unknown>> {
+/** Nobody answers for such writes; each arrives when what is kept of it is called. */
+function holdBack(isMeant: (...a: Parameters<Publisher['publish']>) => boolean, max: number) {
   const { publish } = Publisher.prototype;
-  let arrive: (() => Promise<unknown>) | undefined;
+  const held: (() => Promise<unknown>)[] = [];
   vi.spyOn(Publisher.prototype, 'publish').mockImplementation(async function (
     this: Publisher,
     ...a
   ) {
-    if (arrive !== undefined || !String(a[2]).includes('~dead')) return publish.apply(this, a);
-    arrive = () => publish.apply(this, a);
+    if (held.length >= max || !isMeant(...a)) return publish.apply(this, a);
+    held.push(() => publish.apply(this, a));
     return unknown('timeout');
   });
-  await expect(act('retry', ids)).rejects.toThrow();
-  return async () => arrive?.();
+  return held;
 }
+
+/** Nobody answers for the write of this retry; it reaches the broker when the answer is called. */
+async function retryUnanswered(ids: number[]): Promise<() => Promise<unknown>> {
+  const held = holdBack((...a) => String(a[2]).includes('~dead'), 1);
+  await expect(act('retry', ids)).rejects.toThrow();
+  return async () => held[0]?.();
+}
+
+test('a letter that nobody answered for does not arrive behind a leave', async () => {
+  const held = holdBack((subject) => subject.includes('.dead.local.bob.'), Infinity);
+  const taker = await world.foreign(bob);
+  await poster.post('talk', 'refused', { mentions: ['bob'] });
+  for (const frame of await taker.take(1)) await frame.term();
+  await expect.poll(() => held).not.toEqual([]);
+  await world.callAs(bob, 'leave', { channel: 'talk' });
+  for (const arrive of held) await arrive();
+  expect([await entries(), await letters()]).toEqual([0, []]);
+});
 
 test('a retry that nobody answered for does not arrive behind a leave', async () => {
   const arrive = await retryUnanswered((await refuse('talk')).ids);

@@ -22,6 +22,8 @@ interface Burial {
   sent: boolean;
   /** An earlier try, perhaps of an earlier daemon, may have stored it. */
   again: boolean;
+  /** Nobody answered for a try: it may still arrive, until a new fence stands in its way. */
+  underWay: boolean;
 }
 
 /**
@@ -65,7 +67,7 @@ export class Burier {
   bury(departure: Departure): void {
     const { facts } = departure;
     const again = this.#charges.wasCondemnedBefore(facts);
-    const burial: Burial = { departure, pardoned: false, sent: false, again };
+    const burial: Burial = { departure, pardoned: false, sent: false, again, underWay: false };
     this.#burials.set(facts.storeSeq, burial);
     this.#waiting.push(burial);
     this.#next();
@@ -121,24 +123,56 @@ export class Burier {
         return { ...departure, cause: 'confirmed' };
       }
       if (read.kind === 'done') {
-        if (read.value === undefined) return departure; // somebody else took it out of the store
-        burial.sent = true;
-        const stored = await this.#store(read.value, charge, burial.again);
-        if (stored === 'yes') return departure;
-        burial.sent = stored !== 'no-room';
-        burial.again = burial.sent;
-        if (stored === 'no-room') return stored;
+        const end = await this.#try(burial, read.value, charge);
+        if (end !== undefined) return end;
       }
       await pause(this.#term, repeatDelayMs(n));
     }
     return undefined;
   }
 
+  /** Without `entry`: somebody else took it out of the store. `undefined`: to be tried again. */
+  async #try(
+    burial: Burial,
+    entry: StoredEntry | undefined,
+    charge: Charge,
+  ): Promise<Departure | 'no-room' | undefined> {
+    if (entry === undefined) return (await this.#shutOut(burial)) ? burial.departure : undefined;
+    burial.sent = true;
+    const stored = await this.#store(entry, charge, burial.again);
+    if (stored === 'yes') return burial.departure;
+    burial.again = true;
+    burial.underWay ||= stored === 'unanswered';
+    if (stored !== 'no-room') return undefined;
+    if (burial.underWay) {
+      await this.#shutOut(burial);
+      return undefined; // it may have arrived just before the fence
+    }
+    burial.sent = false;
+    burial.again = false;
+    return stored;
+  }
+
+  /**
+   * Whether no try can arrive any more. A leave looks at the letters once no burial is at work: one
+   * that arrived behind that could be retried, and would surface after the leave.
+   */
+  async #shutOut(burial: Burial): Promise<boolean> {
+    if (!burial.underWay || this.#term.ended) return !burial.underWay;
+    const o = await this.#term.ports.dead?.open();
+    const refusal = o?.kind === 'refused' ? o : undefined;
+    if (refusal?.reason === 'fence-lost')
+      this.#term.endAtOnce({ kind: 'fence-lost', detail: `dead letters: ${refusal.detail}` });
+    // The fence that it names has gone with a stream that is missing.
+    burial.underWay = o?.kind !== 'done' && refusal?.reason !== 'missing';
+    return !burial.underWay;
+  }
+
   async #store(
     entry: StoredEntry,
     charge: Charge,
     again: boolean,
-  ): Promise<'yes' | 'no' | 'no-room'> {
+  ): Promise<'yes' | 'no' | 'no-room' | 'unanswered'> {
     const o = await this.#term.ports.dead?.bury({ entry, charge }, again);
     if (this.#term.ended) return 'no';
     if (o?.kind === 'done') {
@@ -152,7 +186,7 @@ export class Burier {
     this.#term.counters.burialsFailed++;
     if (o?.kind === 'refused' && o.reason === 'fence-lost')
       this.#term.endAtOnce({ kind: 'fence-lost', detail: `dead letters: ${o.detail}` });
-    return 'no';
+    return o?.kind === 'unknown' ? 'unanswered' : 'no';
   }
 
   #report(member: LifecycleKey, reason: string): void {

@@ -300,7 +300,7 @@ export interface DeadLetter {
 export interface DeadLetters {
   /**
    * Proves that this daemon is the one that may write, and from its answer on nothing is stored that
-   * an earlier one still sends. May be repeated.
+   * an earlier one still sends, or that this one sent before. May be repeated.
    */
   open(): Promise<Outcome<void, 'fence-lost' | StoreRefusal>>;
   /**

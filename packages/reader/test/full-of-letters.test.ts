@@ -55,3 +55,33 @@ test('a restart meanwhile stores none twice, and who leaves the channel has noth
   expect(w.dead.of(bob)).toEqual([]);
   expect(w.charges.rows.size).toBe(0);
 });
+
+test('a write that nobody answered for is shut out before its entry is left to wait for room', async () => {
+  const fenced: boolean[] = [];
+  let isOpen = false;
+  const { forDaemon } = w.dead;
+  w.dead.forDaemon = (holds) => {
+    const port = forDaemon.call(w.dead, holds);
+    return {
+      open: () => {
+        isOpen = false;
+        return port.open();
+      },
+      bury: async (...letter) => {
+        const o = await port.bury(...letter);
+        isOpen ||= o.kind === 'unknown';
+        fenced.push(!isOpen);
+        return o;
+      },
+    };
+  };
+  await w.boot();
+  await w.attach(bob);
+  w.dead.fault = () => (fenced.length === 0 ? 'before' : undefined);
+  w.post(bob);
+  await w.time.settle();
+  await refuse(bob);
+  await w.time.advance(5_000);
+  expect(w.events).toContain('dead-letters-full');
+  expect([fenced[0], fenced.at(-1)]).toEqual([false, true]);
+});
