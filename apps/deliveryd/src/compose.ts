@@ -137,7 +137,7 @@ class DeliveryEngine implements Engine {
     });
     this.#letters = new DeadLetterBook({
       api: stores.inbox,
-      publisher: connections.vaultWrites,
+      publisher: stores.watch.guardPutBacks(connections.vaultWrites),
       names,
       shard,
       fenceSeq: p.fence.inbox,

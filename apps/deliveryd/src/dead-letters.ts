@@ -59,7 +59,7 @@ export type StoresMet = Map<LifecycleKey, Set<string>>;
 interface BookParts {
   /** Both of the vault account. */
   readonly api: JetStreamApi;
-  readonly publisher: Publisher;
+  readonly publisher: Pick<Publisher, 'publish'>;
   readonly names: SpaceNames;
   readonly shard: Shard;
   /** Of the member store. */

@@ -1,6 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Answer, CopyStore } from '@plane3/fan-out';
-import { accountStorage, type JetStreamApi, type StoredMessage } from '@plane3/link';
+import {
+  accountStorage,
+  type JetStreamApi,
+  type Publisher,
+  type StoredMessage,
+} from '@plane3/link';
 import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
 import type { EntryStore, StoredEntry } from '@plane3/reader';
 
@@ -48,10 +53,10 @@ export class StoreWatch {
   #timer: NodeJS.Timeout | undefined;
   #isLooking = false;
   #off: () => void = () => {};
-  /** How often the connection came back. */
+  /** Moves on when a proof that is under way is to count no more, as when the connection is back. */
   #returns = 0;
   #last: Last | undefined;
-  /** Since the connection is back nobody has proved that the known sequences still hold. */
+  /** The store may have lost its end, and nobody has proved that the known sequences still hold. */
   #isEndOpen = false;
   /** By the last answer. Nobody else asks for the store while nothing is posted or read. */
   isMissing = false;
@@ -83,8 +88,11 @@ export class StoreWatch {
   guard<S extends Pick<CopyStore, 'put' | 'writeCursor'>>(store: S): S {
     const put = store.put.bind(store);
     const writeCursor = store.writeCursor.bind(store);
-    store.writeCursor = async (cursor, note) =>
-      this.#isEndOpen ? END_OPEN : this.#noted(await writeCursor(cursor, note), undefined);
+    store.writeCursor = async (cursor, note) => {
+      if (this.#isEndOpen) return END_OPEN;
+      const end = this.#end;
+      return this.#judged(await writeCursor(cursor, note), undefined, end);
+    };
     store.put = (copy, onAnswer) => {
       if (this.#isEndOpen) {
         onAnswer(END_OPEN);
@@ -97,7 +105,8 @@ export class StoreWatch {
         return;
       }
       this.#room -= copy.body.length;
-      if (this.#room > 0) put(copy, (answer) => onAnswer(this.#noted(answer, copy.messageId)));
+      const end = this.#end;
+      if (this.#room > 0) put(copy, (a) => onAnswer(this.#judged(a, copy.messageId, end)));
       else onAnswer({ kind: 'refused', reason: 'store-full', detail: 'the broker is nearly full' });
     };
     return store;
@@ -113,19 +122,42 @@ export class StoreWatch {
     return store;
   }
 
-  /** Stored by another way than fan-out's. */
-  putBack({ storeSeq, entryId }: Pick<StoredEntry, 'storeSeq' | 'entryId'>): void {
-    this.#noted({ kind: 'stored', storeSeq, duplicate: false }, entryId);
+  /** For dead letters that go back into the store: one behind a lost end would pass for that end. */
+  guardPutBacks(publisher: Pick<Publisher, 'publish'>): Pick<Publisher, 'publish'> {
+    return {
+      publish: async (...message) => (this.#isEndOpen ? END_OPEN : publisher.publish(...message)),
+    };
   }
 
-  #noted(answer: Answer, id: string | undefined): Answer {
-    if (answer.kind === 'stored' && answer.storeSeq > (this.#last?.seq ?? 0))
-      this.#last = { seq: answer.storeSeq, id };
-    return answer;
+  /** Stored by another way than fan-out's. */
+  putBack({ storeSeq, entryId }: Pick<StoredEntry, 'storeSeq' | 'entryId'>): void {
+    this.#note(storeSeq, entryId);
+  }
+
+  get #end(): number {
+    return this.#last?.seq ?? 0;
+  }
+
+  #note(seq: number, id: string | undefined): void {
+    if (seq > this.#end) this.#last = { seq, id };
   }
 
   /**
-   * Whether the store still has what was stored last, asked until there is an answer. Its end proves
+   * `end`: as it was known when the write began. On a cluster the broker that lost power may be another
+   * than the one that this connection goes to: then nothing comes back, and only the store tells.
+   */
+  #judged(answer: Answer, id: string | undefined, end: number): Answer {
+    if (answer.kind !== 'stored') return answer;
+    this.#note(answer.storeSeq, id);
+    if (answer.duplicate || answer.storeSeq > end) return answer;
+    this.#returns++; // no proof that is under way counts any more
+    this.#isEndOpen = true;
+    this.#p.onShorter(`the member store gave ${answer.storeSeq} again, after ${end}`);
+    return END_OPEN;
+  }
+
+  /**
+   * Whether the store still has what was stored last, asked until it shows the place. Its end proves
    * nothing: other daemons may have written beyond the old one, and removed what they put in that place.
    * Mostly it is a cursor, which stays until the next. An entry that has left costs a new term, no more.
    */
@@ -136,13 +168,13 @@ export class StoreWatch {
     this.#isEndOpen = true;
     const { vault, stream } = this.#p;
     let there = await vault.atSeq(stream, last.seq);
-    while (there.kind === 'unknown' && returns === this.#returns) {
+    // A refusal shows nothing: a store that is missing may be made anew, and count from 1.
+    while (there.kind !== 'done' && returns === this.#returns) {
       await sleep(ASK_AGAIN_MS);
       there = await vault.atSeq(stream, last.seq);
     }
     if (returns !== this.#returns) return;
-    // A store that is missing says so to each call.
-    if (there.kind !== 'done' || (there.value !== undefined && this.#isIt(last, there.value)))
+    if (there.kind === 'done' && there.value !== undefined && this.#isIt(last, there.value))
       this.#isEndOpen = false;
     else this.#p.onShorter(`the member store does not have what was stored at ${last.seq}`);
   }
@@ -156,7 +188,11 @@ export class StoreWatch {
     if (this.#isLooking) return;
     this.#isLooking = true;
     const { vault, space, stream, bytesMax } = this.#p;
+    const [end, returns] = [this.#end, this.#returns];
     const info = await vault.streamInfo(stream);
+    const isShorter = info.kind === 'done' && end > 0 && info.value.state.last_seq < end;
+    // Without a leader a replica that lags may have answered.
+    if (isShorter && returns === this.#returns && !this.#isEndOpen) void this.#lookAtEnd();
     if (info.kind !== 'unknown')
       this.isMissing = info.kind === 'refused' && info.reason === 'not-found';
     const max = bytesMax();

@@ -1,7 +1,7 @@
 import type { Answer, CopyStore, CopyToStore, FanOutCursor } from '@plane3/fan-out';
-import type { JetStreamApi } from '@plane3/link';
-import { done, unknown } from '@plane3/protocol';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import type { JetStreamApi, Publisher } from '@plane3/link';
+import { done, refused, unknown } from '@plane3/protocol';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { StoreWatch } from '../src/store-watch.ts';
 
 /** An account of a broker that stores so many bytes. */
@@ -81,7 +81,7 @@ function watchOf(vault: JetStreamApi) {
 const message = (subject: string, id?: string) => ({ subject, header: () => id });
 const another = message('P.dinbox.local.eve.e', 'c1.9.eve.f7');
 
-type Write = (store: CopyStore, watch: StoreWatch) => unknown;
+type Write = (store: Pick<CopyStore, 'put' | 'writeCursor'>, watch: StoreWatch) => unknown;
 const WRITES: [string, ReturnType<typeof message>, Write][] = [
   ['a copy', message('P.dinbox.local.bob.b', 'c1.9.bob~f5'), (s) => s.put(copy, () => {})],
   // Fan-out removes old ones by their sequences, and those may be entries by now.
@@ -96,12 +96,20 @@ const WRITES: [string, ReturnType<typeof message>, Write][] = [
 /** A store in which `write` has put something at 9, and whose end lies far behind that. */
 async function afterWriting(write: Write) {
   let there: unknown;
+  const broker = { end: 20, next: 9, asked: 0 };
   const vault = {
-    streamInfo: async () => done({ state: { last_seq: 20 } }),
-    atSeq: async () => there,
+    streamInfo: async () => done({ state: { last_seq: broker.end } }),
+    atSeq: async () => {
+      broker.asked++;
+      return there;
+    },
   } as unknown as JetStreamApi;
   const { watch, told, restored } = watchOf(vault);
-  const store = watch.guard(storeOf((_, onAnswer) => onAnswer(stored(9))));
+  const store = watch.guard<Pick<CopyStore, 'put' | 'writeCursor'>>({
+    put: (_, onAnswer) => onAnswer(stored(broker.next++)),
+    writeCursor: async () => stored(broker.next++),
+  });
+  const putBacks = watch.guardPutBacks({ publish: async () => done({}) } as unknown as Publisher);
   const entries = watch.guardRemovals({
     remove: async (_: number) => done(true),
     removeBelow: async (_member: string, _seq: number) => done(1),
@@ -109,6 +117,7 @@ async function afterWriting(write: Write) {
   await watch.start();
   onTestFinished(() => watch.stop());
   await write(store, watch);
+  broker.next = 21;
   const answers = (answer: unknown): void => {
     there = answer;
   };
@@ -117,12 +126,13 @@ async function afterWriting(write: Write) {
     const all = await Promise.all([
       new Promise<Answer>((ok) => store.put(copy, ok)),
       store.writeCursor({} as FanOutCursor, {} as never),
+      putBacks.publish('P.dinbox.bob', copy.body, []),
       entries.remove(5),
       entries.removeBelow('bob', 5),
     ]);
     return [...new Set(all.map((o) => o.kind))];
   };
-  return { told, restored, answers, tried };
+  return { told, restored, answers, tried, broker, store };
 }
 
 describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, write) => {
@@ -136,6 +146,19 @@ describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, wr
     expect(told).toEqual([]);
   });
 
+  test.each(['not-found', 'permission-denied', 'rejected'])(
+    'a question that is refused as %s proves nothing, and is asked again',
+    async (reason) => {
+      const { restored, answers, tried, broker } = await afterWriting(write);
+      answers(refused(reason));
+      restored();
+      await expect.poll(() => broker.asked).toBeGreaterThan(1);
+      expect(await tried()).toEqual(['unknown']);
+      answers(done(mine));
+      await expect.poll(tried).toEqual(['stored', 'done']);
+    },
+  );
+
   test.each([
     ['a message of another daemon', another],
     ['nothing, as that one has left already', undefined],
@@ -146,4 +169,39 @@ describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, wr
     await expect.poll(() => told).toHaveLength(1);
     expect(await tried()).toEqual(['unknown']);
   });
+});
+
+// On a cluster the broker that loses power need not be the one that the daemon is connected to.
+describe.each(WRITES)('a store loses %s while the connection stands', (_, _mine, write) => {
+  test.each(WRITES.slice(0, 2))(
+    'the term is over once %s is given a sequence that was given before',
+    async (_, _it, again) => {
+      const { told, tried, broker, store } = await afterWriting(write);
+      broker.next = 9;
+      await again(store, undefined as never);
+      expect([told.length, await tried()]).toEqual([1, ['unknown']]);
+    },
+  );
+
+  test('where nothing is written the next look ends the term', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { told, answers, tried, broker } = await afterWriting(write);
+    broker.end = 8;
+    answers(done(undefined));
+    await vi.advanceTimersToNextTimerAsync();
+    expect([told.length, await tried()]).toEqual([1, ['unknown']]);
+  });
+});
+
+test('answers that overtake each other, and duplicates, end no term', async () => {
+  const { watch, told } = watchOf(account(() => 0));
+  const open: ((answer: Answer) => void)[] = [];
+  const store = watch.guard(storeOf((_, onAnswer) => void open.push(onAnswer)));
+  for (let i = 0; i < 2; i++) store.put(copy, () => {});
+  open[1]?.(stored(9));
+  open[0]?.(stored(8));
+  store.put(copy, () => {});
+  open[2]?.({ ...stored(8), duplicate: true });
+  expect(told).toEqual([]);
 });
