@@ -1,5 +1,6 @@
 import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
 import type { LeaseRuntime } from '@plane3/lease';
+import type { Publisher } from '@plane3/link';
 import type { Outcome, Plane3Error, SpaceNames } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import type { Connections } from './connections.ts';
@@ -20,6 +21,8 @@ export interface EngineParts {
   readonly connections: Connections;
   readonly mesh: Mesh;
   readonly lease: LeaseRuntime;
+  /** Into the vault, for rows that no fence guards: nothing is sent once the term is in doubt. */
+  readonly termWrites: Publisher;
   /** Principal that the lease row names. */
   readonly holder: string;
   readonly incarnation: string;

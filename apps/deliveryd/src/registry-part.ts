@@ -1,19 +1,14 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
-import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
+import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { Disposing } from '@plane3/reader';
-import {
-  type MembershipStore,
-  Registry,
-  type RegistryPorts,
-  type RightAnswer,
-} from '@plane3/registry';
+import { Registry, type RegistryPorts, type RightAnswer } from '@plane3/registry';
 import { NatsFrontier, type NatsMembershipStore } from '@plane3/registry/nats';
 import type { ChannelStream } from './channel-stream.ts';
 import type { DeadLetterBook } from './dead-letters.ts';
 import type { EngineParts } from './engine.ts';
 import { catchUpJoin } from './join-catch-up.ts';
 import type { RightsDirectory } from './rights.ts';
-import { membershipsOfShard, withMethods } from './shard-ports.ts';
+import { membershipsOfShard } from './shard-ports.ts';
 
 /** What a join and a leave need of the other parts. */
 export interface RegistryNeeds {
@@ -27,24 +22,12 @@ export interface RegistryNeeds {
   readonly holdsFence: () => Promise<Outcome<void>>;
 }
 
-const IN_DOUBT = unknown('the lease is not trusted now');
-
-/**
- * No fence holds a row back, and a compare-and-set succeeds for whoever has read the row last. A holder
- * that stood still would carry out an old request over what the member has asked of its successor since.
- */
-const whileTrusted = (store: MembershipStore, lease: EngineParts['lease']): MembershipStore =>
-  withMethods(store, {
-    write: async (...row) => (lease.trusted() ? store.write(...row) : IN_DOUBT),
-    remove: async (...row) => (lease.trusted() ? store.remove(...row) : IN_DOUBT),
-  });
-
 export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
   const { names, connections, incarnation, settings, log, shard } = p;
   const { gaps, holdsFence } = n;
   return new Registry(
     {
-      store: membershipsOfShard(whileTrusted(n.memberships, p.lease), shard),
+      store: membershipsOfShard(n.memberships, shard),
       frontier: new NatsFrontier(connections.space, names.streams.chat),
       position: { decided: n.decided },
       catchUp: { copy: (range) => catchUpJoin({ fanOut: n.fanOut(), gaps, holdsFence }, range) },

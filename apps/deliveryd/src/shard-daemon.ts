@@ -31,6 +31,7 @@ import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
 import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
+import { termWrites } from './term-writes.ts';
 
 /** The daemon's principal, as its lease row and its credential name it. */
 const HOLDER = 'local.delivery';
@@ -270,6 +271,7 @@ export class ShardDaemon {
       connections,
       mesh,
       lease: this.#lease,
+      termWrites: termWrites(connections.vaultWrites, this.#lease),
       holder: HOLDER,
       incarnation: this.incarnation,
       epoch: String(fence.leaseRevision),

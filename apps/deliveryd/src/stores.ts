@@ -58,7 +58,12 @@ export function storesOf(p: EngineParts): Stores {
     channels: new ChannelDirectory(connections.vault, names, freshnessMs),
     presence: presenceOf(p),
     gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
-    memberships: new NatsMembershipStore({ ...vault, bucket: names.buckets.members, freshnessMs }),
+    memberships: new NatsMembershipStore({
+      ...vault,
+      publisher: p.termWrites,
+      bucket: names.buckets.members,
+      freshnessMs,
+    }),
     holds: new HoldList({ ...vault, bucket: names.buckets.state }),
   };
 }
