@@ -15,7 +15,6 @@ import {
   isChannel,
   type LifecycleKey,
   lifecycleKey,
-  MENTION_GENERATION,
   type Outcome,
   parseLifecycle,
   parsePrincipal,
@@ -31,7 +30,6 @@ import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import { type OperatorActParts, operatorActs } from './operator-acts.ts';
 import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';
-import { closeBoundary } from './registry-part.ts';
 
 /** How often an attached member renews; the reader takes it for gone a little later. */
 const ATTACH_RENEW_MS = 15_000;
@@ -108,6 +106,9 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       return answer.ok ? yes(answer.data) : fromFailure(answer);
     },
     leave: async (c, a) => {
+      // Where no membership ends, mentions go, and a member holds off those under way by the cursor. Read
+      // first, and not the frontier: all up to here is disposed of, and one that is copied later is owed.
+      const decided = p.fanOut.decided() ?? 0;
       const left = p.registry.leave({
         lifecycle: c.caller,
         channel: a.channel,
@@ -115,17 +116,11 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
       const answer = await c.stepAside(left);
       if (!answer.ok) return fromFailure(answer);
-      if (answer.data.alreadyLeft !== true) return yes(answer.data);
-      // No membership ended, as on a live channel: what waits of it are mentions.
-      const mentions = { channel: a.channel, generation: MENTION_GENERATION };
-      const member = lifecycleKey(c.caller);
-      // A member holds off the copies under way by the cursor. Read first, and not the frontier: all
-      // up to here is disposed of now, and a mention that is copied later is owed.
-      const leaveCursor = Math.max(answer.data.leaveCursor, p.fanOut.decided() ?? 0);
-      const closed = await c.stepAside(closeBoundary(p, { member, ...mentions }));
-      return closed.kind === 'done'
-        ? yes({ ...answer.data, ...closed.value, leaveCursor })
-        : no('unavailable', 'what waits of the channel is not taken away yet', 'unknown');
+      const { leaveCursor, alreadyLeft } = answer.data;
+      return yes({
+        ...answer.data,
+        leaveCursor: alreadyLeft ? Math.max(leaveCursor, decided) : leaveCursor,
+      });
     },
     list: async (c) => {
       const unknown = unknownCaller(p, c);

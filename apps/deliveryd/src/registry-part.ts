@@ -53,7 +53,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
 }
 
 /** Nothing more is copied for the membership, and what waits beyond the boundary is taken away. */
-export async function closeBoundary(
+async function closeBoundary(
   p: {
     readonly fanOut: Pick<FanOut, 'settle'>;
     readonly letters: DeadLetterBook;

@@ -133,7 +133,8 @@ export function boundOver(s: State, request: RequestId, out: Out): void {
       yieldToQueue(s, t, out);
       return;
     }
-    late('not-executed', `could not be begun in time${why}`);
+    if (t.mentions === undefined) late('not-executed', `could not be begun in time${why}`);
+    else late('unknown', `not finished in time${why}`);
     takeNext(s, t, out);
     return;
   }

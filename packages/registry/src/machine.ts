@@ -1,4 +1,4 @@
-import { causeOf, type Outcome } from '@plane3/protocol';
+import { causeOf, MENTION_GENERATION, type Outcome } from '@plane3/protocol';
 import { sweepDue, swept } from './compaction.ts';
 import { gate } from './gates.ts';
 import { boundOver, intake } from './intake.ts';
@@ -331,7 +331,8 @@ function boundaryClosed(
     backOff(s, t, `boundary: ${causeOf(o)}`, out);
     return;
   }
-  t.cleared.push(t.closing);
+  if (t.closing !== MENTION_GENERATION) t.cleared.push(t.closing);
+  else if (t.mentions === 'going') t.mentions = 'gone'; // else an earlier request asked for it
   t.disposed += o.value.disposed;
   progressed(t);
   restart(s, t, out);

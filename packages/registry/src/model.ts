@@ -151,6 +151,8 @@ export interface Task {
   write: { readonly row: MembershipRow | undefined; readonly expected: number } | undefined;
   /** Generation that the boundary now awaited is about. */
   closing: number;
+  /** Of a leave that ends no membership: how far the mentions of the channel are taken away. */
+  mentions: 'going' | 'gone' | undefined;
   /**
    * The catch-up call that is not answered yet, even if nobody waits for it now. There is never a
    * second one beside it: its late copies would put back what was confirmed meanwhile.

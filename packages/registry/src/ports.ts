@@ -104,6 +104,7 @@ export interface CatchUp {
 export interface Boundary {
   readonly member: LifecycleKey;
   readonly channel: string;
+  /** `MENTION_GENERATION`: the leave ends no membership, and there may be no row. */
   readonly generation: number;
   /** Of the present channel stream, in which the cursor counts: any other came before the leave. */
   readonly incarnation: string;

@@ -34,6 +34,7 @@ export function newTask(key: string, channel: string, member: LifecycleKey): Tas
     positions: undefined,
     write: undefined,
     closing: 0,
+    mentions: undefined,
     copying: undefined,
     caughtUp: undefined,
     cleared: [],
@@ -48,7 +49,9 @@ export const rowOf = (s: State, t: Task): StoredRow | undefined => s.rows.get(t.
 
 /** Whether leaving the task alone would leave something half done or undecided. */
 export const isOpenEnded = (s: State, t: Task): boolean =>
-  t.write !== undefined || isUnsettled(standingOf(rowOf(s, t)?.row, s.incarnation));
+  t.write !== undefined ||
+  t.waiting === 'close' ||
+  isUnsettled(standingOf(rowOf(s, t)?.row, s.incarnation));
 
 /**
  * Whether a confirmed entry of that generation may leave the store. Not while the backlog of its

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '@plane3/protocol';
+import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
@@ -37,6 +37,10 @@ export function advance(s: State, t: Task, out: Out): void {
     return;
   }
   const action = nextAction(t.goal, standingOf(row, s.incarnation));
+  if (action === 'rest' && t.asked?.goal === 'leave' && !t.wrote && t.mentions !== 'gone') {
+    closeMentions(s, t, out);
+    return;
+  }
   if (action === 'rest' || isOtherThanSwept(t, held)) {
     finish(s, t, out);
     return;
@@ -207,21 +211,37 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
     write(s, t, { ...row, state: 'closed', leaveCursor, writer: s.writer, past: [] }, out);
     return;
   }
+  // An interval of an earlier channel stream has no end in the present one.
+  const end = left.incarnation === s.incarnation ? left.leaveCursor : undefined;
+  closeBoundary(s, t, left.generation, end, out);
+}
+
+/** No membership ends, as on a live channel: what waits of it are mentions. */
+function closeMentions(s: State, t: Task, out: Out): void {
+  closeBoundary(s, t, MENTION_GENERATION, undefined, out);
+  if (t.waiting === 'close') t.mentions = 'going';
+}
+
+function closeBoundary(
+  s: State,
+  t: Task,
+  generation: number,
+  end: number | undefined,
+  out: Out,
+): void {
   if (!enter(s.gates.close, t)) {
     t.waiting = 'turn';
     return;
   }
-  const end = left.incarnation === s.incarnation ? left.leaveCursor : undefined;
-  t.closing = left.generation;
+  t.closing = generation;
   t.positions = undefined;
   out.push({
     kind: 'close-boundary',
     ...ask(s, t, 'close'),
     member: t.member,
     channel: t.channel,
-    generation: left.generation,
+    generation,
     incarnation: s.incarnation,
-    // An interval of an earlier channel stream has no end in the present one.
     leaveCursor: end ?? Number.MAX_SAFE_INTEGER,
   });
 }
@@ -327,6 +347,7 @@ export function takeNext(s: State, t: Task, out: Out): void {
   progressed(t);
   t.conflicts = 0;
   t.wrote = false;
+  t.mentions = undefined;
   t.disposed = 0;
   const w = t.waiting;
   // Answers about the row itself are awaited by any goal.

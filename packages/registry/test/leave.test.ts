@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { done, lifecycleKey } from '@plane3/protocol';
+import { done, lifecycleKey, MENTION_GENERATION, unknown } from '@plane3/protocol';
 import { type Boundary, DEFAULT_SETTINGS, type FrontierReader } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
 import { alice, bob, codeOf, dispose, Held, ok, Space, started } from './rig.ts';
@@ -124,6 +124,54 @@ describe('leave', () => {
     expect(again.generation).toBeGreaterThan(first.generation);
     expect(again).toMatchObject({ joinCursor: 3, cursorSource: 'frontier' });
     expect(space.copiesOf(alice)).toEqual([]);
+  });
+});
+
+describe('a leave that ends no membership', () => {
+  const held = async (settings = {}) => {
+    const space = new Space();
+    const closing = new Held<Boundary, { disposed: number }>();
+    const ports = { boundary: { close: (b: Boundary) => closing.call(b) } };
+    return { space, closing, p: await started(space, { ports, settings }) };
+  };
+
+  it('takes the mentions away, each time that it is asked, and tries again where that fails', async () => {
+    const { closing, p } = await held();
+    const both = [p.registry.leave(team), p.registry.leave(team)];
+    for (const outcome of [unknown('lost'), done({ disposed: 2 }), done({ disposed: 1 })]) {
+      await setImmediate();
+      expect(closing.waiting).toMatchObject([{ arg: { generation: MENTION_GENERATION } }]);
+      closing.waiting.shift()?.go(outcome);
+      await setImmediate();
+      p.timers.run(DEFAULT_SETTINGS.retryFirstMs);
+    }
+    const answers = (await Promise.all(both)).map(ok);
+    expect(answers).toMatchObject([2, 1].map((disposed) => ({ disposed, alreadyLeft: true })));
+  });
+
+  it('waits for a place among the leaves', async () => {
+    const { closing, p } = await held({ closesMax: 2 });
+    for (const channel of ['a', 'b', 'c']) void p.registry.leave({ ...team, channel });
+    await setImmediate();
+    expect(closing.waiting.map((c) => c.arg.channel)).toEqual(['a', 'b']);
+    closing.waiting.shift()?.go(done({ disposed: 0 }));
+    await setImmediate();
+    expect(closing.waiting.map((c) => c.arg.channel)).toEqual(['b', 'c']);
+  });
+
+  // Within an interval a mention stands for the membership's own copy: it would go as well.
+  it.each(['waited for', 'given up'])('is through before a join begins, when %s', async (how) => {
+    const { space, closing, p } = await held();
+    const left = p.registry.leave(team);
+    if (how === 'given up') {
+      p.timers.run(DEFAULT_SETTINGS.answerWithinMs);
+      expect(codeOf(await left)).toBe('unavailable unknown');
+    }
+    const joined = p.registry.join(team);
+    await setImmediate();
+    expect(space.rowOf(alice, 'team')).toBeUndefined();
+    closing.waiting.shift()?.go(done({ disposed: 0 }));
+    ok(await joined);
   });
 });
 
