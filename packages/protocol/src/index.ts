@@ -143,6 +143,7 @@ export {
   directSubject,
   fireDurable,
   handAckSubject,
+  handOverBlankSubject,
   handOverDurable,
   handOverFenceSubject,
   handOverSubject,

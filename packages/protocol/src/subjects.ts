@@ -38,6 +38,8 @@ export const handOverSubject = (prefix: string, member: Lifecycle): string =>
   `${prefix}.dlv.${lifecycleKey(member)}`;
 export const handOverFenceSubject = (prefix: string, shard: number): string =>
   `${prefix}.dlv._fence.${shard}`;
+/** For empty messages that use up the id of a copy. Beside the fences: whoever may write those may write here. */
+export const handOverBlankSubject = (prefix: string): string => `${prefix}.dlv._fence.blank`;
 /** Direct hand-over (wire contract section 5): no stream captures either. */
 export const handSubject = (prefix: string, member: Lifecycle): string =>
   `${prefix}.hand.${lifecycleKey(member)}`;

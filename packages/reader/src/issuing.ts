@@ -8,7 +8,8 @@ const BYTES_OPEN_MAX = 16 << 20;
 
 /**
  * Publishes copies and sees each through to an answer. A publish nobody can answer for is
- * repeated under the same id: that either proves it or burns the id against its late arrival.
+ * repeated under the same id: that either proves it or burns the id against its late arrival. An outage
+ * may lie between two tries, so each is judged anew.
  */
 export class Issuer {
   readonly #term: Term;
@@ -20,6 +21,7 @@ export class Issuer {
   /** Of a careful daemon: the hand-over before the next one, and who waits for its end. */
   #alone: Promise<void> = Promise.resolve();
   #onClosed: () => void = () => {};
+  readonly #isAllowed = (entry: StoredEntry): boolean => this.#term.judge(entry).kind === 'allow';
 
   constructor(term: Term, crashes: CrashWatch, onRoom: () => void) {
     this.#term = term;
@@ -49,7 +51,7 @@ export class Issuer {
   async #publishAlone(desk: Desk, entry: StoredEntry, handOver: number): Promise<void> {
     await this.#crashes.before(entry);
     if (this.#term.ended) return;
-    if (this.#term.judge(entry).kind !== 'allow') {
+    if (!this.#isAllowed(entry)) {
       const { storeSeq } = entry;
       this.#close(desk, entry, { kind: 'not-published', storeSeq, nowMs: this.#term.nowMs() });
       return;
@@ -62,9 +64,12 @@ export class Issuer {
 
   #attempt(desk: Desk, entry: StoredEntry, handOver: number, attempt: number): void {
     const { ports, incarnation } = this.#term;
-    ports.handOver.publish({ entry, handOver, incarnation }, (answer) => {
-      if (!this.#term.ended) this.#answered(desk, entry, handOver, attempt, answer);
-    });
+    ports.handOver.publish(
+      { entry, handOver, incarnation, isAllowed: this.#isAllowed },
+      (answer) => {
+        if (!this.#term.ended) this.#answered(desk, entry, handOver, attempt, answer);
+      },
+    );
   }
 
   #answered(

@@ -80,6 +80,8 @@ export interface CopyToHandOver {
   readonly handOver: number;
   /** Ids of copies differ between daemons: a count of an earlier one is never taken for this one's. */
   readonly incarnation: string;
+  /** The release rule, at the moment of the call. */
+  readonly isAllowed: (entry: StoredEntry) => boolean;
 }
 
 export type HandOverAnswer = Outcome<
@@ -117,6 +119,10 @@ export interface HandOver {
   /**
    * Pipelined; `onAnswer` is called exactly once, after this returns. A `duplicate` is a claim:
    * read the copy back. Repeating an unknown one under the same count is safe and burns its id.
+   *
+   * `isAllowed` is asked each time that the copy would be sent. Where it says no, nothing of the entry
+   * leaves. A port that stores copies burns the id all the same and answers with a `duplicate`, which
+   * reads back only if an earlier try was stored; any other refuses.
    */
   publish(copy: CopyToHandOver, onAnswer: (answer: HandOverAnswer) => void): void;
   /** Stored time of a copy if it is known without asking. */

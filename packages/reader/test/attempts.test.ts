@@ -294,7 +294,7 @@ test('after crashes entries wait for their turn, and one that may not be read an
   w.handOver.publish = (copy, onAnswer, fence) => {
     if (copy.incarnation === now) held.push(() => publish(copy, onAnswer, fence));
   };
-  const first = w.post(bob);
+  w.post(bob);
   w.post(bob);
   await w.attach(bob);
   await w.time.settle();
@@ -303,7 +303,7 @@ test('after crashes entries wait for their turn, and one that may not be read an
   held[0]?.();
   await w.time.advance(5_000);
   expect(held).toHaveLength(1);
-  expect(w.handOver.history.map((c) => c.entryId)).toEqual([first.entryId]);
+  expect(w.handOver.history).toEqual([]);
   expect(w.store.of(bob)).toHaveLength(2);
 });
 

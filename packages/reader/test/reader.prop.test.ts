@@ -127,7 +127,6 @@ class Auditor {
   readonly confirmed = new Set<string>();
   readonly posted: StoredEntry[] = [];
   readonly pulled: { member: string; copySeq: number; storedNs: string; entryId: string }[] = [];
-  readonly firstPublish = new Set<string>();
   /** Copies that their member refused. */
   readonly refused = new Set<number>();
   /** By entry id: how many copies had ever been stored when its dead letter was. */
@@ -157,11 +156,8 @@ class Auditor {
     };
     const publish = w.handOver.publish.bind(w.handOver);
     w.handOver.publish = (copy, onAnswer, fence) => {
-      const id = `${copy.entry.entryId}.${copy.handOver}.${copy.incarnation}`;
-      if (!this.firstPublish.has(id)) {
-        this.firstPublish.add(id);
-        if (this.verdict(copy.entry).kind !== 'allow') this.violations.push(`handed over ${id}`);
-      }
+      if (copy.isAllowed(copy.entry) && this.verdict(copy.entry).kind !== 'allow')
+        this.violations.push(`handed over ${copy.entry.entryId}.${copy.handOver}`);
       publish(copy, onAnswer, fence);
     };
     const removing = (e: StoredEntry | undefined): void => {

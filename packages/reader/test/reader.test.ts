@@ -346,7 +346,7 @@ test('a broker that takes a second for each removal gets few of them, whatever i
 test('a narrowed right also takes back what the reader cannot know of: the copy of a daemon that was thought dead', async () => {
   const entry = w.post(bob);
   await w.attach(bob);
-  const copy = { entry, handOver: 9, incarnation: 'older' };
+  const copy = { entry, handOver: 9, incarnation: 'older', isAllowed: () => true };
   await new Promise((ok) => w.handOver.publish(copy, ok, w.handOver.fence));
   expect(w.handOver.of(bob)).toHaveLength(2);
   w.rights.set(bob, []);

@@ -4,7 +4,16 @@ import type { AckSeen } from '../confirmation.ts';
 import { CONFIRMATION_BYTES_MAX, TOKENS_MAX } from '../direct/tokens.ts';
 import type { HandOverAnswer } from '../ports.ts';
 import type { ContractCase } from './entry-store.ts';
-import { BOB, EVE, entryFor, type HandOverRig, handedOver, publish, ready } from './hand-over.ts';
+import {
+  BOB,
+  copyOf,
+  EVE,
+  entryFor,
+  type HandOverRig,
+  handedOver,
+  publish,
+  ready,
+} from './hand-over.ts';
 
 /** A direct copy as its member got it. */
 export interface DirectFrameSeen {
@@ -60,8 +69,7 @@ export const directContract: readonly ContractCase<DirectRig>[] = [
     run: async (make) => {
       const rig = await make();
       await ready(rig);
-      for (let n = 1; n <= COPIES; n++)
-        rig.handOver.publish({ entry: entryFor(BOB, n), handOver: 1, incarnation: 'd' }, () => {});
+      for (let n = 1; n <= COPIES; n++) rig.handOver.publish(copyOf(entryFor(BOB, n)), () => {});
       const frames = await rig.frames(BOB, COPIES);
       const secrets = new Set(frames.map((f) => secretOf(f.token)));
       assert.equal(secrets.size, COPIES);
@@ -77,7 +85,7 @@ export const directContract: readonly ContractCase<DirectRig>[] = [
       const answers: HandOverAnswer[] = [];
       let during = true;
       for (let n = 1; n <= COPIES; n++)
-        rig.handOver.publish({ entry: entryFor(BOB, n), handOver: 1, incarnation: 'd' }, (a) => {
+        rig.handOver.publish(copyOf(entryFor(BOB, n)), (a) => {
           assert.equal(during, false, 'never before the call returned');
           answers.push(a);
         });

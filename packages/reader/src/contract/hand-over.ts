@@ -3,7 +3,13 @@ import { entryId, type LifecycleKey } from '@plane3/protocol';
 import type { AckSeen } from '../confirmation.ts';
 import { isDirectCopy } from '../direct/tokens.ts';
 import type { StoredEntry } from '../model.ts';
-import type { Confirmations, HandOver, HandOverAnswer, StoredCopy } from '../ports.ts';
+import type {
+  Confirmations,
+  CopyToHandOver,
+  HandOver,
+  HandOverAnswer,
+  StoredCopy,
+} from '../ports.ts';
 import type { ContractCase } from './entry-store.ts';
 
 export interface HandOverRig {
@@ -48,14 +54,22 @@ export const entryFor = (member: LifecycleKey, seq: number): StoredEntry => {
   };
 };
 
+export const copyOf = (entry: StoredEntry, handOver = 1): CopyToHandOver => ({
+  entry,
+  handOver,
+  incarnation: INCARNATION,
+  isAllowed: () => true,
+});
+
 export const publish = (
   handOver: HandOver,
   entry: StoredEntry,
   handOverCount = 1,
 ): Promise<HandOverAnswer> =>
-  new Promise((ok) =>
-    handOver.publish({ entry, handOver: handOverCount, incarnation: INCARNATION }, ok),
-  );
+  new Promise((ok) => handOver.publish(copyOf(entry, handOverCount), ok));
+
+const publishForbidden = (handOver: HandOver, entry: StoredEntry): Promise<HandOverAnswer> =>
+  new Promise((ok) => handOver.publish({ ...copyOf(entry), isAllowed: () => false }, ok));
 
 async function stored(handOver: HandOver, entry: StoredEntry, count = 1): Promise<number> {
   const o = await publish(handOver, entry, count);
@@ -71,7 +85,7 @@ export async function handedOver(
 ): Promise<{ readonly copySeq: number; readonly stamp: string | undefined }> {
   let stamp: string | undefined;
   const copySeq = await new Promise<number>((ok) =>
-    handOver.publish({ entry, handOver: count, incarnation: INCARNATION }, (o) => {
+    handOver.publish(copyOf(entry, count), (o) => {
       assert.ok(o.kind === 'done', JSON.stringify(o));
       stamp = handOver.storedNs(o.value.copySeq);
       ok(o.value.copySeq);
@@ -154,6 +168,47 @@ export const handOverContract: readonly HandOverCase[] = [
         value: { copySeq, duplicate: true },
       });
       assert.notEqual(await stored(rig.handOver, e, 2), copySeq);
+      await rig.handOver.close();
+    },
+  },
+  {
+    only: 'stored',
+    name: 'a copy that is not allowed any more stores nothing, and an earlier try of it cannot land later',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      const e = entryFor(BOB, 1);
+      for (const o of [await publishForbidden(rig.handOver, e), await publish(rig.handOver, e)]) {
+        assert.ok(o.kind === 'done' && o.value.duplicate, JSON.stringify(o));
+        assert.equal(value(await rig.handOver.readCopy(o.value.copySeq)), undefined);
+      }
+      assert.equal(value(await rig.handOver.nextCopy(BOB, 1)), undefined);
+      await rig.handOver.close();
+    },
+  },
+  {
+    only: 'stored',
+    name: 'a copy that is not allowed any more names an earlier try that was stored',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      const e = entryFor(BOB, 1);
+      const copySeq = await stored(rig.handOver, e);
+      assert.deepEqual(value(await publishForbidden(rig.handOver, e)), {
+        copySeq,
+        duplicate: true,
+      });
+      assert.equal(value(await rig.handOver.readCopy(copySeq))?.entryId, e.entryId);
+      await rig.handOver.close();
+    },
+  },
+  {
+    only: 'sent',
+    name: 'a copy that is not allowed any more is refused',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      assert.equal((await publishForbidden(rig.handOver, entryFor(BOB, 1))).kind, 'refused');
       await rig.handOver.close();
     },
   },

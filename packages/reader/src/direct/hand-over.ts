@@ -10,6 +10,8 @@ import type {
 import type { HandWire } from './ports.ts';
 import { DIRECT_COPY_FROM, tokenOf } from './tokens.ts';
 
+const NOT_ALLOWED = refused('rejected', 'not allowed any more');
+
 interface Answer {
   readonly onAnswer: (answer: HandOverAnswer) => void;
   readonly answer: HandOverAnswer;
@@ -79,7 +81,7 @@ export class DirectHandOver implements HandOver {
   #send(copy: CopyToHandOver, onAnswer: (answer: HandOverAnswer) => void): boolean {
     const copySeq = this.#next++;
     const token = tokenOf(copySeq, this.#wire.newSecret());
-    const sent = this.#wire.send(copy, token);
+    const sent = copy.isAllowed(copy.entry) ? this.#wire.send(copy, token) : NOT_ALLOWED;
     if (sent.kind === 'refused' && sent.reason === 'full') return false;
     const answer: HandOverAnswer =
       sent.kind === 'done'

@@ -112,24 +112,26 @@ export class MemoryHandOver implements HandOver {
     onAnswer: (answer: HandOverAnswer) => void,
     expected = this.#expected,
   ): void {
+    const isBlank = !c.isAllowed(c.entry);
     queueMicrotask(() => {
       const fault = this.fault('publish');
       if (fault === 'before') {
         onAnswer(unknown('lost'));
         return;
       }
-      const answer = this.#store(c, expected);
+      const answer = this.#store(c, expected, isBlank);
       onAnswer(fault === 'after' ? unknown('lost') : answer);
     });
   }
 
-  #store(c: CopyToHandOver, expected: number): HandOverAnswer {
+  #store(c: CopyToHandOver, expected: number, isBlank: boolean): HandOverAnswer {
     if (expected !== this.fence) return refused('fence-lost', `expected ${expected}`);
     const id = `${c.entry.entryId}.h${c.handOver}.${c.incarnation}`;
     const known = this.#ids.get(id);
     if (known !== undefined) return done({ copySeq: known, duplicate: true });
     const copySeq = this.#next++;
     this.#ids.set(id, copySeq);
+    if (isBlank) return done({ copySeq, duplicate: true });
     this.#ns += 1_001n;
     const copy: MemoryCopy = {
       member: c.entry.entry.member,

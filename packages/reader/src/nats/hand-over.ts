@@ -14,6 +14,7 @@ import {
   done,
   FRAME_VERSION,
   HEADER,
+  handOverBlankSubject,
   handOverDurable,
   handOverDurableConfig,
   handOverFenceSubject,
@@ -51,6 +52,8 @@ const RENEWALS_MAX = 8;
  * cluster drops all that waits there once it is 10,000 requests.
  */
 const REMOVALS_OPEN_MAX = 1_024;
+
+const NOTHING = new Uint8Array(0);
 
 export interface NatsHandOverOptions {
   /** The space account's connection. */
@@ -150,8 +153,13 @@ export class NatsHandOver implements HandOver {
   #send(open: Open): void {
     const { entry, handOver, incarnation } = open.copy;
     const { entryId } = entry;
+    const id = `${entryId}.h${handOver}.${incarnation}.${entry.storeSeq}`;
+    if (!open.copy.isAllowed(entry)) {
+      void this.#burn(id, open);
+      return;
+    }
     const own: [string, string][] = [
-      [HEADER.msgId, `${entryId}.h${handOver}.${incarnation}.${entry.storeSeq}`],
+      [HEADER.msgId, id],
       [HEADER.entry, entryId],
       [HEADER.handOver, String(handOver)],
     ];
@@ -160,6 +168,20 @@ export class NatsHandOver implements HandOver {
     // Without these lines a stale holder's copy would be stored.
     if (shared === undefined) queueMicrotask(() => open.onAnswer(refused('rejected', 'a header')));
     else this.#lane.publish(`${this.#head}${entry.entry.member}`, entry.body, shared, own, open);
+  }
+
+  /**
+   * An empty message under the copy's id, where no member reads (ADR 44). It releases nothing, so it
+   * names no fence. The broker remembers the id without it.
+   */
+  async #burn(id: string, { onAnswer }: Open): Promise<void> {
+    const headers: [string, string][] = [[HEADER.msgId, id]];
+    if (this.#ttl !== undefined) headers.push([HEADER.ttl, this.#ttl]);
+    const { publisher, names } = this.#o;
+    const o = await publisher.publish(handOverBlankSubject(names.prefix), NOTHING, headers);
+    if (o.kind !== 'done') return onAnswer(notWritten(o));
+    if (!o.value.duplicate) void this.removeCopy(o.value.seq);
+    onAnswer(done({ copySeq: o.value.seq, duplicate: true }));
   }
 
   #notStored(open: Open, why: NotStored): void {

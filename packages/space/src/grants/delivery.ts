@@ -56,7 +56,10 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
   const { dlv } = streams;
   return [
     pub(`${P}.dlv.*.*.*`, 'hands copies over'),
-    pub(`${P}.dlv._fence.*`, 'fence of the hand-over stream'),
+    pub(
+      `${P}.dlv._fence.*`,
+      'fence of the hand-over stream, and blanks that use up the id of a copy',
+    ),
     streamInfo(dlv, 'looks whether it is still the same one'),
     leaderRead(dlv, 'reads the fence and stored copies, and that nothing else lies there'),
     deleteBySequence(dlv, 'takes copies away'),
