@@ -1,6 +1,7 @@
 import { answerApi } from './api.ts';
 import type { BrokerClock } from './clock.ts';
 import type { Connection, Home, Subscription } from './connection.ts';
+import { ERROR } from './errors.ts';
 import { JetStream, type StreamWatch } from './jetstream.ts';
 import { Interest } from './subjects.ts';
 import { headerBlock, type Message } from './wire.ts';
@@ -9,6 +10,9 @@ const NOBODY = headerBlock('503', []);
 const EMPTY = Buffer.alloc(0);
 /** Answers that cause answers: an agent may aim one at the next, but not for ever. */
 const CHAIN_MAX = 64;
+
+/** As by a stream that has no leader or is overrun: without a word, as if nobody were there, with an error. */
+export type Dropped = 'silently' | 'unheard' | 'refused';
 
 /** One account: who listens, and what is kept. Nothing crosses its border. */
 export class Account implements Home {
@@ -19,6 +23,8 @@ export class Account implements Home {
   repeatsOneIn = 0;
   /** One answer in so many does not come; 0: all do. */
   forgetsOneIn = 0;
+  /** One write or API call of a client in so many is not carried out; 0: all are. */
+  drops: { readonly oneIn: number; readonly how: Dropped } = { oneIn: 0, how: 'silently' };
   readonly #random: () => number;
   /** Messages that the broker itself sends, in order, after the one in hand. */
   readonly #queue: { readonly to: string; readonly m: Message }[] = [];
@@ -32,12 +38,11 @@ export class Account implements Home {
   ) {
     this.name = name;
     this.#random = random;
-    const oneIn = (n: number): boolean => n > 0 && random() * n < 1;
     const ports = {
       send: (to: string, m: Message) => this.send(to, m),
       isHeard: (subject: string) => this.#interest.has(subject),
-      repeats: () => oneIn(this.repeatsOneIn),
-      forgets: () => oneIn(this.forgetsOneIn),
+      repeats: () => this.#oneIn(this.repeatsOneIn),
+      forgets: () => this.#oneIn(this.forgetsOneIn),
       request: answerApi,
     };
     this.jetstream = new JetStream(clock, ports, watch);
@@ -45,10 +50,22 @@ export class Account implements Home {
 
   /** From a client. */
   publish(from: Connection, m: Message): void {
-    const taken = this.#route(m.subject, m, from);
+    const isDropped = this.#oneIn(this.drops.oneIn) && this.jetstream.isWriteOrCall(m.subject);
+    const taken = isDropped ? this.#drop(m) : this.#route(m.subject, m, from);
     if (!taken && m.reply !== '' && from.wantsNoResponders)
       this.send(m.reply, { subject: m.reply, reply: '', headers: NOBODY, body: EMPTY });
     this.#work();
+  }
+
+  #oneIn(n: number): boolean {
+    return n > 0 && this.#random() * n < 1;
+  }
+
+  /** Whether it seems to its sender that somebody took it. */
+  #drop(m: Message): boolean {
+    const { how } = this.drops;
+    if (how === 'refused') this.jetstream.reply(m.reply, { error: ERROR.unavailable });
+    return how !== 'unheard';
   }
 
   subscribed(s: Subscription): void {

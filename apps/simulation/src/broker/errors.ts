@@ -32,6 +32,7 @@ export const ERROR = {
   schedulesDisabled: error(400, 10188, 'message schedules is disabled'),
   batchesDisabled: error(400, 10174, 'atomic publish is disabled'),
   batchDuplicate: error(400, 10201, 'atomic publish contains duplicate message id'),
+  unavailable: error(503, 10008, 'JetStream system temporarily unavailable'),
   storeFull: error(503, 10077, 'maximum messages exceeded'),
   bytesFull: error(503, 10077, 'maximum bytes exceeded'),
   subjectFull: error(503, 10077, 'maximum messages per subject exceeded'),

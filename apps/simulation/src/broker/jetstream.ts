@@ -80,6 +80,14 @@ export class JetStream {
     return true;
   }
 
+  /** Whether a stream or the API would take it. Pulls and direct reads go to a stream by other ways. */
+  isWriteOrCall(subject: string): boolean {
+    if (subject.includes('.MSG.NEXT.') || subject.includes('.DIRECT.GET.')) return false;
+    return (
+      subject.startsWith(API) || PRIVATE_API.test(subject) || this.#keeperOf(subject) !== undefined
+    );
+  }
+
   #keeperOf(subject: string): Kept | undefined {
     if (!this.#heads.has(headOf(subject)) && !this.#heads.has('>')) return undefined;
     const known = this.#keepers.get(subject);

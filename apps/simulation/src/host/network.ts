@@ -7,10 +7,12 @@ import { SimulatedSocket } from './socket.ts';
 
 /** One way of a connection: what is sent arrives late, in order, or not at all. */
 class Pipe {
+  /** When that was sent which arrived last. */
+  sentAtMs = 0;
   readonly #o: { readonly agenda: Agenda; readonly owner: Process; delayMs(): number };
   readonly #arrived: (bytes: Uint8Array) => void;
   #waiting: Uint8Array[] = [];
-  #sentAtMs = -1;
+  #sentInTurn = -1;
   #busyUntilMs = 0;
   /** Bytes of the last packet that still get through. */
   #cut: number | undefined;
@@ -27,16 +29,18 @@ class Pipe {
     if (this.#cut !== undefined) return;
     const { agenda, owner } = this.#o;
     // What one turn writes travels together.
-    if (this.#sentAtMs === agenda.turns && this.#waiting.length > 0) {
+    if (this.#sentInTurn === agenda.turns && this.#waiting.length > 0) {
       this.#waiting.push(bytes);
       return;
     }
-    this.#sentAtMs = agenda.turns;
+    this.#sentInTurn = agenda.turns;
+    const sentAtMs = agenda.nowMs;
     const packet = [bytes];
     this.#waiting = packet;
     this.#busyUntilMs = Math.max(this.#busyUntilMs, agenda.nowMs + this.#o.delayMs());
     agenda.at(this.#busyUntilMs, owner, () => {
       if (this.#waiting === packet) this.#waiting = [];
+      this.sentAtMs = sentAtMs;
       this.#deliver(packet);
     });
   }
@@ -71,6 +75,8 @@ export interface Line {
   readonly process: Process;
   /** The broker's end of it. */
   readonly client: Connection | undefined;
+  /** When the process sent what the broker got last. */
+  readonly sentAtMs: number;
   /** Delays everything on it; the ends notice nothing. */
   hold(ms: number): void;
   /** Ends it for both sides; what was on its way is lost. */
@@ -146,6 +152,9 @@ export class Network {
       process,
       get client() {
         return client;
+      },
+      get sentAtMs() {
+        return outward.sentAtMs;
       },
       hold: (ms) => {
         inward.hold(agenda.nowMs + ms);

@@ -179,6 +179,14 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       account.forgetsOneIn = 0;
     });
   },
+  'requests lost': (world, chance) => {
+    const account = world.account(chance.pick(['space', 'vault', 'vault'] as const));
+    const how = chance.pick(['silently', 'unheard', 'refused'] as const);
+    account.drops = { oneIn: 1 + chance.below(8), how };
+    world.later(chance.next() * 6_000, () => {
+      account.drops = { oneIn: 0, how };
+    });
+  },
   'acks forged': (world, chance, { process }) => {
     // What no daemon hears is judged by what the broker has kept of it.
     if (chance.often(0.5)) process?.kill();

@@ -1,10 +1,8 @@
 import {
   HEADER,
   type LifecycleKey,
-  parseChat,
   parseEntryId,
   parseMemberSubject,
-  principalId,
   type SpaceNames,
   storedEntryId,
 } from '@plane3/protocol';
@@ -13,20 +11,12 @@ import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
 import { CopyLedger } from './copy-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
+import { IntervalLedger } from './interval-ledger.ts';
+import { isMentioned, type Post, postOf } from './post.ts';
+import { RightsLedger } from './rights-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
-
-/** A post as the channel stream has it. */
-export interface Post {
-  readonly seq: number;
-  readonly channel: string;
-  /** Principal of the sender. */
-  readonly from: string;
-  readonly mentions: readonly string[];
-  /** Malformed or forged: nobody may ever see it. */
-  readonly isBad: boolean;
-}
 
 /** What a member was told when it joined. */
 interface Membership {
@@ -37,9 +27,6 @@ interface Membership {
 
 const WRONG_SEQUENCE = 10071;
 const WRONG_LAST_ID = 10070;
-
-/** How bad posts are marked by whoever makes them. */
-export const BAD = '"bad"';
 
 /** Posts of a channel while it was live: owed to nobody. */
 interface Live {
@@ -64,8 +51,6 @@ export interface Hold {
 
 const pair = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
 const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
-const isMentioned = (member: LifecycleKey, post: Post): boolean =>
-  post.mentions.includes(member.split('.')[1] ?? '');
 
 /**
  * The auditor. It learns from outside what was promised to whom and what became of it, and holds the
@@ -77,6 +62,7 @@ export class Ledger {
   readonly timers: TimerLedger;
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
+  readonly rights = new RightsLedger();
   /** Leaves of the live channel that were answered. */
   mentionLeaves = 0;
   readonly #names: SpaceNames;
@@ -86,7 +72,7 @@ export class Ledger {
   readonly #leftBelow = new Map<string, number>();
   /** Memberships that a leave was asked for: what was owed through them is not owed any more. */
   readonly #leaving = new Set<string>();
-  readonly #narrowed = new Set<string>();
+  readonly #intervals = new IntervalLedger();
   readonly #retiring = new Set<LifecycleKey>();
   readonly #retired = new Set<LifecycleKey>();
   /** Members that are owed each mention of them. */
@@ -134,6 +120,7 @@ export class Ledger {
     if (this.#leftBelow.has(key)) this.saw('joined again');
     this.#leaving.delete(key);
     this.#memberships.set(key, { ...m, lost: lost === undefined ? [] : [lost] });
+    this.#judge(this.#intervals.joined(`${key} ${m.generation}`, m.joinCursor));
   }
 
   leaving(member: LifecycleKey, channel: string): void {
@@ -182,12 +169,10 @@ export class Ledger {
     this.#gaps.push({ member, ...gap });
   }
 
-  /** The daemon said that the rights without this channel are in force. */
-  narrowed(member: LifecycleKey, channel: string): void {
-    this.#narrowed.add(pair(member, channel));
-  }
-  widened(member: LifecycleKey, channel: string): void {
-    this.#narrowed.delete(pair(member, channel));
+  /** A right is being taken away. Without one for the live channel, mentions are passed over. */
+  narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
+    this.rights.narrowing(member, channel, nowMs);
+    if (channel === LIVE) this.#mentionable.delete(member);
   }
 
   retiring(member: LifecycleKey): void {
@@ -292,6 +277,14 @@ export class Ledger {
     if (id !== undefined && parseMemberSubject(prefix, 'dlv', m.subject)) this.released(id);
   }
 
+  /** A daemon sent a copy at that moment, whatever becomes of it. */
+  sent(id: string, atMs: number): void {
+    const entry = parseEntryId(id);
+    const post = this.posts.get(entry?.seq ?? 0);
+    if (entry !== undefined && post !== undefined)
+      this.#judge(this.rights.sent({ ...post, member: entry.member }, atMs));
+  }
+
   /** A copy has come within reach of its member. */
   released(id: string): void {
     this.#judge(this.#releaseFault(id));
@@ -308,14 +301,16 @@ export class Ledger {
     if (post.isBad) return broken('bad posts stay hidden', what);
     if (member.startsWith(`${post.from}.`)) return broken('no own posts', what);
     if (this.#retired.has(member)) return broken('nothing after a retirement', what);
-    if (this.#narrowed.has(key)) return broken('nothing without a right', what);
     if (this.#paused?.member === member && (this.#paused.channel ?? post.channel) === post.channel)
       return broken('nothing on hold', what);
     if (generation > 0 ? generation < (this.#leftBelow.get(key) ?? 0) : this.#leftMentions.has(id))
       return broken('nothing after a leave', what);
     if (generation === 0 && !isMentioned(member, post))
       return broken('nothing without a mention', what);
-    return undefined;
+    return (
+      this.#intervals.released(`${key} ${generation}`, post.seq) ??
+      this.rights.released({ ...post, member })
+    );
   }
 
   /** What is owed and was not surfaced, of all that was promised and never taken back. */
@@ -363,17 +358,9 @@ export class Ledger {
   }
 
   #posted(m: Stored): void {
-    const at = parseChat(this.#names.prefix, m.subject);
-    const text = m.body.toString();
-    const isBad = at === undefined || text.includes(BAD);
-    const post = (isBad ? {} : JSON.parse(text)) as {
-      readonly mentions?: string[];
-      readonly parts?: { readonly text: string }[];
-    };
-    const { mentions = [], parts = [] } = post;
-    for (const part of parts) this.#seqOfText.set(part.text, m.seq);
-    const from = at === undefined ? '' : principalId(at.from);
-    this.posts.set(m.seq, { seq: m.seq, channel: at?.channel ?? '', from, mentions, isBad });
+    const post = postOf(this.#names.prefix, m);
+    for (const text of post.texts) this.#seqOfText.set(text, m.seq);
+    this.posts.set(m.seq, post);
   }
 
   #entryFault(m: Stored): Violation | undefined {
@@ -392,8 +379,9 @@ export class Ledger {
     const isDurable = (DURABLE as readonly string[]).includes(headers.get('Cotal-Channel') ?? '');
     if (entry === undefined || entry.generation > 0 !== isDurable)
       return broken('nothing is made up', id);
-    if (!isDurable) this.saw('mention copied');
-    return undefined;
+    if (isDurable) return undefined;
+    this.saw('mention copied');
+    return this.rights.mentioned({ ...entry, channel: LIVE });
   }
 
   /** What others had the broker put on a hand-over subject names no entry, and is no copy. */

@@ -10,6 +10,8 @@ import type { World } from './world.ts';
 const PULL_MS = 3_000;
 const LIST_EVERY_MS = 8_000;
 const NS_PER_MS = 1_000_000;
+/** None of them confirms or is charged: the copy comes again. */
+const BUSY = ['-NAK', `-NAK {"delay":${500 * NS_PER_MS}}`, '+WPI'];
 
 /** Somebody who has a place in the space, whatever its client is. */
 export interface Inhabitant {
@@ -201,6 +203,11 @@ export class Person implements Inhabitant {
       return;
     }
     if (this.#chance.often(0.3)) await sleep(this.#chance.next() * 300);
+    if (this.#chance.often(0.04)) {
+      this.#world.ledger.saw('said busy');
+      client.publish(m.reply, this.#chance.pick(BUSY));
+      return;
+    }
     if (this.#refuses(seq)) {
       client.publish(m.reply, '+TERM not this one');
       return;

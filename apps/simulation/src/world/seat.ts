@@ -2,7 +2,7 @@ import { createLogger, resolveSettings, startDelivery } from '@plane3/deliveryd'
 import { isPlane3Error } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import { SPACE, WINDOW_ENTRIES } from './stage.ts';
+import { SPACE, VIEW_FRESHNESS_MS, WINDOW_ENTRIES } from './stage.ts';
 import type { World } from './world.ts';
 
 const SETTINGS = {
@@ -11,7 +11,7 @@ const SETTINGS = {
   attemptsMax: 2,
   detachGraceMs: 1_000,
   windowEntries: WINDOW_ENTRIES,
-  viewFreshnessMs: 3_000,
+  viewFreshnessMs: VIEW_FRESHNESS_MS,
   standbyMs: 1_000,
   brokerGoneMs: 15_000,
 };

@@ -21,6 +21,8 @@ export const DURABLE = ['team', 'ops.deep'] as const;
 export const LIVE = 'lobby';
 export const CHANNELS: readonly string[] = [...DURABLE, LIVE];
 export const LEASE_TTL_MS = 4_000;
+/** For so long after it was proved current a daemon may go by what it knows of rights. */
+export const VIEW_FRESHNESS_MS = 3_000;
 /** Unconfirmed copies of a member at most: small, so that it is often full. */
 export const WINDOW_ENTRIES = 8;
 const PORT = 4222;

@@ -1,11 +1,15 @@
 import { checkpointStatusKey, timerSubject } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { sleep } from './sleep.ts';
-import { WireClient } from './wire-client.ts';
+import { WireClient, type WireMessage } from './wire-client.ts';
 import type { World } from './world.ts';
 
 const TIMERS_MAX = 6;
 const LONGEST_MS = 20_000;
+const AGAIN_MS = 100;
+
+const isStored = (answer: WireMessage | undefined): boolean =>
+  answer?.status === 0 && !answer.body.includes('"error"');
 
 /** The author of a workflow: writes a checkpoint, asks for its timer until that is stored. */
 export async function askForTimers(world: World, chance: Chance): Promise<void> {
@@ -22,7 +26,8 @@ export async function askForTimers(world: World, chance: Chance): Promise<void> 
     const at = { endpoint, instanceId, epoch: '1', timerId, verb: 'schedule' } as const;
     const body = JSON.stringify({ v: 1, timerId, generation: 1, deadline });
     ledger.timers.asked(timerId, deadline);
-    while ((await client.request(timerSubject(names.prefix, at), body))?.status !== 0);
+    while (!isStored(await client.request(timerSubject(names.prefix, at), body)))
+      await sleep(AGAIN_MS);
     ledger.saw('timer asked for');
   }
 }

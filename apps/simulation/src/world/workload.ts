@@ -14,9 +14,9 @@ import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { changeClasses } from './classes.ts';
 import { ClientPerson } from './client-person.ts';
-import { BAD } from './ledger.ts';
 import { Operator } from './operator.ts';
 import { type Inhabitant, Person } from './person.ts';
+import { BAD } from './post.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, CHANNELS, DURABLE, LIVE } from './stage.ts';
 import { askForTimers } from './timers.ts';
@@ -121,7 +121,7 @@ export class Workload {
 
   #admit(actor: Actor): void {
     const { names } = this.#world;
-    this.#world.grant(actor, CHANNELS);
+    this.#world.grant(actor);
     const { jetstream } = this.#world.account('space');
     const { lifecycle } = actor;
     for (const [stream, config] of [
@@ -219,18 +219,22 @@ export class Workload {
       await sleep(chance.between(1_000, 8_000));
       if (this.#isOver) return;
       const actor = chance.pick(actors);
-      const channel = chance.pick(DURABLE);
+      const channel = chance.pick(chance.often(0.1) ? [LIVE] : DURABLE);
       const member = lifecycleKey(actor.lifecycle);
       if (this.#retired.has(member)) continue;
       this.#busy.add(actor);
       const left = CHANNELS.filter((c) => c !== channel);
-      if (await operator.settled('acl', this.#world.grant(actor, left))) {
-        ledger.narrowed(member, channel);
-        ledger.saw('right taken away');
+      const byCeiling = chance.often(0.3);
+      const row = byCeiling ? { issuedAllowSubscribe: left } : { allowSubscribe: left };
+      const revision = this.#world.grant(actor, row);
+      ledger.narrowing(member, channel, this.#world.agenda.nowMs);
+      if (await operator.settled('acl', revision)) {
+        ledger.rights.narrowed(member, channel, this.#world.frontier());
+        ledger.saw(byCeiling ? 'ceiling lowered' : 'right taken away');
         await sleep(chance.between(500, 5_000));
       }
-      ledger.widened(member, channel);
-      if (!this.#retired.has(member)) this.#world.grant(actor, CHANNELS);
+      ledger.rights.widened(member, channel);
+      if (!this.#retired.has(member)) this.#world.grant(actor);
       this.#busy.delete(actor);
     }
   }
@@ -247,7 +251,7 @@ export class Workload {
     this.#busy.add(old);
     this.#retired.add(person.member);
     ledger.retiring(person.member);
-    const revision = this.#world.grant(old, [], true);
+    const revision = this.#world.grant(old, { retiredAt: Date.now() });
     const { jetstream } = this.#world.account('space');
     const dlv = jetstream.streams.get(names.streams.dlv);
     if (dlv !== undefined) jetstream.removeConsumer(dlv, handOverDurable(old.lifecycle));

@@ -5,6 +5,7 @@ import {
   type LifecycleKey,
   leaseKey,
   lifecycleKey,
+  type RightsRow,
   type SpaceNames,
 } from '@plane3/protocol';
 import { type Account as AccountName, streamSpecs } from '@plane3/space';
@@ -66,7 +67,7 @@ export class World {
   /** By its subject: who wrote a shard's fence last. */
   readonly #fencers = new Map<string, Process | undefined>();
   /** How the subjects begin that each message is compared with. */
-  readonly #heads: { readonly fence: string; readonly hand: string };
+  readonly #heads: { readonly fence: string; readonly hand: string; readonly dlv: string };
   readonly #seed: number;
   readonly #without: ReadonlySet<string>;
   readonly #trace: ((line: string) => void) | undefined;
@@ -78,7 +79,11 @@ export class World {
     this.stage = o.stage;
     this.names = o.stage.names;
     const { prefix } = this.names;
-    this.#heads = { fence: `${prefix}.dinbox._fence.`, hand: `${prefix}.hand.` };
+    this.#heads = {
+      fence: `${prefix}.dinbox._fence.`,
+      hand: `${prefix}.hand.`,
+      dlv: `${prefix}.dlv.`,
+    };
     this.#trace = o.trace;
     this.#root = o.stage.root;
     this.logLevel = o.trace === undefined ? 'warn' : 'debug';
@@ -171,12 +176,16 @@ export class World {
   #heard(from: Connection, { subject, headers }: Message): void {
     const lineOf = () => [...this.network.lines].find((line) => line.client === from);
     if (subject.startsWith(this.#heads.fence)) this.#fencers.set(subject, lineOf()?.process);
-    // No fence holds a direct frame back: those of a former holder are for its member to drop.
-    if (subject.startsWith(this.#heads.hand)) {
+    const isDirect = subject.startsWith(this.#heads.hand);
+    if (isDirect || subject.startsWith(this.#heads.dlv)) {
       const id = headersOf(headers).get(HEADER.entry);
-      const sender = lineOf()?.process;
-      const isHolders = sender !== undefined && [...this.#fencers.values()].includes(sender);
-      if (id !== undefined && isHolders) this.ledger.released(id);
+      const line = lineOf();
+      if (id !== undefined && line !== undefined) {
+        this.ledger.sent(id, line.sentAtMs);
+        // No fence holds a direct frame back: those of a former holder are for its member to drop.
+        if (isDirect && [...this.#fencers.values()].includes(line.process))
+          this.ledger.released(id);
+      }
     }
     for (const ambush of this.#ambushes) {
       if (!ambush.at.test(subject)) continue;
@@ -195,16 +204,17 @@ export class World {
     return vault.jetstream.streams.get(bucketStream(bucket))?.stream.shelf.last ?? 0;
   }
 
-  grant(actor: Actor, channels: readonly string[], retired = false): number {
+  /** Writes a rights row: all channels, but for what is named. Answers its revision. */
+  grant(actor: Actor, but: Partial<RightsRow> = {}): number {
     const { actor: name } = actor.lifecycle;
     return this.write(this.names.buckets.acl, lifecycleKey(actor.lifecycle), {
       name,
-      allowSubscribe: channels,
+      allowSubscribe: CHANNELS,
       issuedAllowSubscribe: CHANNELS,
       revision: 1,
       mintedAt: EPOCH_MS,
       updatedAt: EPOCH_MS + this.agenda.nowMs,
-      ...(retired ? { retiredAt: EPOCH_MS + this.agenda.nowMs } : {}),
+      ...but,
     });
   }
 
