@@ -9,9 +9,7 @@ import {
   lifecycleKey,
   type Outcome,
   parseEntryId,
-  parseJson,
   parseMemberSubject,
-  refused,
   type SpaceNames,
   storedEntryId,
   unknown,
@@ -22,13 +20,12 @@ import type { CopyStore, CopyToStore, ReadRefusal, ScannedCopy } from '../ports.
 import { toAnswer, toRead } from './answers.ts';
 import { CopyBatches } from './copy-batches.ts';
 import { CopyRuns } from './copy-runs.ts';
+import { Cursors } from './cursors.ts';
 import { LastHeaders } from './last-headers.ts';
 
 /** Messages and bytes of one batched read. */
 const BATCH_MAX = 512;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
-/** The one before the last stays: a power cut may take the last, and not its predecessor's end. */
-const CURSORS_KEPT = 2;
 /**
  * Copies from which on an atomic batch costs less than as many single writes, where each write waits
  * for the disk and where it waits for other brokers. Measured: docs/performance.md.
@@ -57,7 +54,7 @@ export class NatsCopyStore implements CopyStore {
   private readonly prefix: string;
   private readonly stream: string;
   private readonly fenceSubject: string;
-  private readonly cursorSubject: string;
+  private readonly cursors: Cursors;
   private readonly lane: Lane<(answer: Answer) => void>;
   private readonly subjects: string;
   private readonly batches: CopyBatches;
@@ -76,10 +73,6 @@ export class NatsCopyStore implements CopyStore {
   private headers = new LastHeaders([]);
   /** An age limit of the stream must not end a cursor that nobody had to move for a while. */
   private cursorTtl: HeaderLines = [];
-  /** Where the last cursor messages lie, from the one that was read on. */
-  private cursorSeqs: number[] = [];
-  /** Below those lie others: of an earlier process, or of before a reconnect. */
-  private olderCursors = true;
   /** The last page that was asked for. */
   private pages: Promise<unknown> = Promise.resolve();
 
@@ -116,7 +109,11 @@ export class NatsCopyStore implements CopyStore {
       alone: (copy, onAnswer) => this.putAlone(copy, onAnswer),
     });
     this.fenceSubject = inboxFenceSubject(this.prefix, o.shard);
-    this.cursorSubject = inboxCursorSubject(this.prefix, o.shard);
+    this.cursors = new Cursors({
+      ...o,
+      stream: this.stream,
+      subject: inboxCursorSubject(this.prefix, o.shard),
+    });
   }
 
   useFence(fenceSeq: number): void {
@@ -155,53 +152,15 @@ export class NatsCopyStore implements CopyStore {
     return done(parseMemberSubject(this.prefix, 'dinbox', m.subject) !== undefined);
   }
 
-  async readCursor(): Promise<Outcome<FanOutCursor | undefined, ReadRefusal>> {
-    const o = await this.api.lastOf(this.stream, this.cursorSubject);
-    if (o.kind !== 'done') return toRead(o);
-    // A store that lost its tail has other messages where the last cursors were.
-    this.cursorSeqs = o.value === undefined ? [] : [o.value.seq];
-    this.olderCursors = true;
-    if (o.value === undefined) return done(undefined);
-    const cursor = parseCursor(o.value.body);
-    // A cursor that cannot be read is not "no cursor": going on would start somewhere else.
-    return cursor === undefined
-      ? refused('rejected', `unreadable cursor at ${o.value.seq}`)
-      : done(cursor);
+  readCursor(): ReturnType<CopyStore['readCursor']> {
+    return this.cursors.read();
   }
 
-  async writeCursor(
+  writeCursor(
     cursor: FanOutCursor,
     note: Parameters<CopyStore['writeCursor']>[1],
   ): Promise<Answer> {
-    const body = new TextEncoder().encode(JSON.stringify({ ...cursor, ...note }));
-    const headers = this.fence.concat(this.cursorTtl);
-    const o = await this.publisher.publish(this.cursorSubject, body, headers);
-    const answer = toAnswer(o, this.stream);
-    if (answer.kind === 'stored') this.forgetOldCursors(answer.storeSeq);
-    return answer;
-  }
-
-  /**
-   * Soon: each message keeps its block, 8 MiB of the broker's disk. What cannot be taken away now
-   * goes after the next reconnect or start.
-   */
-  private forgetOldCursors(storeSeq: number): void {
-    this.cursorSeqs.push(storeSeq);
-    if (this.olderCursors) {
-      this.olderCursors = false;
-      void this.forgetCursorsBelow(this.cursorSeqs[0] ?? 0);
-    }
-    const old = this.cursorSeqs.length > CURSORS_KEPT ? this.cursorSeqs.shift() : undefined;
-    if (old !== undefined) void this.api.deleteSeq(this.stream, old);
-  }
-
-  /** One by one: a purge stops the broker until it has read the blocks of all of them. */
-  private async forgetCursorsBelow(storeSeq: number): Promise<void> {
-    for (;;) {
-      const o = await this.api.nextOf(this.stream, this.cursorSubject, 1);
-      if (o.kind !== 'done' || o.value === undefined || o.value.seq >= storeSeq) return;
-      if ((await this.api.deleteSeq(this.stream, o.value.seq)).kind !== 'done') return;
-    }
+    return this.cursors.write({ ...cursor, ...note }, this.fence.concat(this.cursorTtl));
   }
 
   async scan(
@@ -273,21 +232,4 @@ export class NatsCopyStore implements CopyStore {
     if (entry === undefined || m.subject !== this.subjects + entry.member) return undefined;
     return { storeSeq: m.seq, bytes: m.body.length, ...entry };
   }
-}
-
-const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
-
-/** Floors that are missing mean "from the beginning": slower, never wrong. */
-function parseCursor(body: Uint8Array): FanOutCursor | undefined {
-  const json = parseJson(body);
-  if (!json.ok || typeof json.value !== 'object' || json.value === null) return undefined;
-  const c = json.value as Partial<Record<keyof FanOutCursor, unknown>>;
-  if (typeof c.incarnation !== 'string' || !isCount(c.seq)) return undefined;
-  return {
-    incarnation: c.incarnation,
-    seq: c.seq,
-    storeFloor: isCount(c.storeFloor) ? c.storeFloor : 0,
-    deadFloor: isCount(c.deadFloor) ? c.deadFloor : 0,
-    ...(isCount(c.postAtMs) ? { postAtMs: c.postAtMs } : {}),
-  };
 }
