@@ -46,6 +46,8 @@ export const HARD_CASES = [
   'answers twice',
   'answers lost',
   'requests lost',
+  'messages lost',
+  'old connection late',
   'acks forged',
   'partition',
   'slow network',

@@ -23,6 +23,8 @@ export class Account implements Home {
   repeatsOneIn = 0;
   /** One answer in so many does not come; 0: all do. */
   forgetsOneIn = 0;
+  /** One message in so many does not reach those who listen, as between two brokers of a cluster; 0: all do. */
+  losesOneIn = 0;
   /** One write or API call of a client in so many is not carried out; 0: all are. */
   drops: { readonly oneIn: number; readonly how: Dropped } = { oneIn: 0, how: 'silently' };
   readonly #random: () => number;
@@ -103,6 +105,7 @@ export class Account implements Home {
     const kept = this.jetstream.take(to, m);
     const listeners = this.#interest.of(to);
     if (listeners.length === 0) return kept;
+    if (this.#oneIn(this.losesOneIn)) return true;
     const groups = new Map<string, Subscription[]>();
     for (const s of listeners) {
       if (s.queue === '') {

@@ -81,6 +81,8 @@ export interface Line {
   hold(ms: number): void;
   /** Ends it for both sides; what was on its way is lost. */
   cut(): void;
+  /** Ends it for the process after the next moment; all that it sent till then arrives so much later. */
+  linger(ms: number): void;
 }
 
 export interface NetworkOptions {
@@ -93,6 +95,8 @@ export interface NetworkOptions {
 const ALL = Number.POSITIVE_INFINITY;
 /** Of a connection that breaks at most so many bytes still arrive. */
 const SENT_MAX = 2_000;
+/** A connection that is about to break takes what is sent for so long at most. */
+const LINGERS_OPEN_MS = 300;
 const DELAY_MS = { low: 0.05, high: 0.6 };
 
 /** Connects simulated processes to the simulated broker. */
@@ -159,6 +163,10 @@ export class Network {
       hold: (ms) => {
         inward.hold(agenda.nowMs + ms);
         outward.hold(agenda.nowMs + ms);
+      },
+      linger: (ms) => {
+        outward.hold(agenda.nowMs + ms);
+        agenda.at(agenda.nowMs + chance.next() * LINGERS_OPEN_MS, brokerProcess, () => end(ALL, 0));
       },
       cut: () => end(chance.below(SENT_MAX), chance.below(SENT_MAX)),
     };

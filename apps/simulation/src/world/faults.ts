@@ -95,6 +95,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.later(chance.next() * 2 * LEASE_TTL_MS, () => goOn(world, process));
   },
   'connection cut': (_world, _chance, { line }) => line?.cut(),
+  // What it repeats on its next connection overtakes what it sent on this one.
+  'old connection late': (_, chance, { line }) => line?.linger(500 + chance.next() * 6_000),
   'answers late': (_, chance, { line }) => line?.hold(chance.next() * 7_000),
   partition: (world, chance, { process }) => {
     if (process === undefined) return;
@@ -185,6 +187,13 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     account.drops = { oneIn: 1 + chance.below(8), how };
     world.later(chance.next() * 6_000, () => {
       account.drops = { oneIn: 0, how };
+    });
+  },
+  'messages lost': (world, chance) => {
+    const account = world.account(chance.pick(['space', 'vault'] as const));
+    account.losesOneIn = 1 + chance.below(6);
+    world.later(chance.next() * 5_000, () => {
+      account.losesOneIn = 0;
     });
   },
   'acks forged': (world, chance, { process }) => {
