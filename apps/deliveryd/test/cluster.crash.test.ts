@@ -26,6 +26,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
 import { ForeignAgent } from './foreign-agent.ts';
 import { leaveOf, writeRaw } from './forging.ts';
+import { unansweredWhileAllowed } from './unanswered.ts';
 import { must, writeRoot } from './world.ts';
 
 const PLAIN = { kind: 'plain' } as const;
@@ -199,6 +200,29 @@ test('a request whose subject an agent has had a route replace is nobody’s', a
   await expect
     .poll(() => bob.caller.call('list', {}))
     .toMatchObject({ data: { memberships: [{ channel: 'team' }] } });
+});
+
+test('a blank uses up the id of a copy on a replicated stream too', async () => {
+  await writeRoot({ root, trust, server: servers.join(','), leaseTtlMs: LEASE_TTL_MS, port: 1 });
+  const settings = resolveSettings({ flags: { space: 'main', root }, env: {} });
+  const log = createLogger({ space: 'main', level: 'fatal' });
+  const daemon = await eventually(() => startDelivery({ settings, log }));
+  onTestFinished(async () => void (await daemon.close()));
+  const [carol, dave] = [await present('carol'), await present('dave')];
+  for (const { link } of [carol, dave]) onTestFinished(() => link.close());
+  const { lifecycle } = carol.at;
+  const { prefix } = names;
+  const caller = must(await Caller.open({ link: carol.link, prefix, caller: lifecycle }));
+  await eventually(async () => (await caller.call('join', { channel: 'team' })).ok);
+  await carol.at.pull(1, 100); // it is there from now on
+  const outage = unansweredWhileAllowed('lost');
+  await dave.at.post('team', 'secret');
+  const arrive = await eventually(() => outage.arrive);
+  await eventually(async () => (await caller.call('leave', { channel: 'team' })).ok);
+  expect(await arrive()).toMatchObject({ kind: 'done', value: { duplicate: true } });
+  const api = new JetStreamApi(await links.get('delivery'), PATIENT);
+  const copy = await api.lastOf(names.streams.dlv, handOverSubject(prefix, lifecycle));
+  expect(must(copy)).toBeUndefined();
 });
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
