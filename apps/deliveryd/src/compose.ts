@@ -88,6 +88,7 @@ class DeliveryEngine implements Engine {
       ...stores,
       // Made after it, and asked only once all of them run.
       fanOut: () => this.#fanOut,
+      reader: () => this.#reader,
       letters: () => this.#letters,
       decided: () => this.#progress.decided(),
       holdsFence,

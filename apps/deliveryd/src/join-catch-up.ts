@@ -1,5 +1,6 @@
 import type { Answer, FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
+import type { EntryFacts, Reader } from '@plane3/reader';
 
 interface Lost {
   readonly from: number;
@@ -22,12 +23,18 @@ interface Range extends Lost {
 export async function catchUpJoin(
   p: {
     readonly fanOut: FanOut;
+    readonly reader: Pick<Reader, 'disposing'>;
     readonly gaps: GapLedger;
     readonly holdsFence: () => Promise<Outcome<void>>;
   },
   { row, from, to }: Range,
 ): Promise<Outcome<{ readonly lost?: Lost }>> {
   const { member, channel, generation, incarnation } = row;
+  // A mention in the store stands for the copy of its post. One that a leave has condemned would go after that.
+  const standsIn = (e: EntryFacts): boolean =>
+    e.kind === 'mention' && e.channel === channel && e.entry.seq > from;
+  if (p.reader.disposing(member).some(standsIn))
+    return unknown('mentions that a leave has ended are not out of the store yet');
   const copied: Outcome<{ readonly lost?: Lost }> =
     to > from ? await p.fanOut.catchUp({ member, channel, generation, from, to }) : done({});
   if (copied.kind !== 'done') return copied;

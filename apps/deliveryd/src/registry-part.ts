@@ -1,6 +1,6 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import type { Disposing } from '@plane3/reader';
+import type { Disposing, Reader } from '@plane3/reader';
 import { Registry, type RegistryPorts, type RightAnswer } from '@plane3/registry';
 import { NatsFrontier, type NatsMembershipStore } from '@plane3/registry/nats';
 import type { ChannelStream } from './channel-stream.ts';
@@ -17,6 +17,7 @@ export interface RegistryNeeds {
   readonly gaps: GapLedger;
   readonly stream: ChannelStream;
   readonly fanOut: () => FanOut;
+  readonly reader: () => Reader;
   readonly letters: () => DeadLetterBook;
   readonly decided: RegistryPorts['position']['decided'];
   readonly holdsFence: () => Promise<Outcome<void>>;
@@ -30,7 +31,10 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       store: membershipsOfShard(n.memberships, shard),
       frontier: new NatsFrontier(connections.space, names.streams.chat),
       position: { decided: n.decided },
-      catchUp: { copy: (range) => catchUpJoin({ fanOut: n.fanOut(), gaps, holdsFence }, range) },
+      catchUp: {
+        copy: (range) =>
+          catchUpJoin({ fanOut: n.fanOut(), reader: n.reader(), gaps, holdsFence }, range),
+      },
       boundary: {
         close: ({ incarnation, leaveCursor: seq, ...membership }) =>
           closeBoundary(

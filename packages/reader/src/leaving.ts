@@ -73,6 +73,12 @@ export class Leaver {
     return storeSeqs.flatMap((storeSeq) => this.#known.get(storeSeq) ?? []);
   }
 
+  /** Those of them that are disposed of: nobody gets them any more. */
+  disposing(member: LifecycleKey): EntryFacts[] {
+    const all = this.of(member).map((d) => d.facts);
+    return all.filter((facts) => this.disposalOf(facts.storeSeq) !== undefined);
+  }
+
   isBurying(isMeant: (facts: EntryFacts) => boolean): boolean {
     return this.#burier.isAtWork(isMeant);
   }

@@ -297,6 +297,11 @@ export class Reader {
     }
   }
 
+  /** Entries of the member that are disposed of and may still lie in the store. */
+  disposing(member: LifecycleKey): readonly EntryFacts[] {
+    return this.#serving()?.leaver.disposing(member) ?? [];
+  }
+
   /**
    * The rights row of a member is another one: what it may read no more is taken back before this
    * resolves.
