@@ -243,6 +243,8 @@ export class ShardDaemon {
       ENGINE_STOP_MAX_MS,
       this.#turn.then(() => this.#engine?.stop()).catch(() => {}),
     );
+    // A restart that is not through has left no time for an orderly stop; one that has begun goes on.
+    void this.#engine?.quiesce();
     this.#engine = undefined;
     const { rowLeft } = await this.#lease.release();
     if (rowLeft)
@@ -349,7 +351,7 @@ export class ShardDaemon {
       try {
         return await this.#serveTerm();
       } catch (e) {
-        if (this.#doubts !== doubts) return;
+        if (this.#doubts !== doubts || this.#closing !== undefined) return;
         const isCutOff = connections.losses !== losses;
         if (!isCutOff) this.#unansweredMs += clock.monotonicMs() - begunMs + TERM_AGAIN_MS;
         const mayCome = isPlane3Error(e) && ERRORS[e.code].disposition === 'retry';

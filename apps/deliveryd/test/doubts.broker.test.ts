@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
+import { LeaseRuntime } from '@plane3/lease';
 import { Bucket, openLink } from '@plane3/link';
 import { leaseKey } from '@plane3/protocol';
+import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { eventually, startRelay } from '@plane3/testkit';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   createLogger,
   resolveMesh,
@@ -109,6 +111,23 @@ test('a lease that is in doubt for the third time while the first restart is not
   d.relay.release();
   await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
   await d.end();
+});
+
+test('a daemon that is closed while a restart takes long stops the engine of that restart', async () => {
+  const d = await start();
+  const stop = vi.spyOn(Reader.prototype, 'stop');
+  const markReady = vi.spyOn(LeaseRuntime.prototype, 'markReady');
+  for (const spy of [stop, markReady]) onTestFinished(() => spy.mockRestore());
+  // The engine runs, and the renewal that says so is not answered.
+  const answer = await new Promise<(isReady: boolean) => void>((asked) => {
+    markReady.mockImplementationOnce(() => new Promise(asked));
+    void d.doubt();
+  });
+  stop.mockClear(); // of the term before
+  await d.end();
+  answer(false);
+  await expect.poll(() => stop.mock.calls.length).toBe(1);
+  expect(d.count('term.cut-off')).toBe(0);
 });
 
 test('a broker that is back and does not answer everything yet is asked again', async () => {
