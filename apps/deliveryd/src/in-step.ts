@@ -27,4 +27,4 @@ export function keepInStep(fanOut: FanOut, reader: Reader): void {
  * removals would not be answered in time. Nor with shards, whose removals meet in one queue of the broker.
  */
 export const goesInStep = ({ mesh, connections, shard }: EngineParts): boolean =>
-  !mesh.syncsAlways && connections.vault.nc.info?.cluster === undefined && shard.count === 1;
+  !mesh.syncsAlways && !connections.vault.isClustered && shard.count === 1;

@@ -3,6 +3,7 @@ import type { Msg } from '@nats-io/nats-core';
 import { apiSubject, done, type Outcome, refused, unknown } from '@plane3/protocol';
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
+import { OpenWindow } from './lane.ts';
 import type { Link } from './link.ts';
 import {
   type Replies,
@@ -24,6 +25,8 @@ const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
+/** Questions to the leader about messages of batches: a cluster drops all calls once 10,000 wait. */
+const LOOKS_OPEN_MAX = 128;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
 
@@ -36,13 +39,16 @@ type Settle = (answer: Answer<unknown>) => void;
  * answers `permission-denied` as soon as the broker says so, not after the timeout.
  */
 export class JetStreamApi implements ReplySink<Settle> {
+  readonly #link: Link;
   readonly #replies: Replies;
+  readonly #looks = new OpenWindow(LOOKS_OPEN_MAX);
   readonly #privateHead: string;
   readonly #timeoutMs: number;
   /** Last sequences that `consumerBringBack` asked for, by stream: a thousand idle consumers cost one call. */
   readonly #ends = new Map<string, { readonly seq: Promise<number>; readonly untilMs: number }>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
+    this.#link = link;
     this.#replies = repliesOf(link);
     this.#privateHead = link.privateHead;
     this.#timeoutMs = o.timeoutMs ?? API_TIMEOUT_MS;
@@ -103,17 +109,18 @@ export class JetStreamApi implements ReplySink<Settle> {
   /**
    * Up to `batchMax` messages of `subject` from `fromSeq` on, in one request (the stream needs
    * `allow_direct`). `complete`: the broker said that no further one exists. An answer that is
-   * cut short or has a hole is `unknown`, never a shorter list. On a replicated stream any
-   * replica answers, so the end may be an older one.
+   * cut short or has a hole is `unknown`, never a shorter list. On a cluster any
+   * replica answers, so the end may be an older one. Such a replica also has what was removed since:
+   * there the leader is asked for each message, and a list may be empty before its end (ADR 45).
    */
-  batchOf(
+  async batchOf(
     stream: string,
     subject: string,
     fromSeq: number,
     batchMax: number,
     bytesMax?: number,
   ): Promise<Outcome<BatchRead, ApiRefusal>> {
-    return new Promise((ok) => {
+    const batch = await new Promise<Outcome<BatchRead, ApiRefusal>>((ok) => {
       const payload = {
         seq: Math.max(fromSeq, 1),
         next_by_subj: subject,
@@ -123,6 +130,24 @@ export class JetStreamApi implements ReplySink<Settle> {
       const sink = new DirectBatch(ok);
       this.#replies.send(this.#request(`DIRECT.GET.${stream}`, payload), undefined, sink, sink);
     });
+    if (batch.kind !== 'done' || !this.#link.isClustered) return batch;
+    const kept = await this.#keptOf(stream, batch.value.messages);
+    return kept.kind === 'done' ? done({ ...batch.value, messages: kept.value }) : kept;
+  }
+
+  /** Those that the leader still has. After the first failure no more is asked. */
+  async #keptOf(
+    stream: string,
+    messages: readonly StoredMessage[],
+  ): Promise<Outcome<StoredMessage[], ApiRefusal>> {
+    let failed: Outcome<never, ApiRefusal> | undefined;
+    const look = async (seq: number): Promise<StoredMessage[]> => {
+      const o = failed ?? (await this.atSeq(stream, seq));
+      if (o.kind !== 'done') failed = o;
+      return o.kind === 'done' && o.value !== undefined ? [o.value] : [];
+    };
+    const kept = await Promise.all(messages.map((m) => this.#looks.run(() => look(m.seq))));
+    return failed ?? done(kept.flat());
   }
 
   /** False: it was not there. */

@@ -45,6 +45,7 @@ export class Link {
   #connected = true;
   #maxPayload = 0;
   #serverVersion = '';
+  #isClustered = false;
   #closing: Promise<void> | undefined;
   #disconnectedMs = 0;
   /** From a `redial` to the next connection. */
@@ -107,6 +108,10 @@ export class Link {
   }
   get serverVersion(): string {
     return this.#serverVersion;
+  }
+  /** The broker that it spoke to last is one of a cluster. */
+  get isClustered(): boolean {
+    return this.#isClustered;
   }
 
   /**
@@ -298,6 +303,7 @@ export class Link {
     const { info } = this.nc;
     this.#maxPayload = Math.min(info?.max_payload ?? this.#maxPayload, this.#payloadBytesMax);
     this.#serverVersion = info?.version ?? this.#serverVersion;
+    if (info !== undefined) this.#isClustered = info.cluster !== undefined;
   }
 
   /**

@@ -101,6 +101,29 @@ test('no answer is unknown after the timeout; none is sent while disconnected', 
   expect(await api.streamInfo('S')).toEqual({ kind: 'unknown', cause: 'not-sent' });
 });
 
+test.each([
+  [[2], [1, 3]],
+  [[1, 2, 3], []],
+])(
+  'on a cluster a batch has nothing that its replica has not heard the removal of: %j',
+  async (removed, left) => {
+    const { api, nats } = await withMessages(['s.a', 's.a', 's.a']);
+    const relay = await relayTo(nats.url);
+    const l = await link(relay.url);
+    vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
+    const asked = await link(nats.url);
+    const heard = new Promise((ok) => asked.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
+    await asked.nc.flush();
+    // An answer of before the removal, as a replica that lags gives it.
+    relay.hold('toClient');
+    const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
+    await heard;
+    for (const seq of removed) await api.deleteSeq('S', seq);
+    relay.release('toClient');
+    expect(found(await batch).messages.map((m) => m.seq)).toEqual(left);
+  },
+);
+
 test('batches give every message once, and say when the end is proved', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a', 's.a', 's.b']);
   const first = found(await api.batchOf('S', 's.a', 1, 2));
