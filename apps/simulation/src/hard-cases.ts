@@ -48,6 +48,8 @@ export const HARD_CASES = [
   'requests lost',
   'messages lost',
   'old connection late',
+  'a replica is behind',
+  'channel stream trimmed',
   'acks forged',
   'partition',
   'slow network',

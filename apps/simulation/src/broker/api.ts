@@ -230,19 +230,20 @@ const added = (stream: string, m: Stored): [string, string | number][] => [
   ['Nats-Time-Stamp', rfc3339(m)],
 ];
 
-function batchGet(js: JetStream, { stream }: Kept, q: Query, reply: string): void {
+function batchGet(js: JetStream, { stream, replica }: Kept, q: Query, reply: string): void {
+  const shelf = replica?.() ?? stream.shelf;
   const filter = new Filter([text(q['next_by_subj']) ?? '>']);
   const batch = number(q['batch']) ?? 1;
   const bytesMax = number(q['max_bytes']) ?? Number.POSITIVE_INFINITY;
   let last = 0;
   let bytes = 0;
-  let m = stream.shelf.next(filter, number(q['seq']) ?? 1);
+  let m = shelf.next(filter, number(q['seq']) ?? 1);
   if (m === undefined) {
     js.reply(reply, '', headerBlock('404 No Results', []));
     return;
   }
   for (let n = 0; n < batch && m !== undefined && bytes < bytesMax; n++) {
-    const pending = stream.shelf.countFrom(filter, m.seq + 1);
+    const pending = shelf.countFrom(filter, m.seq + 1);
     const more: [string, string | number][] = [
       ...added(stream.name, m),
       ['Nats-Num-Pending', pending],
@@ -251,9 +252,9 @@ function batchGet(js: JetStream, { stream }: Kept, q: Query, reply: string): voi
     js.answer(reply, m.body, extended(m.headers, more));
     bytes += m.body.length;
     last = m.seq;
-    m = stream.shelf.next(filter, last + 1);
+    m = shelf.next(filter, last + 1);
   }
-  const left = m === undefined ? 0 : stream.shelf.countFrom(filter, m.seq);
+  const left = m === undefined ? 0 : shelf.countFrom(filter, m.seq);
   const end: [string, number][] = [
     ['Nats-Num-Pending', left],
     ['Nats-Last-Sequence', last],

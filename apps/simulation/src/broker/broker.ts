@@ -16,6 +16,8 @@ export interface BrokerOptions {
   readonly random: () => number;
   readonly onPublish?: (c: Connection, m: Message) => void;
   readonly watch?: StreamWatch;
+  /** It says that it is one of a cluster. */
+  readonly isClustered?: boolean;
 }
 
 interface Claims {
@@ -64,6 +66,7 @@ export class Broker {
       jetstream: true,
       max_payload: MAX_PAYLOAD,
       client_id: ++this.#clients,
+      ...(this.#o.isClustered === true ? { cluster: 'simulated' } : {}),
     };
     const ports = {
       login: (options: Readonly<Record<string, unknown>>) => this.#login(options),

@@ -2,7 +2,7 @@ import type { BrokerClock, Stamp } from './clock.ts';
 import { Consumer, type ConsumerConfig, type Surroundings } from './consumer.ts';
 import type { ApiError } from './errors.ts';
 import { Schedules } from './schedules.ts';
-import type { Stored } from './shelf.ts';
+import type { Shelf, Stored } from './shelf.ts';
 import { Stream, type StreamConfig } from './stream.ts';
 import { headOf } from './subjects.ts';
 import type { Message } from './wire.ts';
@@ -38,6 +38,8 @@ export interface StreamWatch {
 export interface Kept {
   readonly stream: Stream;
   readonly consumers: Map<string, Consumer>;
+  /** What answers the next batched read in place of the leader, if anything: a replica that lags. */
+  replica?: (() => Shelf | undefined) | undefined;
 }
 
 /** Streams and consumers of one account. */

@@ -1,5 +1,7 @@
 import { handOverDurable, parseMemberSubject } from '@plane3/protocol';
 import { epochNs } from '../broker/clock.ts';
+import { Shelf } from '../broker/shelf.ts';
+import { Filter } from '../broker/subjects.ts';
 import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Line } from '../host/network.ts';
@@ -194,6 +196,27 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     account.losesOneIn = 1 + chance.below(6);
     world.later(chance.next() * 5_000, () => {
       account.losesOneIn = 0;
+    });
+  },
+  'replica lags': (world, chance) => {
+    const { inbox, dead } = world.names.streams;
+    const kept = world.account('vault').jetstream.streams.get(chance.often(0.8) ? inbox : dead);
+    if (kept === undefined || !world.isClustered) return;
+    world.mark('a replica is behind');
+    const then = new Shelf(0);
+    then.restore(kept.stream.shelf.all(), kept.stream.shelf.last);
+    const share = chance.next();
+    kept.replica = () => (chance.often(share) ? then : undefined);
+    world.later(chance.next() * 10_000, () => {
+      kept.replica = undefined;
+    });
+  },
+  'channel stream trimmed': (world, chance, { process }) => {
+    // Fan-out is seldom behind unless it was away.
+    if (chance.often(0.5)) process?.kill();
+    world.later(chance.next() * LEASE_TTL_MS, () => {
+      const kept = world.account('space').jetstream.streams.get(world.names.streams.chat);
+      kept?.stream.shelf.purge(new Filter([]), world.frontier() + 1 - chance.below(4));
     });
   },
   'acks forged': (world, chance, { process }) => {

@@ -85,6 +85,8 @@ export class Ledger {
   /** The frontier when a leave was answered. */
   readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
+  /** Posts that the channel stream has no more. Nobody can be told of a mention that nobody has read. */
+  readonly #trimmed = new Set<number>();
   readonly #gaps: Told[] = [];
   readonly #live: Live[] = [];
 
@@ -240,6 +242,7 @@ export class Ledger {
   removed(stream: string, m: Stored): void {
     const { streams, prefix } = this.#names;
     const id = idOf(m);
+    if (stream === streams.chat) this.#trimmed.add(m.seq);
     if (stream === streams.dlv) this.copies.removed(m.subject, id);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.entries.entryRemoved(id);
@@ -338,7 +341,8 @@ export class Ledger {
           !this.#live.some((l) => l.channel === channel && seq > l.after && seq <= l.upTo),
       );
     }
-    for (const member of this.#mentionable) look(member, (post) => isMentioned(member, post));
+    for (const member of this.#mentionable)
+      look(member, (post) => isMentioned(member, post) && !this.#trimmed.has(post.seq));
     return missing;
   }
 

@@ -56,6 +56,8 @@ export class World {
   readonly memberEntriesMax: number;
   /** Of the space. */
   readonly shards: number;
+  /** The broker plays three: streams have replicas, of which one may lag. */
+  readonly isClustered: boolean;
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
   readonly #seesOthers: boolean;
   violation: Violation | undefined;
@@ -100,6 +102,7 @@ export class World {
     this.#seesOthers = this.chanceOf('hosts').often(0.6);
     this.shards = this.chanceOf('shards').often(0.3) ? 2 : 1;
     this.memberEntriesMax = this.chanceOf('limits').often(0.15) ? 12 : 10_000;
+    this.isClustered = this.chanceOf('cluster').often(0.3);
     const queues = this.chanceOf('queues');
     this.broker = new Broker({
       clock: {
@@ -113,6 +116,7 @@ export class World {
       },
       random: () => queues.next(),
       watch: this.ledger,
+      isClustered: this.isClustered,
       onPublish: (c, m) => {
         if (o.trace !== undefined) this.#traced(c.name, `${m.subject} ${m.body.length}`);
         this.#heard(c, m);
@@ -321,7 +325,8 @@ export class World {
   }
 
   #provision(): void {
-    for (const { account, config } of streamSpecs(this.names, { leaseTtlMs: LEASE_TTL_MS }))
+    const settings = { leaseTtlMs: LEASE_TTL_MS, replicas: this.isClustered ? 3 : 1 };
+    for (const { account, config } of streamSpecs(this.names, settings))
       this.account(account).jetstream.add(config as unknown as StreamConfig);
     const { channels } = this.names.buckets;
     this.write(channels, '=defaults', { deliveryClass: 'durable' });
