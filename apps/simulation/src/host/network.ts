@@ -113,6 +113,12 @@ export class Network {
     this.#o = o;
   }
 
+  /** `undefined` once it has ended, though its last words may still arrive. */
+  lineOf(client: Connection): Line | undefined {
+    for (const line of this.lines) if (line.client === client) return line;
+    return undefined;
+  }
+
   readonly connect = (_port: number, _host: string, connected: () => void): SimulatedSocket => {
     const { agenda } = this.#o;
     const owner = agenda.current;

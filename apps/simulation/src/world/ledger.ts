@@ -1,4 +1,5 @@
 import {
+  bucketStream,
   HEADER,
   type LifecycleKey,
   parseEntryId,
@@ -9,9 +10,11 @@ import {
 import type { ApiError } from '../broker/errors.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
+import type { Process } from '../host/process.ts';
 import { CopyLedger } from './copy-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
+import { LeaseLedger } from './lease-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
 import { RightsLedger } from './rights-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
@@ -62,6 +65,7 @@ export class Ledger {
   readonly timers: TimerLedger;
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
+  readonly leases = new LeaseLedger();
   readonly rights = new RightsLedger();
   /** Leaves of the live channel that were answered. */
   mentionLeaves = 0;
@@ -219,8 +223,10 @@ export class Ledger {
   }
 
   stored(stream: string, m: Stored): void {
-    const { streams, prefix } = this.#names;
+    const { streams, buckets, prefix } = this.#names;
     if (stream === streams.chat) this.#posted(m);
+    else if (stream === bucketStream(buckets.lease) && m.body.length > 0)
+      this.leases.stored(m.subject);
     else if (stream === streams.timers) this.#judge(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.#judge(this.#entryFault(m));
@@ -278,6 +284,10 @@ export class Ledger {
     const id = m.named.get('Cotal-Entry');
     // What bears none is no copy: somebody had the broker answer there.
     if (id !== undefined && parseMemberSubject(prefix, 'dlv', m.subject)) this.released(id);
+  }
+
+  acted(by: Process, subject: string, atMs: number): void {
+    this.#judge(this.leases.acted(by, subject, atMs));
   }
 
   /** A daemon sent a copy at that moment, whatever becomes of it. */

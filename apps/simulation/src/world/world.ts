@@ -1,7 +1,6 @@
 import {
   bucketStream,
   bucketSubject,
-  HEADER,
   type LifecycleKey,
   leaseKey,
   lifecycleKey,
@@ -15,12 +14,13 @@ import type { Connection } from '../broker/connection.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { StreamConfig } from '../broker/stream.ts';
 import { Filter } from '../broker/subjects.ts';
-import { headersOf, type Message } from '../broker/wire.ts';
+import type { Message } from '../broker/wire.ts';
 import { Agenda } from '../host/agenda.ts';
 import { Chance } from '../host/chance.ts';
 import { useMachine } from '../host/host.ts';
 import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
+import { Ear } from './ear.ts';
 import { Ledger } from './ledger.ts';
 import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } from './stage.ts';
 import type { Violation } from './violation.ts';
@@ -66,10 +66,7 @@ export class World {
   /** What the disk had of a store when the power went last. */
   readonly #lastLoss = new Map<string, { readonly messages: Stored[]; readonly last: number }>();
   readonly #ambushes = new Set<{ readonly at: RegExp; run(line: Line | undefined): void }>();
-  /** By its subject: who wrote a shard's fence last. */
-  readonly #fencers = new Map<string, Process | undefined>();
-  /** How the subjects begin that each message is compared with. */
-  readonly #heads: { readonly fence: string; readonly hand: string; readonly dlv: string };
+  readonly #ear: Ear;
   readonly #seed: number;
   readonly #without: ReadonlySet<string>;
   readonly #trace: ((line: string) => void) | undefined;
@@ -80,12 +77,6 @@ export class World {
     resetPids();
     this.stage = o.stage;
     this.names = o.stage.names;
-    const { prefix } = this.names;
-    this.#heads = {
-      fence: `${prefix}.dinbox._fence.`,
-      hand: `${prefix}.hand.`,
-      dlv: `${prefix}.dlv.`,
-    };
     this.#trace = o.trace;
     this.#root = o.stage.root;
     this.logLevel = o.trace === undefined ? 'warn' : 'debug';
@@ -99,6 +90,7 @@ export class World {
       windowEntries: WINDOW_ENTRIES,
       onViolation: (v) => this.broke(v),
     });
+    this.#ear = new Ear(this.names, this.ledger);
     this.#seesOthers = this.chanceOf('hosts').often(0.6);
     this.shards = this.chanceOf('shards').often(0.3) ? 2 : 1;
     this.memberEntriesMax = this.chanceOf('limits').often(0.15) ? 12 : 10_000;
@@ -177,20 +169,10 @@ export class World {
     this.#ambushes.add({ at, run });
   }
 
-  #heard(from: Connection, { subject, headers }: Message): void {
-    const lineOf = () => [...this.network.lines].find((line) => line.client === from);
-    if (subject.startsWith(this.#heads.fence)) this.#fencers.set(subject, lineOf()?.process);
-    const isDirect = subject.startsWith(this.#heads.hand);
-    if (isDirect || subject.startsWith(this.#heads.dlv)) {
-      const id = headersOf(headers).get(HEADER.entry);
-      const line = lineOf();
-      if (id !== undefined && line !== undefined) {
-        this.ledger.sent(id, line.sentAtMs);
-        // No fence holds a direct frame back: those of a former holder are for its member to drop.
-        if (isDirect && [...this.#fencers.values()].includes(line.process))
-          this.ledger.released(id);
-      }
-    }
+  #heard(from: Connection, m: Message): void {
+    const { subject } = m;
+    const lineOf = () => this.network.lineOf(from);
+    this.#ear.heard(m, lineOf, this.agenda.nowMs);
     for (const ambush of this.#ambushes) {
       if (!ambush.at.test(subject)) continue;
       this.#ambushes.delete(ambush);

@@ -1,0 +1,42 @@
+import { bucketSubject, HEADER, type SpaceNames } from '@plane3/protocol';
+import { headersOf, type Message } from '../broker/wire.ts';
+import type { Line } from '../host/network.ts';
+import type { Process } from '../host/process.ts';
+import type { Ledger } from './ledger.ts';
+
+/** Tells the auditor what no stream shows: who sent a message, and when. */
+export class Ear {
+  readonly #ledger: Ledger;
+  /** How the subjects begin that each message is compared with. */
+  readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease' | 'members', string>>;
+  /** By its subject: who wrote a shard's fence last. */
+  readonly #fencers = new Map<string, Process | undefined>();
+
+  constructor({ prefix, buckets }: SpaceNames, ledger: Ledger) {
+    this.#ledger = ledger;
+    this.#heads = {
+      fence: `${prefix}.dinbox._fence.`,
+      hand: `${prefix}.hand.`,
+      dlv: `${prefix}.dlv.`,
+      lease: bucketSubject(buckets.lease, ''),
+      members: bucketSubject(buckets.members, ''),
+    };
+  }
+
+  /** Before the broker does anything with it. */
+  heard({ subject, headers }: Message, lineOf: () => Line | undefined, nowMs: number): void {
+    const [heads, ledger] = [this.#heads, this.#ledger];
+    if (subject.startsWith(heads.fence)) this.#fencers.set(subject, lineOf()?.process);
+    if (subject.startsWith(heads.lease)) ledger.leases.writing(lineOf()?.process, nowMs);
+    const isDirect = subject.startsWith(heads.hand);
+    const isUnfenced = isDirect || subject.startsWith(heads.members);
+    const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;
+    if (line === undefined) return;
+    if (isUnfenced) ledger.acted(line.process, subject, line.sentAtMs);
+    const id = headersOf(headers).get(HEADER.entry);
+    if (id === undefined) return;
+    ledger.sent(id, line.sentAtMs);
+    // No fence holds a direct frame back: those of a former holder are for its member to drop.
+    if (isDirect && [...this.#fencers.values()].includes(line.process)) ledger.released(id);
+  }
+}
