@@ -47,6 +47,9 @@ export const MUTANTS = [
     ['order is lost behind a doubt', 'if (s.blocked.has(channel)) {', 'if (false) {'],
     ['copies never get old', 'nowMs - h.sinceMs >= s.limits.copyAgeMs', 'false'],
   ]),
+  ...of('reader', 'issuing.ts', [
+    ['a repeat is not judged', 'isAllowed: this.#isAllowed', 'isAllowed: () => true'],
+  ]),
   ...of('reader', 'window.ts', [
     [
       'one copy more than the window',
@@ -163,6 +166,9 @@ export const MUTANTS = [
       'if (isMine(s.identity, seen))\n    return write(s, { expectedRevision: seen.revision',
       'if (true)\n    return write(s, { expectedRevision: seen.revision',
     ],
+  ]),
+  ...of('lease', 'machine.ts', [
+    ['a holder is always trusted', "s.phase === 'held' && nowMs < s.term.trustedUntilMs", 'true'],
   ]),
   ...of('lease', 'fence.ts', [
     ['a stale holder raises a fence', 'there.leaseRevision < leaseRevision', 'true'],
