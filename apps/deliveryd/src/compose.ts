@@ -269,6 +269,7 @@ class DeliveryEngine implements Engine {
   #connect(): void {
     const { log, onFenceLost } = this.#p;
     this.#fanOut.onStored((copy) => this.#reader.noteStored(copy));
+    this.#fanOut.onFound((found) => this.#reader.noteUntold(found.member, found.fromStoreSeq));
     this.#fanOut.onCursor(() => this.#reader.progressed());
     if (goesInStep(this.#p)) keepInStep(this.#fanOut, this.#reader);
     this.#registry.onChange((_channel, member) => {

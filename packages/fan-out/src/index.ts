@@ -77,5 +77,6 @@ export type {
 } from './ports.ts';
 export { ATTEMPTS_MAX } from './proving.ts';
 export { type Beginning, beginning } from './recovery.ts';
+export type { Found } from './recovery-reads.ts';
 export { FanOut } from './runtime.ts';
 export { STORE_LIMITS, type StoreLimits } from './store-levels.ts';

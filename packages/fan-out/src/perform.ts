@@ -23,7 +23,7 @@ import type {
   Verdict,
 } from './model.ts';
 import type { PostRun, ReadRefusal } from './ports.ts';
-import { readForRecovery } from './recovery-reads.ts';
+import { type Found, readForRecovery } from './recovery-reads.ts';
 import { STORE_LIMITS, StoreLevels, WITHHELD_PART } from './store-levels.ts';
 
 /** One start: answers to an earlier one are not this one's. */
@@ -39,6 +39,7 @@ const ASCRIBED_TRIES_MAX = 3;
 /** Does on the ports what the machine decided and feeds the answers back as events. */
 export class Performer {
   readonly stored = new Listeners<StoredCopy>();
+  readonly found = new Listeners<Found>();
   readonly cursors = new Listeners<FanOutCursor>();
   readonly events = new Listeners<FanOutEvent>();
   private readonly ports: FanOutPorts;
@@ -95,7 +96,10 @@ export class Performer {
       case 'recover': {
         const { store, dead, source } = this.ports;
         const isOver = () => term.over;
-        void readForRecovery(store, dead, source, this.levels, isOver).then(answerTo(term));
+        const onFound = (found: Found) => this.found.tell(found);
+        void readForRecovery(store, dead, source, this.levels, isOver, onFound).then(
+          answerTo(term),
+        );
         break;
       }
       case 'note-hole':

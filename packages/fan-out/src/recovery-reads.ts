@@ -1,7 +1,13 @@
-import { causeOf, done, type NotDone, slotOf } from '@plane3/protocol';
+import { causeOf, done, type LifecycleKey, type NotDone, slotOf } from '@plane3/protocol';
 import type { Event, FoundCopy, Reason, Trouble } from './model.ts';
 import type { CopyStore, DeadPosts, PostSource } from './ports.ts';
 import type { StoreLevels } from './store-levels.ts';
+
+/** From there on the store has copies for the member that nobody may have been told of. */
+export interface Found {
+  readonly member: LifecycleKey;
+  readonly fromStoreSeq: number;
+}
 
 const failed = (what: string, outcome: NotDone): Event => {
   const trouble: Trouble =
@@ -26,6 +32,7 @@ export async function readForRecovery(
   source: PostSource,
   levels: StoreLevels,
   isOver: () => boolean,
+  onFound: (found: Found) => void,
 ): Promise<Event> {
   const state = await source.state();
   if (state.kind !== 'done') return failed('source', state);
@@ -42,8 +49,10 @@ export async function readForRecovery(
 
   const slots = new Map<string, FoundCopy[]>();
   const above = cursor.value?.incarnation === incarnation ? cursor.value.seq : 0;
+  const firstOf = new Map<LifecycleKey, number>();
   let foundThrough = 0;
   const scanned = await store.scan({ storeFloor: cursor.value?.storeFloor ?? 0 }, (copy) => {
+    if (!firstOf.has(copy.member)) firstOf.set(copy.member, copy.storeSeq);
     if (copy.incarnation === incarnation && copy.seq > above) {
       const slot = slotOf(copy);
       const others = slots.get(slot);
@@ -55,6 +64,7 @@ export async function readForRecovery(
     return !isOver();
   });
   if (scanned.kind !== 'done') return failed('store', scanned);
+  for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = foundThrough;
 
   const level = await store.levels();

@@ -12,6 +12,7 @@ import { Waiters } from './listeners.ts';
 import { DEFAULT_LIMITS, initial, step } from './machine.ts';
 import type { Event, FanOutCursor, Limits, StartOptions, State } from './model.ts';
 import { Performer, type Term } from './perform.ts';
+import type { Found } from './recovery-reads.ts';
 import { isClosed } from './taking.ts';
 
 interface OpenCatchUp {
@@ -257,6 +258,14 @@ export class FanOut {
     return this.performer.stored.add(listener);
   }
 
+  /**
+   * What a recovery finds above the cursor's floor, once for each member. `onStored` tells such a copy only when
+   * its post is taken again, and a post that has left the channel stream meanwhile never is.
+   */
+  onFound(listener: (found: Found) => void): () => void {
+    return this.performer.found.add(listener);
+  }
+
   onCursor(listener: (cursor: FanOutCursor) => void): () => void {
     return this.performer.cursors.add(listener);
   }
@@ -267,7 +276,7 @@ export class FanOut {
 
   status(): FanOutStatus {
     const s = this.state;
-    const { stored, cursors, events } = this.performer;
+    const { stored, found, cursors, events } = this.performer;
     return {
       phase: s.phase,
       reason: s.reason,
@@ -278,7 +287,7 @@ export class FanOut {
       cursorLag: s.sourcePending + s.waiting.length + s.window.length,
       copiesOpen: s.copiesOpen,
       membersFull: this.performer.levels.full,
-      listenerFaults: stored.faults + cursors.faults + events.faults,
+      listenerFaults: stored.faults + found.faults + cursors.faults + events.faults,
       counters: structuredClone(s.counters),
     };
   }

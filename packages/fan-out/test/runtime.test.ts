@@ -143,6 +143,23 @@ describe('answers', () => {
     expect(w.told.map((t) => t.entryId)).toHaveLength(2);
   });
 
+  test('a copy whose answer is lost is told by its place, also when its post is gone before the replay', async () => {
+    const w = team();
+    let lost = 2;
+    w.inbox.fault = (op) => (op === 'put' && lost-- > 0 ? 'lost-answer' : 'none');
+    const f = await w.started();
+    const found: string[] = [];
+    f.onFound(({ member }) => found.push(member));
+    say(w);
+    await breathe();
+    w.chat.evictThrough(1);
+    say(w);
+    expect(await w.settle(f)).toBe(true);
+    expect(w.copies()).toHaveLength(4);
+    expect(w.told).toHaveLength(2);
+    expect(found).toEqual([key('bob'), key('carol')]);
+  });
+
   test('a false duplicate is not proof: the copy is written under the next attempt number', async () => {
     const w = team();
     let lies = 2;

@@ -46,6 +46,7 @@ export const LOOP_BACKS = [
   ['attached ⇄ lingering', 'one change per heartbeat or pull; copies stay where they are'],
   ['handed over → handed over (still at it)', 'once per word of its member'],
   ['pass → pass (stored below the cursor)', 'one pass per such copy'],
+  ['pass → pass (stored and not told)', 'one pass per recovery of fan-out'],
   ['pass → pass (watchdog)', 'once per 2 × `ackWaitMs` of an attached member that is idle'],
   ['read → read', 'each answers within its bound; after a failure one per back-off'],
 ] as const;
@@ -134,6 +135,10 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
     case 'stored':
       s.repairs = 0;
       noteStored(s, e.entry);
+      return;
+    case 'untold':
+      s.storedTo = Number.POSITIVE_INFINITY;
+      restart(s, e.fromSeq);
       return;
     case 'read':
       takeRead(s, e);

@@ -224,6 +224,8 @@ export type Event =
       readonly copies: readonly AdoptedCopy[];
     }
   | { readonly kind: 'stored'; readonly entry: StoredEntry }
+  /** From there on entries may be stored that nobody has told of. */
+  | { readonly kind: 'untold'; readonly fromSeq: number }
   | {
       readonly kind: 'read';
       readonly readId: number;

@@ -193,6 +193,12 @@ export class Reader {
     this.#told?.noteStored(entry);
   }
 
+  /** From that sequence on the member may have entries that `noteStored` will never tell. */
+  noteUntold(member: LifecycleKey, fromSeq: number): void {
+    const desk = this.#told?.desks.get(member);
+    if (desk !== undefined) this.#told?.tell(desk, { kind: 'untold', fromSeq });
+  }
+
   /** The fan-out cursor moved, or a membership was activated. */
   progressed(): void {
     if (this.#term?.ready === true) this.#term.leaver.retry();
