@@ -79,7 +79,7 @@ export {
   type Withholding,
 } from './release-policy.ts';
 export type { Released } from './releasing.ts';
-export { type Explanation, Reader, type ReaderRefusal, type ReaderStatus } from './runtime.ts';
+export { type Explanation, Reader, type ReaderRefusal } from './runtime.ts';
 export {
   copyTtlMs,
   limitsOf,
@@ -87,6 +87,7 @@ export {
   type ReaderSettings,
   settingsOf,
 } from './settings.ts';
+export type { ReaderStatus } from './status.ts';
 export type { Disposing, EntryList, EntryState, PageMax, PendingCounts } from './walking.ts';
 export { isMeant as isMeantBy } from './walking.ts';
 export { factsOf } from './window.ts';

@@ -1,16 +1,16 @@
 import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
 import type { Attached, AttachRefusal, AttachRequest } from './attaching.ts';
 import { isHeldBack } from './backlog.ts';
-import { type Counters, newCounters } from './counters.ts';
+import { newCounters } from './counters.ts';
 import { pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
 import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
 import { isReady } from './machine.ts';
 import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
-import { oldestUnconfirmed, type Unconfirmed } from './oldest.ts';
 import type { ReaderPorts, StoreRefusal } from './ports.ts';
 import type { Verdict } from './release-policy.ts';
 import { findEntry, type Released, release } from './releasing.ts';
 import { type ReaderSettings, settingsOf } from './settings.ts';
+import { type ReaderStatus, statusOf } from './status.ts';
 import { ReaderTerm } from './term.ts';
 import {
   countPending,
@@ -24,9 +24,6 @@ import {
   type PendingCounts,
   stateOf,
 } from './walking.ts';
-
-/** So many repairs of the watchdog in a row are no accident. */
-const REPAIRS_UNHEALTHY = 2;
 
 /**
  * Questions of a start wait two seconds for an answer. On a machine that is far too busy one or the
@@ -42,26 +39,6 @@ const isQuiet = (s: MemberState): boolean =>
   (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
 
 export type ReaderRefusal = StoreRefusal | 'not-started' | 'already-started';
-
-export interface ReaderStatus {
-  readonly phase: 'stopped' | 'starting' | 'serving' | 'ended';
-  readonly attached: number;
-  /** Of them, handed over to directly and not by their durables. */
-  readonly direct: number;
-  readonly lingering: number;
-  /** The hand-over stream was not there at the last look: nothing is handed over, nothing is lost. */
-  readonly handOverMissing: boolean;
-  /** Members whose entries only the watchdog has found, twice in a row: something is not told of. */
-  readonly untold: number;
-  /** Copies within reach of members now. */
-  readonly handedOver: number;
-  readonly openPublishes: number;
-  /** Confirmed or disposed of, waiting for the fan-out cursor or for an answer. */
-  readonly leavingParked: number;
-  /** Of what is handed over; `undefined`: everything that is out was confirmed. */
-  readonly oldestUnconfirmed: Unconfirmed | undefined;
-  readonly counters: Counters;
-}
 
 export interface Explanation {
   readonly facts: EntryFacts;
@@ -190,13 +167,12 @@ export class Reader {
    * whoever hands nothing over any more has to know, since many entries are removed at once by that.
    */
   noteStored(entry: StoredEntry): void {
-    this.#told?.noteStored(entry);
+    this.#told?.tellIfThere(entry.entry.member, { kind: 'stored', entry });
   }
 
   /** From that sequence on the member may have entries that `noteStored` will never tell. */
   noteUntold(member: LifecycleKey, fromSeq: number): void {
-    const desk = this.#told?.desks.get(member);
-    if (desk !== undefined) this.#told?.tell(desk, { kind: 'untold', fromSeq });
+    this.#told?.tellIfThere(member, { kind: 'untold', fromSeq });
   }
 
   /** The fan-out cursor moved, or a membership was activated. */
@@ -397,27 +373,9 @@ export class Reader {
   }
 
   status(): ReaderStatus {
-    const term = this.#term;
-    const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0, untold: 0 };
-    for (const { state } of term?.desks.values() ?? []) {
-      if (state.attachment === 'attached') {
-        count.attached++;
-        if (this.#modes.modeOf(state.member) === 'direct') count.direct++;
-      }
-      if (state.attachment === 'lingering') count.lingering++;
-      count.handedOver += state.byCopy.size;
-      if (state.repairs >= REPAIRS_UNHEALTHY) count.untold++;
-    }
     return {
       phase: this.#phase,
-      handOverMissing: term?.handOverMissing ?? false,
-      ...count,
-      openPublishes: term?.issuer.open ?? 0,
-      leavingParked: term?.leaver.parked ?? 0,
-      oldestUnconfirmed: oldestUnconfirmed(
-        [...(term?.desks.values() ?? [])].map((desk) => desk.state),
-        this.#ports.clock.wallMs(),
-      ),
+      ...statusOf(this.#term, this.#modes, this.#ports.clock.wallMs()),
       counters: structuredClone(this.#counters),
     };
   }

@@ -15,7 +15,7 @@ import { Leaver } from './leaving.ts';
 import { Listener } from './listening.ts';
 import { initial, isReady, step } from './machine.ts';
 import { Marker } from './marking.ts';
-import type { Decision, EntryFacts, Event, StoredEntry } from './model.ts';
+import type { Decision, EntryFacts, Event } from './model.ts';
 import type { AttachmentNews, ReaderPorts, StoreRefusal } from './ports.ts';
 import { StoreReads } from './reading.ts';
 import { Recaller } from './recalling.ts';
@@ -270,9 +270,10 @@ export class ReaderTerm implements Term {
     });
   }
 
-  noteStored(entry: StoredEntry): void {
-    const desk = this.desks.get(entry.entry.member);
-    if (desk !== undefined) this.tell(desk, { kind: 'stored', entry });
+  /** A member without a desk need not hear it: its store is read when it comes. */
+  tellIfThere(member: LifecycleKey, event: Event): void {
+    const desk = this.desks.get(member);
+    if (desk !== undefined) this.tell(desk, event);
   }
 
   attachmentNews(n: AttachmentNews): void {

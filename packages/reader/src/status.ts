@@ -1,0 +1,53 @@
+import type { Counters } from './counters.ts';
+import type { ModalHandOver } from './direct/modal.ts';
+import { oldestUnconfirmed, type Unconfirmed } from './oldest.ts';
+import type { ReaderTerm } from './term.ts';
+
+/** So many repairs of the watchdog in a row are no accident. */
+const REPAIRS_UNHEALTHY = 2;
+
+export interface ReaderStatus {
+  readonly phase: 'stopped' | 'starting' | 'serving' | 'ended';
+  readonly attached: number;
+  /** Of them, handed over to directly and not by their durables. */
+  readonly direct: number;
+  readonly lingering: number;
+  /** The hand-over stream was not there at the last look: nothing is handed over, nothing is lost. */
+  readonly handOverMissing: boolean;
+  /** Members whose entries only the watchdog has found, twice in a row: something is not told of. */
+  readonly untold: number;
+  /** Copies within reach of members now. */
+  readonly handedOver: number;
+  readonly openPublishes: number;
+  /** Confirmed or disposed of, waiting for the fan-out cursor or for an answer. */
+  readonly leavingParked: number;
+  /** Of what is handed over; `undefined`: everything that is out was confirmed. */
+  readonly oldestUnconfirmed: Unconfirmed | undefined;
+  readonly counters: Counters;
+}
+
+/** What of it a term knows; without one nobody is there. */
+export function statusOf(
+  term: ReaderTerm | undefined,
+  modes: ModalHandOver,
+  wallMs: number,
+): Omit<ReaderStatus, 'phase' | 'counters'> {
+  const states = [...(term?.desks.values() ?? [])].map((desk) => desk.state);
+  const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0, untold: 0 };
+  for (const state of states) {
+    if (state.attachment === 'attached') {
+      count.attached++;
+      if (modes.modeOf(state.member) === 'direct') count.direct++;
+    }
+    if (state.attachment === 'lingering') count.lingering++;
+    count.handedOver += state.byCopy.size;
+    if (state.repairs >= REPAIRS_UNHEALTHY) count.untold++;
+  }
+  return {
+    handOverMissing: term?.handOverMissing ?? false,
+    ...count,
+    openPublishes: term?.issuer.open ?? 0,
+    leavingParked: term?.leaver.parked ?? 0,
+    oldestUnconfirmed: oldestUnconfirmed(states, wallMs),
+  };
+}
