@@ -59,7 +59,7 @@ export function storesOf(p: EngineParts): Stores {
     presence: presenceOf(p),
     gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
     memberships: new NatsMembershipStore({
-      ...vault,
+      link: connections.vault,
       publisher: p.termWrites,
       bucket: names.buckets.members,
       freshnessMs,

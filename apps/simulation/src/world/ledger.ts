@@ -16,7 +16,7 @@ import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
-import { RightsLedger } from './rights-ledger.ts';
+import { pair, RightsLedger } from './rights-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
@@ -52,7 +52,6 @@ export interface Hold {
   readonly channel?: string;
 }
 
-const pair = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
 const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
 
 /**

@@ -17,7 +17,7 @@ export interface Readable {
   readonly seq: number;
 }
 
-const keyOf = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
+export const pair = (member: LifecycleKey, channel: string): string => `${member} ${channel}`;
 const textOf = (r: Readable): string => `${r.seq} on ${r.channel} for ${r.member}`;
 
 /** Read rights that were taken away, and from which moment on that binds a daemon. */
@@ -26,33 +26,33 @@ export class RightsLedger {
 
   /** The row without this channel is written; no daemon need know yet. */
   narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
-    this.#away.set(keyOf(member, channel), { sinceMs: nowMs });
+    this.#away.set(pair(member, channel), { sinceMs: nowMs });
   }
   /** The daemons said that it is in force. */
   narrowed(member: LifecycleKey, channel: string, frontier: number): void {
-    const away = this.#away.get(keyOf(member, channel));
+    const away = this.#away.get(pair(member, channel));
     if (away !== undefined) away.settledAt = frontier;
   }
   widened(member: LifecycleKey, channel: string): void {
-    this.#away.delete(keyOf(member, channel));
+    this.#away.delete(pair(member, channel));
   }
 
   /** A daemon sent a copy at that moment. One that has not heard of the row has to know that it is deaf. */
   sent(r: Readable, atMs: number): Violation | undefined {
-    const away = this.#away.get(keyOf(r.member, r.channel));
+    const away = this.#away.get(pair(r.member, r.channel));
     if (away === undefined || atMs <= away.sinceMs + VIEW_FRESHNESS_MS) return undefined;
     return broken('nothing by stale rights', textOf(r));
   }
 
   /** A copy has come within reach of its member. */
   released(r: Readable): Violation | undefined {
-    const away = this.#away.get(keyOf(r.member, r.channel));
+    const away = this.#away.get(pair(r.member, r.channel));
     return away?.settledAt === undefined ? undefined : broken('nothing without a right', textOf(r));
   }
 
   /** Stored for a mention: it would be released when the right comes back. */
   mentioned(r: Readable): Violation | undefined {
-    const settledAt = this.#away.get(keyOf(r.member, r.channel))?.settledAt;
+    const settledAt = this.#away.get(pair(r.member, r.channel))?.settledAt;
     if (settledAt === undefined || r.seq <= settledAt) return undefined;
     return broken('no mention without a right', textOf(r));
   }
