@@ -73,6 +73,21 @@ test.each([
   expect((await slow.receive()).items).toMatchObject([{ text: 'after', kind: 'durable' }]);
 });
 
+test('a repeated leave holds off nothing that a later membership is owed', async () => {
+  const eve = await world.agent('eve', { read: CHANNELS });
+  const client = await world.member(eve);
+  await member.join('team');
+  await client.join('team');
+  await client.leave('team');
+  await poster.post('team', 'between');
+  await expect.poll(() => world.pending(bob)).toBe(1);
+  expect(await client.leave('team')).toMatchObject({ value: { leaveCursor: 1 } });
+  // Another process of the lifecycle, which has been listening since the first leave.
+  await world.joinAs(eve, 'team', 0);
+  expect(await client.join('team')).toMatchObject({ joinCursor: 0 });
+  expect((await client.receive({ waitMs: 20_000 })).items).toMatchObject([{ text: 'between' }]);
+});
+
 test('a leave that no daemon took is made up for: what is posted there holds up nothing else', async () => {
   await member.join('team');
   await daemon.stop();

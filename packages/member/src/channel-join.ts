@@ -30,6 +30,8 @@ export interface ChannelJoinPorts {
    * is owed.
    */
   readonly onLeft: (leaveCursor: number) => void;
+  /** A daemon has confirmed the membership: what lies behind that sequence is owed. */
+  readonly onJoined: (joinCursor: number) => void;
   /** Nothing is left of it: it can be forgotten. */
   readonly onGone: () => void;
   /** It begins or ends to wait for its backstop. */
@@ -220,6 +222,7 @@ export class ChannelJoin {
     }
     this.#joinedAtMs = performance.now();
     const { generation, joinCursor: cursor, lost } = answer.data;
+    this.#ports.onJoined(cursor);
     return { type: 'joined', generation, joinCursor: cursor, lost };
   }
 

@@ -20,7 +20,8 @@ import type { LeaveRefusal, LeaveReport } from './model.ts';
 const LOOK_WITHIN_MS = 600_000;
 const LOOK_SOON_MS = 60_000;
 
-export interface ChannelsPorts extends Omit<ChannelJoinPorts, 'prefix' | 'onLeft' | 'onGone'> {
+export interface ChannelsPorts
+  extends Omit<ChannelJoinPorts, 'prefix' | 'onLeft' | 'onJoined' | 'onGone'> {
   readonly names: SpaceNames;
   readonly mailbox: Mailbox;
   /** Nothing that is here of the channel surfaces any more. */
@@ -139,11 +140,12 @@ export class Channels {
     if (known !== undefined) return known;
     const { mailbox, names } = this.#p;
     const onLeft = (leaveCursor: number): void => mailbox.leftUpTo(channel, leaveCursor);
+    const onJoined = (joinCursor: number): void => mailbox.joinedAt(channel, joinCursor);
     const onGone = (): void => {
       this.#joins.delete(channel);
       fresh.close();
     };
-    const ports = { ...this.#p, prefix: names.prefix, onLeft, onGone };
+    const ports = { ...this.#p, prefix: names.prefix, onLeft, onJoined, onGone };
     const fresh: ChannelJoin = new ChannelJoin(channel, ports);
     if (this.#closed) fresh.close();
     this.#joins.set(channel, fresh);

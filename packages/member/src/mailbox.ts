@@ -286,6 +286,13 @@ export class Mailbox {
     else this.#left.set(channel, { ...left, isJoinedAgain: true });
   }
 
+  /** A membership is confirmed: all behind its cursor is owed, whatever an earlier leave has answered. */
+  joinedAt(channel: string, joinCursor: number): void {
+    const left = this.#left.get(channel);
+    if (left?.isJoinedAgain && left.upTo > joinCursor)
+      this.#left.set(channel, { ...left, upTo: joinCursor });
+  }
+
   hasLeft(channel: string): boolean {
     const left = this.#left.get(channel);
     return left !== undefined && left.isJoinedAgain !== true;
