@@ -1,3 +1,4 @@
+import { newestCursor } from '@plane3/fan-out/nats';
 import type { JetStreamApi } from '@plane3/link';
 import {
   done,
@@ -36,7 +37,7 @@ export async function refuseForgotten(
   buckets: Readonly<Record<string, ReadBucket>>,
 ): Promise<Outcome<void, string>> {
   const subject = inboxCursorSubject(o.names.prefix, o.shard);
-  const cursor = await o.api.lastOf(o.names.streams.inbox, subject);
+  const cursor = await newestCursor(o.api, o.names.streams.inbox, subject);
   if (cursor.kind !== 'done') return cursor;
   if (cursor.value === undefined) return done(undefined);
   const json = parseJson(cursor.value.body);

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { incarnationOf, JetStreamApi, newLifeMark } from '@plane3/link';
+import { incarnationOf, JetStreamApi, newLifeMark, Publisher } from '@plane3/link';
 import { bucketStream, inboxCursorSubject } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
@@ -100,6 +100,23 @@ test('a daemon that runs while the rights lose their end, as by a power loss, do
     message: expect.stringContaining('acl ends at'),
     help: expect.stringContaining('cotal agent list'),
   });
+});
+
+test('a cursor that landed late, by older rights, does not hide that the rights lost their end', async () => {
+  const daemon = await world.daemon();
+  const mia = await world.agent('mia');
+  const link = await world.links.get('delivery-vault');
+  const subject = inboxCursorSubject(NAMES.prefix, 0);
+  const last = () => new JetStreamApi(link).lastOf(NAMES.streams.inbox, subject);
+  const late = await eventually(async () => must(await last()));
+  const cutPower = world.synced(bucketStream(NAMES.buckets.acl));
+  await world.settled(must(await world.agents.set(mia.lifecycle, { read: [] })).revision);
+  await poster.post('team', 'after it');
+  await expect.poll(async () => must(await last())?.seq).toBeGreaterThan(late.seq);
+  await daemon.stop();
+  must(await new Publisher(link).publish(subject, late.body, []));
+  await cutPower();
+  await expect(world.daemon()).rejects.toThrow('acl ends at');
 });
 
 test('memberships that lost their end are gone on with: who is missing joins again, the others stay', async () => {

@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
+import { newestCursor } from '@plane3/deliveryd';
 import {
   earlierLifeOf,
   incarnationMark,
@@ -275,7 +276,7 @@ export async function cursorsOf(links: AdminLinks): Promise<Cursor[]> {
   if (info.kind === 'refused' && info.reason === 'not-found') return [];
   const cursors: Cursor[] = [];
   for (const subject of Object.keys(proved(info).state.subjects ?? {})) {
-    const json = parseJson(proved(await api.lastOf(inbox, subject))?.body ?? '');
+    const json = parseJson(proved(await newestCursor(api, inbox, subject))?.body ?? '');
     if (json.ok) cursors.push(json.value as Cursor);
   }
   return cursors;

@@ -1,4 +1,4 @@
-import type { HeaderList, JetStreamApi, Publisher, StoredMessage } from '@plane3/link';
+import type { ApiRefusal, HeaderList, JetStreamApi, Publisher, StoredMessage } from '@plane3/link';
 import { done, type Outcome, parseJson, refused } from '@plane3/protocol';
 import type { Answer, FanOutCursor } from '../model.ts';
 import type { ReadRefusal } from '../ports.ts';
@@ -9,7 +9,6 @@ const CURSORS_KEPT = 2;
 
 interface StoredCursor {
   readonly cursor: FanOutCursor;
-  readonly storeSeq: number;
   /** Where the cursor lay that its writer knew last; 0: none. Absent in those of older daemons. */
   readonly follows: number | undefined;
 }
@@ -23,10 +22,33 @@ export interface CursorsOptions {
 }
 
 /**
- * The cursor messages of one shard. The last one need not be the newest: one whose connection broke
- * may land behind those of the next connection, under the same fence. Going by it, fan-out would copy
- * again what members have confirmed since. So each names the one that it follows.
+ * The cursor message of a shard to go by; `undefined`: it has none. The last one need not be the newest:
+ * one whose connection broke may land behind those of the next connection, under the same fence. Going by
+ * it, fan-out would copy again what members have confirmed since, and a start would not see that rights
+ * were lost. So each names the one that it follows, and those in between are looked at: mostly there is
+ * none. A last one that cannot be read is answered as it is.
  */
+export async function newestCursor(
+  api: JetStreamApi,
+  stream: string,
+  subject: string,
+): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  const o = await api.lastOf(stream, subject);
+  if (o.kind !== 'done' || o.value === undefined) return o;
+  const last = o.value;
+  let [newest, follows] = [last, parse(last)?.follows ?? last.seq];
+  for (let seq = follows; seq + 1 < last.seq; ) {
+    const next = await api.nextOf(stream, subject, seq + 1);
+    if (next.kind !== 'done') return next;
+    if (next.value === undefined) break;
+    seq = next.value.seq;
+    const other = parse(next.value)?.follows ?? 0;
+    if (other > follows) [newest, follows] = [next.value, other];
+  }
+  return done(newest);
+}
+
+/** The cursor messages of one shard. */
 export class Cursors {
   readonly #o: CursorsOptions;
   /** Where the last cursor messages lie, from the one that was read on. */
@@ -40,14 +62,16 @@ export class Cursors {
 
   async read(): Promise<Outcome<FanOutCursor | undefined, ReadRefusal>> {
     const { api, stream, subject } = this.#o;
-    const o = await api.lastOf(stream, subject);
+    const o = await newestCursor(api, stream, subject);
     if (o.kind !== 'done') return toRead(o);
-    const newest = o.value === undefined ? done(undefined) : await this.#newestUpTo(o.value);
-    if (newest.kind !== 'done') return newest;
+    const newest = o.value === undefined ? undefined : parse(o.value);
+    // A cursor that cannot be read is not "no cursor": going on would start somewhere else.
+    if (o.value !== undefined && newest === undefined)
+      return refused('rejected', `unreadable cursor at ${o.value.seq}`);
     // A store that lost its tail has other messages where the last cursors were.
-    this.#storeSeqs = newest.value === undefined ? [] : [newest.value.storeSeq];
+    this.#storeSeqs = o.value === undefined ? [] : [o.value.seq];
     this.#hasOlder = true;
-    return done(newest.value?.cursor);
+    return done(newest?.cursor);
   }
 
   async write(fields: FanOutCursor, headers: HeaderList): Promise<Answer> {
@@ -57,24 +81,6 @@ export class Cursors {
     const answer = toAnswer(await publisher.publish(subject, body, headers), stream);
     if (answer.kind === 'stored') this.#forgetOld(answer.storeSeq);
     return answer;
-  }
-
-  /** Looks at those between the last one and the one that it follows: mostly there is none. */
-  async #newestUpTo(message: StoredMessage): Promise<Outcome<StoredCursor, ReadRefusal>> {
-    const { api, stream, subject } = this.#o;
-    const last = parse(message);
-    // A cursor that cannot be read is not "no cursor": going on would start somewhere else.
-    if (last === undefined) return refused('rejected', `unreadable cursor at ${message.seq}`);
-    let newest = last;
-    for (let seq = last.follows ?? last.storeSeq; seq + 1 < last.storeSeq; ) {
-      const o = await api.nextOf(stream, subject, seq + 1);
-      if (o.kind !== 'done') return toRead(o);
-      if (o.value === undefined) break;
-      seq = o.value.seq;
-      const other = parse(o.value);
-      if (other !== undefined && (other.follows ?? 0) > (newest.follows ?? 0)) newest = other;
-    }
-    return done(newest);
   }
 
   /**
@@ -105,7 +111,7 @@ export class Cursors {
 const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
 
 /** Floors that are missing mean "from the beginning": slower, never wrong. */
-function parse({ body, seq: storeSeq }: StoredMessage): StoredCursor | undefined {
+function parse({ body }: StoredMessage): StoredCursor | undefined {
   const json = parseJson(body);
   if (!json.ok || typeof json.value !== 'object' || json.value === null) return undefined;
   const c = json.value as Partial<Record<keyof FanOutCursor | 'follows', unknown>>;
@@ -117,5 +123,5 @@ function parse({ body, seq: storeSeq }: StoredMessage): StoredCursor | undefined
     deadFloor: isCount(c.deadFloor) ? c.deadFloor : 0,
     ...(isCount(c.postAtMs) ? { postAtMs: c.postAtMs } : {}),
   };
-  return { cursor, storeSeq, follows: isCount(c.follows) ? c.follows : undefined };
+  return { cursor, follows: isCount(c.follows) ? c.follows : undefined };
 }
