@@ -64,6 +64,8 @@ export interface CatchUpContext {
   readonly hasRoom: (bytes: number) => boolean;
   readonly noteLosses: (losses: readonly Loss[]) => Promise<Answer>;
   readonly onStored: (post: SoundPost, storeSeq: number, signature: string | undefined) => void;
+  /** From there on lie copies of an earlier attempt. `onStored` tells only those whose posts are still kept. */
+  readonly onFound: (fromStoreSeq: number) => void;
   readonly onFenceLost: (detail: string) => void;
 }
 
@@ -125,13 +127,17 @@ async function presentCopies(
   context: CatchUpContext,
 ): Promise<Result<Map<number, number | undefined>>> {
   const seqs = new Map<number, number | undefined>();
+  let firstStoreSeq: number | undefined;
   const scanned = await context.store.scan({ member: request.member }, (copy) => {
     if (copy.incarnation !== context.incarnation) return;
     if (copy.generation !== request.generation && copy.generation !== MENTION_GENERATION) return;
     if (copy.seq <= request.from || copy.seq > request.to) return;
     seqs.set(copy.seq, copy.generation === request.generation ? copy.storeSeq : undefined);
+    if (copy.generation === request.generation) firstStoreSeq ??= copy.storeSeq;
   });
-  return scanned.kind === 'done' ? done(seqs) : scanned;
+  if (scanned.kind !== 'done') return scanned;
+  if (firstStoreSeq !== undefined) context.onFound(firstStoreSeq);
+  return done(seqs);
 }
 
 type PageCount = { copied: number; present: number; tooLarge: number; overLimit: number };

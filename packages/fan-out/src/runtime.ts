@@ -199,6 +199,8 @@ export class FanOut {
         const entry = { member, incarnation, seq: post.seq, generation };
         this.performer.tellStored(entry, entryId(entry), post, storeSeq, signature);
       },
+      onFound: (fromStoreSeq) =>
+        this.performer.found.tell({ member: request.member, fromStoreSeq }),
       onFenceLost: (detail) => this.dispatch({ kind: 'fence-lost', detail }),
     });
   }
@@ -259,8 +261,9 @@ export class FanOut {
   }
 
   /**
-   * What a recovery finds above the cursor's floor, once for each member. `onStored` tells such a copy only when
-   * its post is taken again, and a post that has left the channel stream meanwhile never is.
+   * What a recovery finds above the cursor's floor, once for each member, and what a catch-up finds of an
+   * earlier attempt. `onStored` tells such a copy only when its post is taken again,
+   * and a post that has left the channel stream meanwhile never is.
    */
   onFound(listener: (found: Found) => void): () => void {
     return this.performer.found.add(listener);

@@ -106,6 +106,23 @@ describe('catch-up', () => {
     expect(w.copies()).toHaveLength(4);
   });
 
+  test('a copy whose answer is lost is told by its place, also when its post is gone before the repeat', async () => {
+    const { w, f } = await history(12);
+    const found: unknown[] = [];
+    f.onFound((news) => found.push(news));
+    let lost = 1;
+    w.inbox.fault = (op) => {
+      if (op !== 'put' || lost-- <= 0) return 'none';
+      w.chat.evictThrough(4);
+      return 'lost-answer';
+    };
+    expect(await f.catchUp(request(2, 11))).toMatchObject({ kind: 'done' });
+    expect(w.copies()).toHaveLength(4);
+    const toldSeqs = new Set(w.told.map((t) => t.storeSeq));
+    expect(toldSeqs.size).toBe(3);
+    expect(found).toEqual([{ member: key('bob'), fromStoreSeq: Math.min(...toldSeqs) - 1 }]);
+  });
+
   test('gives up as unknown when the store never answers', async () => {
     const { w, f } = await history(12);
     w.inbox.fault = (op) => (op === 'put' ? 'not-done' : 'none');

@@ -46,7 +46,7 @@ export const LOOP_BACKS = [
   ['attached ⇄ lingering', 'one change per heartbeat or pull; copies stay where they are'],
   ['handed over → handed over (still at it)', 'once per word of its member'],
   ['pass → pass (stored below the cursor)', 'one pass per such copy'],
-  ['pass → pass (stored and not told)', 'one pass per recovery of fan-out'],
+  ['pass → pass (stored and not told)', 'one pass per recovery of fan-out or repeat of a catch-up'],
   ['pass → pass (watchdog)', 'once per 2 × `ackWaitMs` of an attached member that is idle'],
   ['read → read', 'each answers within its bound; after a failure one per back-off'],
 ] as const;
