@@ -109,7 +109,7 @@ export class Link {
   get serverVersion(): string {
     return this.#serverVersion;
   }
-  /** The broker that it spoke to last is one of a cluster. */
+  /** The broker that it spoke to last is one of a cluster, or has no stores: then they may lie in one. */
   get isClustered(): boolean {
     return this.#isClustered;
   }
@@ -303,7 +303,8 @@ export class Link {
     const { info } = this.nc;
     this.#maxPayload = Math.min(info?.max_payload ?? this.#maxPayload, this.#payloadBytesMax);
     this.#serverVersion = info?.version ?? this.#serverVersion;
-    if (info !== undefined) this.#isClustered = info.cluster !== undefined;
+    if (info !== undefined)
+      this.#isClustered = info.cluster !== undefined || info.jetstream !== true;
   }
 
   /**

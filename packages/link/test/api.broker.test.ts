@@ -124,6 +124,15 @@ test.each([
   },
 );
 
+test('a leaf node without stores of its own may lead to a cluster, and counts as one', async () => {
+  const hub = await broker({ config: 'leafnodes { listen: "127.0.0.1:-1" }' });
+  const port = (await hub.waitForLine(/Listening for leafnode connections/)).split(':').at(-1);
+  const config = `leafnodes { remotes: [{ url: "nats://127.0.0.1:${port}" }] }`;
+  const leaf = await broker({ config, jetstream: false });
+  expect((await link(hub.url)).isClustered).toBe(false);
+  expect((await link(leaf.url)).isClustered).toBe(true);
+});
+
 test('batches give every message once, and say when the end is proved', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a', 's.a', 's.b']);
   const first = found(await api.batchOf('S', 's.a', 1, 2));
