@@ -3,7 +3,7 @@ import { done, type Outcome } from '@plane3/protocol';
 
 export interface StreamPage {
   readonly messages: readonly StoredMessage[];
-  /** Nothing follows. */
+  /** Nothing follows, by the leader: the end of a batch may be that of a replica that lags. */
   readonly complete: boolean;
 }
 
@@ -15,7 +15,8 @@ export async function readPage(
 ): Promise<Outcome<StreamPage>> {
   const { stream, subject, seq } = from;
   const batch = await api.batchOf(stream, subject, seq, max.entries, max.bytes);
-  if (batch.kind !== 'done' || batch.value.messages.length > 0) return batch;
+  if (batch.kind !== 'done') return batch;
+  if (batch.value.messages.length > 0) return done({ ...batch.value, complete: false });
   // One message may be larger than the page, and a replica may lag: the leader knows.
   const next = await api.nextOf(stream, subject, seq);
   if (next.kind !== 'done') return next;

@@ -1,0 +1,25 @@
+import type { JetStreamApi } from '@plane3/link';
+import { deadPostSubject, done } from '@plane3/protocol';
+import { expect, test } from 'vitest';
+import { DeadLetterBook } from '../src/dead-letters.ts';
+import { NAMES } from './world.ts';
+
+test('a list of dead letters ends where the leader says, not where a replica that lags does', async () => {
+  const letters = [1, 2].map((seq) => ({
+    subject: deadPostSubject(NAMES.prefix),
+    seq,
+    time: new Date(0).toISOString(),
+    body: new Uint8Array(1),
+    header: () => undefined,
+    headerNames: () => [],
+  }));
+  const api: Pick<JetStreamApi, 'batchOf' | 'nextOf'> = {
+    batchOf: async (_stream, _subject, fromSeq) =>
+      done({ messages: letters.slice(fromSeq - 1, 1), complete: true }),
+    nextOf: async (_stream, _subject, fromSeq) => done(letters[fromSeq - 1]),
+  };
+  const parts = { api, names: NAMES } as ConstructorParameters<typeof DeadLetterBook>[0];
+  expect(await new DeadLetterBook(parts).list({}, 0, 10)).toMatchObject(
+    done({ letters: [{ id: 1 }, { id: 2 }] }),
+  );
+});
