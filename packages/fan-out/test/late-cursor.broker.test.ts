@@ -47,3 +47,16 @@ test.each([
     expect(await storeOn(publisher).readCursor()).toEqual(done(at(seq)));
   },
 );
+
+test('nor does one that follows the same cursor as the next: a stop writes again without reading', async () => {
+  const { publisher } = mesh.tools;
+  const store = storeOn(publisher);
+  await store.writeCursor(at(1), NOTE);
+  const held = vi.spyOn(publisher, 'publish').mockResolvedValueOnce(unknown('disconnected'));
+  await store.writeCursor(at(2), NOTE);
+  const [late] = held.mock.calls;
+  held.mockRestore();
+  await store.writeCursor(at(3), NOTE);
+  expect(late && (await publisher.publish(...late)).kind).toBe('done');
+  expect(await storeOn(publisher).readCursor()).toEqual(done(at(3)));
+});

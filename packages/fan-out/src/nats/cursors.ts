@@ -36,14 +36,13 @@ export async function newestCursor(
   const o = await api.lastOf(stream, subject);
   if (o.kind !== 'done' || o.value === undefined) return o;
   const last = o.value;
-  let [newest, follows] = [last, parse(last)?.follows ?? last.seq];
-  for (let seq = follows; seq + 1 < last.seq; ) {
+  let newest = last;
+  for (let seq = parse(last)?.follows ?? last.seq; seq + 1 < last.seq; ) {
     const next = await api.nextOf(stream, subject, seq + 1);
     if (next.kind !== 'done') return next;
     if (next.value === undefined) break;
     seq = next.value.seq;
-    const other = parse(next.value)?.follows ?? 0;
-    if (other > follows) [newest, follows] = [next.value, other];
+    if (isNewer(parse(next.value), parse(newest))) newest = next.value;
   }
   return done(newest);
 }
@@ -106,6 +105,13 @@ export class Cursors {
       if ((await api.deleteSeq(stream, o.value.seq)).kind !== 'done') return;
     }
   }
+}
+
+/** Two follow the same one where the first went unanswered: then it is the one that has come further. */
+function isNewer(a: StoredCursor | undefined, b: StoredCursor | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  if (a.follows !== b.follows) return (a.follows ?? 0) > (b.follows ?? 0);
+  return a.cursor.incarnation === b.cursor.incarnation && a.cursor.seq > b.cursor.seq;
 }
 
 const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
