@@ -1,10 +1,11 @@
 import type { DeadLetterFacts } from '@plane3/endpoint';
-import type {
-  HeaderList,
-  JetStreamApi,
-  PublishAnswer,
-  Publisher,
-  StoredMessage,
+import {
+  type HeaderList,
+  type JetStreamApi,
+  type PublishAnswer,
+  type Publisher,
+  readPage,
+  type StoredMessage,
 } from '@plane3/link';
 import {
   deadPostSubject,
@@ -24,7 +25,6 @@ import { type Disposing, isMeantBy, type Reader, type StoredEntry } from '@plane
 import { entryHeaders, letterOf } from '@plane3/reader/nats';
 import type { Registry } from '@plane3/registry';
 import type { Shard } from './shard.ts';
-import { readPage } from './stream-page.ts';
 
 /** Letters read at a time. */
 const PAGE = { entries: 128, bytes: 1 << 20 };

@@ -32,6 +32,7 @@ export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from 
 export { type ConsumerName, Puller } from './puller.ts';
 export { readBucket } from './read-bucket.ts';
 export type { StoredMessage } from './stored-message.ts';
+export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
 export type { ViewRow } from './view-rows.ts';
 export type { ViewReason, ViewState } from './view-standing.ts';

@@ -84,3 +84,19 @@ test('the letters of a member are read once, however many entries an earlier dae
   const { messages } = must(await space.api.batchOf(space.names.streams.dead, subject, 1, 100));
   expect(messages).toHaveLength(40);
 });
+
+test.each([
+  ['ends before it', true],
+  ['had only removed ones in its first batch', false],
+])('a letter that may be there is found at once, though a replica %s', async (_, complete) => {
+  const member = memberKey(complete ? 'fay' : 'gus');
+  const small = new Uint8Array(1);
+  must(await (await daemon()).bury(letter(member, 1, small), false));
+  const { api, names } = space;
+  const next = await daemon();
+  const lagging = vi.spyOn(api, 'batchOf').mockResolvedValue(done({ messages: [], complete }));
+  must(await next.bury(letter(member, 1, small), true));
+  lagging.mockRestore();
+  const subject = `${names.prefix}.dead.${member}`;
+  expect(must(await api.batchOf(names.streams.dead, subject, 1, 100)).messages).toHaveLength(1);
+});

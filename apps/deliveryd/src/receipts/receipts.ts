@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HandlerContext, HandlerResult, ReceiptData } from '@plane3/endpoint';
 import type { FanOut } from '@plane3/fan-out';
-import type { JetStreamApi } from '@plane3/link';
+import { type JetStreamApi, readPage } from '@plane3/link';
 import {
   judgePost,
   type LifecycleKey,
@@ -21,7 +21,6 @@ import {
 import { entryOf } from '@plane3/reader/nats';
 import { ANSWER_SLACK_MS, no, yes } from '../handler-results.ts';
 import type { Shard } from '../shard.ts';
-import { readPage } from '../stream-page.ts';
 import { type BookParts, KEPT_MS, ReceiptBook } from './book.ts';
 import type { PostPlace } from './ledger.ts';
 import { remaining, type Tally } from './tally.ts';

@@ -1,4 +1,10 @@
-import type { HeaderList, JetStreamApi, Link, Publisher } from '@plane3/link';
+import {
+  type HeaderList,
+  type JetStreamApi,
+  type Link,
+  type Publisher,
+  readPage,
+} from '@plane3/link';
 import {
   deadPostSubject,
   done,
@@ -21,7 +27,7 @@ const DEAD_BODY_HEADER = 'Cotal-Body';
 const TEXT_MAX = 200;
 const REMOVALS_OPEN_MAX = 64;
 /** Read at a time of those that earlier processes have buried. */
-const PAGE = { posts: 512, bytes: 4 * 1024 * 1024 };
+const PAGE = { entries: 512, bytes: 4 * 1024 * 1024 };
 
 interface Kept {
   readonly seq: number;
@@ -129,8 +135,8 @@ export class NatsDeadPosts implements DeadPosts {
     const all = new Fifo<Kept>();
     let bytes = 0;
     for (let last = 0, complete = false; !complete && last < end; ) {
-      const { posts, bytes: bytesMax } = PAGE;
-      const o = await this.api.batchOf(this.stream, this.subject, last + 1, posts, bytesMax);
+      const from = { stream: this.stream, subject: this.subject, seq: last + 1 };
+      const o = await readPage(this.api, from, PAGE);
       if (o.kind !== 'done') return; // the next burial asks again
       for (const { seq, body } of o.value.messages) {
         last = seq;
@@ -138,7 +144,7 @@ export class NatsDeadPosts implements DeadPosts {
         all.push({ seq, bytes: body.length });
         bytes += body.length;
       }
-      complete = o.value.complete || o.value.messages.length === 0;
+      complete = o.value.complete;
     }
     for (const own of this.kept) all.push(own);
     this.kept = all;

@@ -1,4 +1,4 @@
-import type { JetStreamApi, StoredMessage } from '@plane3/link';
+import { type JetStreamApi, readPage, type StoredMessage, type StreamPage } from '@plane3/link';
 import {
   done,
   HEADER,
@@ -27,12 +27,6 @@ import { inOurWords } from './refusals.ts';
  * at every message.
  */
 const EVERYTHING = '>';
-
-interface MessagePage {
-  readonly messages: readonly StoredMessage[];
-  readonly nextSeq: number;
-  readonly complete: boolean;
-}
 
 /** The member store on the broker: batched reads of one member's subject, no consumer. */
 export class NatsEntryStore implements EntryStore {
@@ -88,25 +82,9 @@ export class NatsEntryStore implements EntryStore {
     subject: string,
     fromSeq: number,
     max: { readonly entries: number; readonly bytes: number },
-  ): Promise<Outcome<MessagePage, StoreRefusal>> {
-    const { inbox } = this.#names.streams;
-    const batch = await this.#api.batchOf(inbox, subject, fromSeq, max.entries, max.bytes);
-    if (batch.kind !== 'done') return inOurWords(batch);
-    const messages = [...batch.value.messages];
-    let nextSeq = Math.max(fromSeq, (messages.at(-1)?.seq ?? 0) + 1);
-    let complete = batch.value.complete;
-    if (complete || messages.length === 0) {
-      // A direct read may be answered by a replica that lags, and one message may be larger than
-      // the page: only the leader says that nothing follows.
-      const next = await this.#api.nextOf(inbox, subject, nextSeq);
-      if (next.kind !== 'done') return inOurWords(next);
-      complete = next.value === undefined;
-      if (next.value !== undefined) {
-        messages.push(next.value);
-        nextSeq = next.value.seq + 1;
-      }
-    }
-    return done({ messages, nextSeq, complete });
+  ): Promise<Outcome<StreamPage, StoreRefusal>> {
+    const from = { stream: this.#names.streams.inbox, subject, seq: fromSeq };
+    return inOurWords(await readPage(this.#api, from, max));
   }
 
   remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>> {

@@ -1,4 +1,4 @@
-import type { JetStreamApi, StoredMessage } from '@plane3/link';
+import { type JetStreamApi, readPage, type StoredMessage } from '@plane3/link';
 import {
   done,
   type EntryRef,
@@ -92,20 +92,20 @@ export class LetterRoom {
     taken.bytes += bytes;
   }
 
-  /** Whether one of the member's letters fits; a replica that lags may not have the last ones. */
+  /** Whether one of the member's letters fits. */
   async look(
     member: LifecycleKey,
     fits: (letter: StoredMessage) => boolean,
   ): Promise<Outcome<boolean, StoreRefusal>> {
     const { prefix, streams } = this.#names;
     const subject = `${prefix}.dead.${member}`;
-    for (let from = 1; ; ) {
-      const page = await this.#api.batchOf(streams.dead, subject, from, PAGE.entries, PAGE.bytes);
+    for (let seq = 1; ; ) {
+      const page = await readPage(this.#api, { stream: streams.dead, subject, seq }, PAGE);
       if (page.kind !== 'done') return inOurWords(page);
-      const { messages, complete } = page.value;
+      const { messages, nextSeq, complete } = page.value;
       if (messages.some(fits)) return done(true);
-      if (complete || messages.length === 0) return done(false);
-      from = (messages.at(-1)?.seq ?? from) + 1;
+      if (complete) return done(false);
+      seq = nextSeq;
     }
   }
 }
