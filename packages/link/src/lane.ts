@@ -19,6 +19,11 @@ import type { Turns } from './turns.ts';
 export interface StoredSink<Token> {
   stored(token: Token, stream: string, seq: number, duplicate: boolean): void;
   notStored(token: Token, outcome: NotStored): void;
+  /**
+   * Asked of a message that has waited for its turn (`turns.ts`), which may take seconds. One that is not
+   * wanted any more is not sent, and told as `unknown`. Absent: all are. It must not throw.
+   */
+  isWanted?(token: Token): boolean;
 }
 
 /** How many requests are open, and those who wait until there are fewer. */
@@ -144,7 +149,8 @@ export class Lane<Token> implements ReplySink<Token> {
     else
       this.#turns.take(expects, {
         send: () => this.#replies.send(request, headers, this.#inTurn(expects), token),
-        giveUp: () => this.onFailure(token, 'not-sent', 'the one before it was not answered'),
+        isWanted: () => this.#sink.isWanted?.(token) ?? true,
+        giveUp: () => this.onFailure(token, 'not-sent', 'it has lost its turn'),
       });
     return undefined;
   }

@@ -1,6 +1,8 @@
 interface Waiting {
   readonly send: () => void;
-  /** It will not be sent: the one before it was not answered. */
+  /** Asked when its turn comes, if it had to wait for that. */
+  readonly isWanted: () => boolean;
+  /** It will not be sent: it is not wanted any more, or the one before it was not answered. */
   readonly giveUp: () => void;
 }
 
@@ -28,10 +30,12 @@ export class Turns {
   /** `answered` false: nobody can say what became of it, nor how long that lasts. */
   end(subject: string, answered: boolean): void {
     const line = this.#waiting.get(subject);
-    const next = answered ? line?.shift() : undefined;
-    if (next !== undefined) {
-      next.send();
-      return;
+    for (let next = answered && line?.shift(); next; next = line?.shift()) {
+      if (next.isWanted()) {
+        next.send();
+        return;
+      }
+      next.giveUp();
     }
     this.#waiting.delete(subject);
     for (const w of line ?? []) w.giveUp();

@@ -18,6 +18,7 @@ import type { NatsProc } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { must, Space, startBroker } from './broker.ts';
 import { directRig } from './direct-rig.ts';
+import { memberKey } from './world.ts';
 
 let nats: NatsProc;
 let spaces: Space[] = [];
@@ -61,6 +62,27 @@ describe('hand-over on the broker', () => {
       };
     }),
   );
+
+  test('a copy that has waited for its turn, as on a cluster, is judged when that comes', async () => {
+    const s = await fresh();
+    s.publisher.inTurns();
+    const handOver = s.handOver();
+    const bob = memberKey('bob');
+    const entries = [await s.put(bob), await s.put(bob), await s.put(bob)];
+    const forbidden = new Set<unknown>();
+    const isAllowed = (entry: unknown): boolean => !forbidden.has(entry);
+    const answers = entries.map(
+      (entry) =>
+        new Promise((ok) =>
+          handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed }, ok),
+        ),
+    );
+    forbidden.add(entries[1]);
+    expect(await Promise.all(answers)).toMatchObject(
+      ['done', 'unknown', 'done'].map((kind) => ({ kind })),
+    );
+    expect(must(await handOver.list())).toHaveLength(2);
+  });
 });
 
 describe('failures of entries on the broker', () => {

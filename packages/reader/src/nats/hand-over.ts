@@ -103,6 +103,7 @@ export class NatsHandOver implements HandOver {
     this.#lane = o.publisher.lane<Open>({
       stored: ({ onAnswer }, _stream, copySeq, duplicate) => onAnswer(done({ copySeq, duplicate })),
       notStored: (open, why) => this.#notStored(open, why),
+      isWanted: ({ copy }) => copy.isAllowed(copy.entry),
     });
     const fenceSubject = handOverFenceSubject(o.names.prefix, o.shard ?? 0);
     this.#posts = new PostHeaders(({ entry, signature }) => [
