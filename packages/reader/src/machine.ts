@@ -33,7 +33,10 @@ const NS_PER_MS = 1_000_000;
 export const LOOP_BACKS = [
   ['issuing → pending (count burnt)', 'once per id that the duplicate window still holds'],
   ['issuing → pending (not published)', 'one retry per back-off, ceiling `retryCeilingMs`'],
-  ['handed over → pending (expired)', 'once per `copyAgeMs`, only while attached'],
+  [
+    'handed over → pending (expired)',
+    'once per `copyAgeMs`; a first time sooner if it lay behind an older one, both not pulled',
+  ],
   ['handed over → pending (taken back)', 'once per retraction: leave, narrowing, detachment, stop'],
   [
     'handed over → pending (refused by the member)',
@@ -265,14 +268,11 @@ function tick(s: MemberState, nowMs: number, out: Decision[]): void {
       s.detaching = true;
       out.push({ kind: 'detached' });
     }
+    if (!s.detaching) recallOld(s, nowMs, out);
     return;
   }
   if (nowMs >= (wakeAtMs(s) ?? Number.POSITIVE_INFINITY)) restart(s, s.cursor);
-  const old: number[] = [];
-  for (const h of s.held.values())
-    if (h.state === 'handed-over' && nowMs - h.sinceMs >= s.limits.copyAgeMs)
-      old.push(h.facts.storeSeq);
-  if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
+  recallOld(s, nowMs, out);
   const idle = s.openEntries === 0 && s.queue.length === 0 && s.reading === undefined;
   if (s.attachment === 'attached' && idle && nowMs - s.progressAtMs >= 2 * s.limits.ackWaitMs) {
     s.progressAtMs = nowMs;
@@ -280,6 +280,16 @@ function tick(s: MemberState, nowMs: number, out: Decision[]): void {
     s.watching = s.atEnd;
     restart(s, 1);
   }
+}
+
+/** Not while a retraction is under way: in an outage one more would wait behind it with each sweep. */
+function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
+  if (s.holds > 0) return;
+  const old: number[] = [];
+  for (const h of s.held.values())
+    if (h.state === 'handed-over' && nowMs - h.sinceMs >= s.limits.copyAgeMs)
+      old.push(h.facts.storeSeq);
+  if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
 }
 
 // --- hand-over

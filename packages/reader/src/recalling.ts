@@ -9,6 +9,7 @@ import {
   type Term,
   untilAnswered,
 } from './desk.ts';
+import { isDirectCopy } from './direct/tokens.ts';
 import type { EntryFacts, HandedOver } from './model.ts';
 import type { Strays } from './strays.ts';
 
@@ -59,7 +60,42 @@ export class Recaller {
     cause: TakenBackCause,
     waitMs = this.#term.settings.retractWaitMs,
   ): Promise<Outcome<number, never>> {
-    const run = (): Promise<Outcome<number, never>> => this.#run(desk, select, cause, waitMs);
+    return this.#inTurn(desk, () => this.#run(desk, select, cause, waitMs));
+  }
+
+  /**
+   * Takes back copies that are old, for new ones. These come to lie behind all others, so where the member
+   * has not pulled an old one, all that it has not pulled go with it: it gets them in their order. What it
+   * has pulled and is not old stays.
+   */
+  renew(desk: Desk, storeSeqs: readonly number[]): Promise<Outcome<number, never>> {
+    const old = new Set(storeSeqs);
+    return this.#inTurn(desk, async () => {
+      const givenThrough = await this.#givenThrough(desk, old);
+      const isUnpulled = (storeSeq: number): boolean => {
+        const h = desk.state.held.get(storeSeq);
+        return h?.state === 'handed-over' && h.copySeq > givenThrough;
+      };
+      const takesOthers = storeSeqs.some(isUnpulled);
+      const select = ({ storeSeq }: EntryFacts): boolean =>
+        old.has(storeSeq) || (takesOthers && isUnpulled(storeSeq));
+      return this.#run(desk, select, 'expired', this.#term.settings.retractWaitMs);
+    });
+  }
+
+  /** The last copy that the member has pulled. All count as pulled where it is of no matter, or unknown. */
+  async #givenThrough(desk: Desk, old: ReadonlySet<number>): Promise<number> {
+    const isAsked =
+      desk.state.issuing > 0 || handedOver(desk).some((h) => !old.has(h.facts.storeSeq));
+    const isStored = handedOver(desk).some((h) => !isDirectCopy(h.copySeq));
+    const seen =
+      isAsked && isStored ? await this.#term.ports.handOver.floorOf(desk.member) : undefined;
+    return (
+      (seen?.kind === 'done' ? seen.value?.givenThrough : undefined) ?? Number.POSITIVE_INFINITY
+    );
+  }
+
+  #inTurn(desk: Desk, run: () => Promise<Outcome<number, never>>): Promise<Outcome<number, never>> {
     // Held at once, not when its turn comes: nothing is issued from the moment it was asked for.
     this.#term.tell(desk, { kind: 'hold' });
     const answer = desk.recalls.then(run).finally(() => {
@@ -141,11 +177,15 @@ export class Recaller {
   ): Promise<Outcome<void, string>> {
     const { handOver } = this.#term.ports;
     const answers = await Promise.all(
-      targets.map(({ copySeq }) =>
-        untilAnswered(this.#term, deadlineMs, async () =>
-          orWithoutStream(await handOver.removeCopy(copySeq), false),
+      // The youngest first: whoever pulls meanwhile gets the oldest ones, and the rest behind them.
+      targets
+        .map((h) => h.copySeq)
+        .sort((a, b) => b - a)
+        .map((copySeq) =>
+          untilAnswered(this.#term, deadlineMs, async () =>
+            orWithoutStream(await handOver.removeCopy(copySeq), false),
+          ),
         ),
-      ),
     );
     for (const o of answers) if (o.kind !== 'done') return o;
     return done(undefined);

@@ -106,6 +106,9 @@ const LEAVING_WINDOWS = 3;
 /** The row of a member's failures stays below half a MiB with so many. */
 const REFUSED_MAX = 1_024;
 
+/** A copy is renewed so many sweeps before its end: one may come late. */
+const SWEEPS_AHEAD = 2;
+
 const shareOf = (s: ReaderSettings, members: number, windows: number): number => {
   const share = Math.floor(s.sharedEntriesMax / Math.max(1, members));
   return Math.min(windows * s.windowEntries, Math.max(s.turnEntries, share));
@@ -120,7 +123,8 @@ export const limitsOf = (s: ReaderSettings, members = 1): Limits => ({
   heldMax: s.windowEntries + shareOf(s, members, LEAVING_WINDOWS),
   ackWaitMs: s.ackWaitMs,
   detachGraceMs: s.detachGraceMs,
-  copyAgeMs: copyTtlMs(s),
+  // Before the stream lets it go: younger copies would be given out ahead of its renewal.
+  copyAgeMs: copyTtlMs(s) - Math.min(SWEEPS_AHEAD * s.sweepMs, s.ackWaitMs / 2),
   retryFirstMs: s.retryFirstMs,
   retryCeilingMs: s.retryCeilingMs,
   attemptsMax: s.attemptsMax,

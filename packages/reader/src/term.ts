@@ -338,15 +338,10 @@ export class ReaderTerm implements Term {
       case 'remove-refused':
         if (isStored(d.copySeq)) this.leaver.dropRefusedCopy(desk, d.copySeq);
         break;
-      case 'recall': {
-        const these = new Set(d.storeSeqs);
-        const select =
-          d.cause === 'expired'
-            ? (e: EntryFacts) => these.has(e.storeSeq)
-            : (e: EntryFacts) => this.judge(e).kind !== 'allow';
-        void this.recaller.recall(desk, select, d.cause);
+      case 'recall':
+        if (d.cause === 'expired') void this.recaller.renew(desk, d.storeSeqs);
+        else void this.recaller.recall(desk, (e) => this.judge(e).kind !== 'allow', d.cause);
         break;
-      }
       case 'unheard':
         void this.#keeper.unheard(desk.member);
         break;
