@@ -6,12 +6,12 @@ import { Disk } from './disk.ts';
 
 /**
  * The simulated broker as a program, with those arguments of nats-server that tests give it. So the
- * contract suites run against it unchanged, and it cannot drift from the real one.
+ * contract suites run against it unchanged, and it cannot drift from the real one. A configuration file
+ * is not read: its accounts and rights are tried on real brokers only.
  */
 export function runBroker(args: readonly string[]): void {
   const value = (name: string): string | undefined =>
     args.includes(name) ? args[args.indexOf(name) + 1] : undefined;
-  if (value('-c') !== undefined) throw new Error('takes no configuration file');
   const clock = {
     wallMs: () => Date.now(),
     after: (ms: number, run: () => void) => {

@@ -105,7 +105,8 @@ export class Stream {
     }
     const unexpected = this.#expectationFault(m.subject, h) ?? this.#limitFault(m);
     if (unexpected !== undefined) return refuse(unexpected);
-    const rollup = h.get('Nats-Rollup');
+    // A subject has one schedule: a new one takes the place of all before it.
+    const rollup = h.get('Nats-Rollup') ?? (h.has('Nats-Schedule') ? 'sub' : undefined);
     const stored = this.shelf.add(m, h, this.#clock.wallMs(), this.#endsMs(h));
     this.#lastId = id ?? '';
     if (id !== undefined && id !== '') this.#ids.set(id, { seq: stored.seq, ms: stored.ms });

@@ -66,6 +66,14 @@ async function fired(a: ContractAdapter, timerId: string): Promise<FiredSeen> {
   return assert.fail(`${timerId} did not fire`);
 }
 
+async function nothingArmed(a: ContractAdapter, timerId: string): Promise<void> {
+  for (let i = 0; i < POLLS_MAX; i++) {
+    if ((await a.session.schedules.armed(timer(timerId))).kind === 'nothing') return;
+    await a.pass(POLL_MS);
+  }
+  assert.fail(`${timerId} is still armed after its fire`);
+}
+
 async function pulled(a: ContractAdapter, count: number, waitMs: number): Promise<Delivery[]> {
   const got: Delivery[] = [];
   const answer = a.session.requests.pull(count, waitMs, (d) => got.push(d));
@@ -128,6 +136,7 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     const deadlineMs = a.wallMs() + 100;
     await armed(a, order('t1', 2, deadlineMs, first));
     assert.deepEqual(await fired(a, 't1'), { kind: 'fired', generation: 2, deadlineMs });
+    await nothingArmed(a, 't1');
   }),
 
   test('fires once at its time and leaves nothing armed', async (a) => {
@@ -135,11 +144,7 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     const deadlineMs = a.wallMs() + 100;
     await armed(a, order('t1', 3, deadlineMs));
     assert.deepEqual(await fired(a, 't1'), { kind: 'fired', generation: 3, deadlineMs });
-    for (let i = 0; i < POLLS_MAX; i++) {
-      if ((await a.session.schedules.armed(timer('t1'))).kind === 'nothing') return;
-      await a.pass(POLL_MS);
-    }
-    assert.fail('still armed after its fire');
+    await nothingArmed(a, 't1');
   }),
 
   test('a time in the past fires at once', async (a) => {

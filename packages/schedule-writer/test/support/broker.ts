@@ -106,7 +106,12 @@ type User = 's' | 'v' | 'ts' | 'tv';
 /** `grants`: of the writer; default all that it needs, and nothing else. */
 export async function startSpace(grants?: Grants): Promise<TestSpace> {
   const names = spaceNames('main');
-  const users = { s: testUser('s'), v: testUser('v'), ts: testUser('ts'), tv: testUser('tv') };
+  const users = {
+    s: testUser('s', 'S'),
+    v: testUser('v', 'V'),
+    ts: testUser('ts', 'S'),
+    tv: testUser('tv', 'V'),
+  };
   const nats = await startNats({ config: config(users, grants ?? writerGrants(names)) });
   const open = (user: User, name = 'test'): Promise<Link> =>
     openLink({

@@ -13,9 +13,10 @@ export interface TestUser {
 
 /**
  * A key pair that a broker without a trust chain knows by its public key. The token around it is
- * signed by nobody that counts: only the answer to the broker's challenge does.
+ * signed by nobody that counts: only the answer to the broker's challenge does. The simulated broker,
+ * which reads no configuration, takes the account from the token.
  */
-export function testUser(name: string): TestUser {
+export function testUser(name: string, inAccount: string): TestUser {
   const user = keyPair();
   const account = keyPair();
   const nkey = encode([USER], user.public);
@@ -23,7 +24,7 @@ export function testUser(name: string): TestUser {
     sub: nkey,
     iss: encode([ACCOUNT], account.public),
     name,
-    nats: { type: 'user', version: 2 },
+    nats: { type: 'user', version: 2, issuer_account: inAccount },
   });
   const seed = encode([SEED | (USER >> 5), (USER & 31) << 3], user.seed);
   const part = (kind: string, text: string): string =>
