@@ -7,10 +7,24 @@ import { broken, type Violation } from './violation.ts';
 export class IntervalLedger {
   readonly #joinCursors = new Map<string, number>();
   readonly #lowestReleased = new Map<string, number>();
+  /** By member and channel: the frontier when it asked to leave a membership that has ended since. */
+  readonly #endedAt = new Map<string, number>();
 
-  joined(membership: string, joinCursor: number): Violation | undefined {
+  /** `key`: member and channel. Whatever the member has claimed, the cursor is one that can be true. */
+  joined(
+    key: string,
+    { generation, joinCursor }: { readonly generation: number; readonly joinCursor: number },
+    frontier: number,
+  ): Violation | undefined {
+    const membership = `${key} ${generation}`;
+    if (joinCursor > frontier || joinCursor < (this.#endedAt.get(key) ?? 0))
+      return broken('no membership by a false claim', `${membership} from ${joinCursor}`);
     this.#joinCursors.set(membership, joinCursor);
     return this.#fault(membership);
+  }
+
+  ended(key: string, frontier: number): void {
+    this.#endedAt.set(key, frontier);
   }
 
   released(membership: string, seq: number): Violation | undefined {

@@ -15,6 +15,7 @@ import { CopyLedger } from './copy-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
+import { OrderLedger } from './order-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
 import { pair, RightsLedger } from './rights-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
@@ -65,6 +66,7 @@ export class Ledger {
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
   readonly leases = new LeaseLedger();
+  readonly order = new OrderLedger();
   readonly rights = new RightsLedger();
   /** Leaves of the live channel that were answered. */
   mentionLeaves = 0;
@@ -73,8 +75,8 @@ export class Ledger {
   readonly #memberships = new Map<string, Membership>();
   /** Entries of lower generations may not be handed out any more. */
   readonly #leftBelow = new Map<string, number>();
-  /** Memberships that a leave was asked for: what was owed through them is not owed any more. */
-  readonly #leaving = new Set<string>();
+  /** The frontier when a leave was first asked for: what was owed through it is not owed any more. */
+  readonly #leaving = new Map<string, number>();
   readonly #intervals = new IntervalLedger();
   readonly #retiring = new Set<LifecycleKey>();
   readonly #retired = new Set<LifecycleKey>();
@@ -83,6 +85,7 @@ export class Ledger {
   /** Store ids of mentions that a leave has taken. */
   readonly #leftMentions = new Set<string>();
   #paused: Hold | undefined;
+  #frontier = 0;
   readonly #acked = new Set<string>();
   readonly #seqOfText = new Map<string, number>();
   /** The frontier when a leave was answered. */
@@ -125,18 +128,21 @@ export class Ledger {
     if (this.#leftBelow.has(key)) this.saw('joined again');
     this.#leaving.delete(key);
     this.#memberships.set(key, { ...m, lost: lost === undefined ? [] : [lost] });
-    this.#judge(this.#intervals.joined(`${key} ${m.generation}`, m.joinCursor));
+    this.order.joined(`${key} ${m.generation}`, this.#frontier);
+    this.#judge(this.#intervals.joined(key, m, this.#frontier));
   }
 
   leaving(member: LifecycleKey, channel: string): void {
-    this.#leaving.add(pair(member, channel));
+    const key = pair(member, channel);
+    if (!this.#leaving.has(key)) this.#leaving.set(key, this.#frontier);
   }
 
   /** The leave was answered; every later membership has this generation or a higher one. */
   left(member: LifecycleKey, channel: string, nextGeneration: number): void {
-    this.#leftBelow.set(pair(member, channel), nextGeneration);
-    this.#leftAt.set(pair(member, channel), Math.max(0, ...this.posts.keys()));
-    this.#memberships.delete(pair(member, channel));
+    const key = pair(member, channel);
+    this.#leftBelow.set(key, nextGeneration);
+    this.#leftAt.set(key, this.#frontier);
+    if (this.#memberships.delete(key)) this.#intervals.ended(key, this.#leaving.get(key) ?? 0);
   }
 
   /** Its name is its alone, and has been from the first post on. */
@@ -217,6 +223,7 @@ export class Ledger {
 
   /** A member is about to say that it will not take the post. */
   refusing(member: LifecycleKey, seq: number): void {
+    this.order.disturbed();
     this.entries.refusing(member, seq);
     this.copies.refusing(`${this.#names.prefix}.dlv.${member}`, seq);
   }
@@ -248,6 +255,7 @@ export class Ledger {
     const { streams, prefix } = this.#names;
     const id = idOf(m);
     if (stream === streams.chat) this.#trimmed.add(m.seq);
+    if (stream === streams.timers) this.timers.removed(m);
     if (stream === streams.dlv) this.copies.removed(m.subject, id);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.entries.entryRemoved(id);
@@ -321,7 +329,8 @@ export class Ledger {
       return broken('nothing without a mention', what);
     return (
       this.#intervals.released(`${key} ${generation}`, post.seq) ??
-      this.rights.released({ ...post, member })
+      this.rights.released({ ...post, member }) ??
+      this.order.released(`${key} ${generation}`, post.seq)
     );
   }
 
@@ -374,6 +383,7 @@ export class Ledger {
     const post = postOf(this.#names.prefix, m);
     for (const text of post.texts) this.#seqOfText.set(text, m.seq);
     this.posts.set(m.seq, post);
+    this.#frontier = m.seq;
   }
 
   #entryFault(m: Stored): Violation | undefined {

@@ -4,12 +4,15 @@ import { Process } from '../host/process.ts';
 import { Calls } from './calls.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, DURABLE, LIVE } from './stage.ts';
+import { broken } from './violation.ts';
 import { WireClient, type WireMessage } from './wire-client.ts';
 import type { World } from './world.ts';
 
 const PULL_MS = 3_000;
 const LIST_EVERY_MS = 8_000;
 const NS_PER_MS = 1_000_000;
+/** No run has so many. */
+const NO_GENERATION = 1_000_000;
 /** None of them confirms or is charged: the copy comes again. */
 const BUSY = ['-NAK', `-NAK {"delay":${500 * NS_PER_MS}}`, '+WPI'];
 
@@ -43,6 +46,10 @@ export class Person implements Inhabitant {
   readonly #wishes = new Map<string, boolean>();
   /** Frontier at which a membership was first asked for, until it is answered. */
   readonly #claims = new Map<string, number>();
+  /** Claims any cursor, and asks to leave memberships that it does not have. */
+  readonly #lies: boolean;
+  /** By channel, the leaves that were not answered: they may end a membership behind any claim. */
+  readonly #leavesInDoubt = new Map<string, number>();
   #process: Process | undefined;
   readonly #wakes = new Set<() => void>();
   #isRetired = false;
@@ -56,6 +63,7 @@ export class Person implements Inhabitant {
     this.#chance = chance;
     this.#refuses = refuses;
     this.#leavesLive = chance.often(0.15) && world.has(`${actor.lifecycle.actor} leaves ${LIVE}`);
+    this.#lies = chance.often(0.25) && world.has(`${actor.lifecycle.actor} lies`);
     this.member = lifecycleKey(actor.lifecycle);
     for (const channel of DURABLE) this.#wishes.set(channel, chance.often(0.7));
   }
@@ -112,7 +120,6 @@ export class Person implements Inhabitant {
 
   /** Makes the membership what is wanted, one request at a time, until it is answered. */
   async #follow(process: Process, calls: Calls, channel: string): Promise<void> {
-    const { ledger } = this.#world;
     let isIn: boolean | undefined;
     this.#open.add(channel);
     while (process.isAlive && !this.#isRetired) {
@@ -123,26 +130,50 @@ export class Person implements Inhabitant {
         continue;
       }
       isIn = undefined;
-      if (wanted) {
-        const joinCursor = this.#claims.get(channel) ?? this.#world.frontier();
-        this.#claims.set(channel, joinCursor);
-        const answer = await calls.call('join', { channel, joinCursor });
-        if (answer.kind === 'yes') {
-          this.#claims.delete(channel);
-          const { generation, joinCursor: cursor, lost } = answer.data;
-          ledger.joined(this.member, channel, { generation, joinCursor: cursor }, lost);
-          isIn = true;
-        }
-      } else {
-        ledger.leaving(this.member, channel);
-        const answer = await calls.call('leave', { channel });
-        if (answer.kind === 'yes') {
-          ledger.left(this.member, channel, this.#world.nextGeneration());
-          isIn = false;
-        }
-      }
-      if (isIn === undefined) await sleep(200 + this.#chance.next() * 300);
+      if (await (wanted ? this.#join(calls, channel) : this.#leave(calls, channel))) isIn = wanted;
+      else await sleep(200 + this.#chance.next() * 300);
     }
+  }
+
+  async #join(calls: Calls, channel: string): Promise<boolean> {
+    const { ledger } = this.#world;
+    const frontier = this.#world.frontier();
+    const claim = this.#lies
+      ? this.#chance.pick([0, this.#chance.below(frontier + 1), frontier + 1_000])
+      : (this.#claims.get(channel) ?? frontier);
+    this.#claims.set(channel, claim);
+    const answer = await calls.call('join', { channel, joinCursor: claim });
+    if (answer.kind !== 'yes') return false;
+    this.#claims.delete(channel);
+    const { generation, joinCursor, lost } = answer.data;
+    ledger.joined(this.member, channel, { generation, joinCursor }, lost);
+    if (this.#lies) {
+      ledger.saw('false claim');
+      // Whatever it is answered, the membership stands.
+      void calls.call('leave', {
+        channel,
+        generation: generation > 1 ? generation - 1 : NO_GENERATION,
+      });
+    } else if (!this.#leavesInDoubt.get(channel) && joinCursor > claim && lost?.from !== claim + 1)
+      this.#world.broke(
+        broken(
+          'a true claim holds',
+          `${claim} became ${joinCursor} on ${channel} for ${this.member}`,
+        ),
+      );
+    return true;
+  }
+
+  async #leave(calls: Calls, channel: string): Promise<boolean> {
+    const { ledger } = this.#world;
+    const inDoubt = this.#leavesInDoubt.get(channel) ?? 0;
+    this.#leavesInDoubt.set(channel, inDoubt + 1);
+    this.#claims.delete(channel);
+    ledger.leaving(this.member, channel);
+    if ((await calls.call('leave', { channel })).kind !== 'yes') return false;
+    this.#leavesInDoubt.set(channel, inDoubt);
+    ledger.left(this.member, channel, this.#world.nextGeneration());
+    return true;
   }
 
   /** No membership ends there, but the mentions that wait go. */

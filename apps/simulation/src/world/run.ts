@@ -2,7 +2,7 @@ import { planFaults } from './faults.ts';
 import { Seat } from './seat.ts';
 import type { Violation } from './violation.ts';
 import { Workload } from './workload.ts';
-import { EPOCH_MS, World, type WorldOptions } from './world.ts';
+import { World, type WorldOptions } from './world.ts';
 
 /** Faults and changes happen for so long; then everything has to come right. */
 const RESTLESS_MS = 55_000;
@@ -53,7 +53,8 @@ export async function play(o: RunOptions): Promise<RunResult> {
       ['every request is answered', workload.unsettled()],
       ['what is owed arrives', ledger.missing()],
       ['what is confirmed goes', world.leftovers(workload.people.map((p) => p.member))],
-      ['every timer fires', ledger.timers.missing(EPOCH_MS + agenda.nowMs)],
+      ['every timer fires', ledger.timers.missing()],
+      ['what is answered is disarmed', ledger.timers.leftovers()],
     ] as const;
     const [law, left] = open.find(([, list]) => list.length > 0) ?? [];
     if (law === undefined || left === undefined) break;

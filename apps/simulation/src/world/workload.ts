@@ -251,7 +251,9 @@ export class Workload {
     this.#busy.add(old);
     this.#retired.add(person.member);
     ledger.retiring(person.member);
-    const revision = this.#world.grant(old, { retiredAt: Date.now() });
+    // `cotal` empties the rights as well; a host need not.
+    const rights = chance.often(0.5) ? { allowSubscribe: [], issuedAllowSubscribe: [] } : {};
+    const revision = this.#world.grant(old, { ...rights, retiredAt: Date.now() });
     const { jetstream } = this.#world.account('space');
     const dlv = jetstream.streams.get(names.streams.dlv);
     if (dlv !== undefined) jetstream.removeConsumer(dlv, handOverDurable(old.lifecycle));
