@@ -61,6 +61,8 @@ export class Stream {
   /** The configuration as JSON: every look at the stream tells it. */
   configText = '';
   readonly created: Stamp;
+  /** It takes nothing, as when the broker's disk has no room. */
+  isFull = false;
   readonly shelf: Shelf;
   readonly batches = new Batches();
   readonly #clock: BrokerClock;
@@ -194,6 +196,7 @@ export class Stream {
   }
 
   #limitFault(m: Message): ApiError | undefined {
+    if (this.isFull) return ERROR.bytesFull;
     const c = this.config;
     const { subject, headers, body } = m;
     const size = (headers?.length ?? 0) + body.length;

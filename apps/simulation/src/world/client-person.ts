@@ -18,6 +18,8 @@ export class ClientPerson implements Inhabitant {
   readonly #open = new Set<string>();
   #wake: () => void = () => {};
   #process: Process | undefined;
+  /** Of that process, until it ends or closes. */
+  #client: Member | undefined;
   #isRetired = false;
 
   constructor(world: World, actor: Actor, refuses: (seq: number) => boolean) {
@@ -40,11 +42,24 @@ export class ClientPerson implements Inhabitant {
     const process = new Process(`${this.#actor.lifecycle.actor}*`);
     this.#process = process;
     for (const channel of DURABLE) this.#open.add(channel);
-    this.#world.within(process, () => this.#live());
+    this.#world.within(process, () => this.#live(process));
   }
 
   crash(): void {
-    this.#process?.kill();
+    const [process, member] = [this.#process, this.#client];
+    if (process === undefined) return;
+    this.#client = undefined;
+    if (member === undefined || this.#isRetired || this.#chance.often(0.6)) {
+      process.kill();
+      return;
+    }
+    // In order, for a change. The next process may begin before this one has said good-bye.
+    this.#process = undefined;
+    this.#world.within(process, async () => {
+      await member.close();
+      this.#world.ledger.saw('member closed');
+      process.kill();
+    });
   }
 
   turn(channel: string): void {
@@ -60,9 +75,9 @@ export class ClientPerson implements Inhabitant {
     this.crash();
   }
 
-  async #live(): Promise<void> {
+  async #live(process: Process): Promise<void> {
     const { lifecycle, creds } = this.#actor;
-    for (;;) {
+    while (this.#process === process) {
       try {
         const member = await Member.open({
           space: SPACE,
@@ -76,6 +91,7 @@ export class ClientPerson implements Inhabitant {
             credentials: () => creds,
           },
         });
+        this.#client = member;
         void this.#follow(member);
         await this.#receive(member);
       } catch {
@@ -87,7 +103,7 @@ export class ClientPerson implements Inhabitant {
   async #follow(member: Member): Promise<void> {
     const { ledger } = this.#world;
     const isIn = new Map<string, boolean>();
-    for (;;) {
+    while (this.#client === member) {
       const channel = DURABLE.find((c) => isIn.get(c) !== this.#wishes.has(c));
       if (channel === undefined) {
         this.#open.clear();
@@ -117,7 +133,7 @@ export class ClientPerson implements Inhabitant {
   }
 
   async #receive(member: Member): Promise<void> {
-    for (;;) {
+    while (this.#client === member) {
       const { items: all, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
       const refused = all.filter((item) => item.kind === 'durable' && this.#refuses(item.seq ?? 0));
       const items = all.filter((item) => !refused.includes(item));

@@ -1,4 +1,4 @@
-import { handOverDurable, parseMemberSubject } from '@plane3/protocol';
+import { bucketStream, handOverDurable, parseMemberSubject } from '@plane3/protocol';
 import { epochNs } from '../broker/clock.ts';
 import { Shelf } from '../broker/shelf.ts';
 import { Filter } from '../broker/subjects.ts';
@@ -196,6 +196,25 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     account.losesOneIn = 1 + chance.below(6);
     world.later(chance.next() * 5_000, () => {
       account.losesOneIn = 0;
+    });
+  },
+  'store full': (world, chance) => {
+    const { streams, buckets } = world.names;
+    const [account, name] = chance.pick([
+      ['vault', streams.inbox],
+      ['vault', streams.inbox],
+      ['vault', streams.dead],
+      ['vault', bucketStream(buckets.state)],
+      ['vault', bucketStream(buckets.members)],
+      ['vault', bucketStream(buckets.lease)],
+      ['space', streams.dlv],
+      ['space', streams.timers],
+    ] as const);
+    const stream = world.account(account).jetstream.streams.get(name)?.stream;
+    if (stream === undefined) return;
+    stream.isFull = true;
+    world.later(chance.next() * 8_000, () => {
+      stream.isFull = false;
     });
   },
   'replica lags': (world, chance) => {

@@ -105,7 +105,7 @@ export class Ledger {
     this.#names = o.names;
     this.copies = new CopyLedger({
       windowEntries: o.windowEntries,
-      isAcked: (id) => this.#isAcked(id),
+      isAcked: (id) => this.isAcked(id),
     });
     this.#onViolation = o.onViolation;
     this.timers = new TimerLedger(o.names.prefix);
@@ -269,7 +269,7 @@ export class Ledger {
 
   #isOwed(id: string, channel: string): boolean {
     const entry = parseEntryId(id);
-    if (entry === undefined || this.#isAcked(id) || this.#retiring.has(entry.member)) return false;
+    if (entry === undefined || this.isAcked(id) || this.#retiring.has(entry.member)) return false;
     if (channel === LIVE) return this.#mentionable.has(entry.member);
     const key = pair(entry.member, channel);
     return this.#memberships.get(key)?.generation === entry.generation && !this.#leaving.has(key);
@@ -370,7 +370,7 @@ export class Ledger {
     );
   }
 
-  #isAcked(id: string): boolean {
+  isAcked(id: string): boolean {
     const entry = parseEntryId(id);
     return entry !== undefined && this.#acked.has(`${entry.seq} ${entry.member}`);
   }

@@ -21,7 +21,7 @@ export interface Inhabitant {
   readonly member: LifecycleKey;
   readonly process: Process | undefined;
   start(): void;
-  /** As SIGKILL. */
+  /** As SIGKILL; our client is sometimes closed in order instead. */
   crash(): void;
   /** Changes its mind about a channel. */
   turn(channel: string): void;

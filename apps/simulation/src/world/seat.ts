@@ -2,19 +2,9 @@ import { createLogger, resolveSettings, startDelivery } from '@plane3/deliveryd'
 import { isPlane3Error } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import { SPACE, VIEW_FRESHNESS_MS, WINDOW_ENTRIES } from './stage.ts';
+import { SPACE } from './stage.ts';
 import type { World } from './world.ts';
 
-const SETTINGS = {
-  space: SPACE,
-  ackWaitMs: 3_000,
-  attemptsMax: 2,
-  detachGraceMs: 1_000,
-  windowEntries: WINDOW_ENTRIES,
-  viewFreshnessMs: VIEW_FRESHNESS_MS,
-  standbyMs: 1_000,
-  brokerGoneMs: 15_000,
-};
 const RESTART_MS = 400;
 const DRAIN_MS = 1_500;
 /** Whoever was refused the lease looks again after this. */
@@ -70,8 +60,8 @@ export class Seat {
 
   async #run(process: Process): Promise<void> {
     const world = this.#world;
-    const { stage, logLevel, memberEntriesMax } = world;
-    const flags = { ...SETTINGS, root: stage.root, logLevel, memberEntriesMax, ...this.#shards() };
+    const { stage, logLevel, settings } = world;
+    const flags = { ...settings, root: stage.root, logLevel, ...this.#shards() };
     const write = (line: string): void => world.logged(process, line);
     const stopRequested = new Promise<Stop>((ok) => {
       this.#stop = ok;

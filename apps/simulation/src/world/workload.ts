@@ -17,6 +17,7 @@ import { ClientPerson } from './client-person.ts';
 import { Operator } from './operator.ts';
 import { type Inhabitant, Person } from './person.ts';
 import { BAD } from './post.ts';
+import { askForReceipts } from './receipts.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, CHANNELS, DURABLE, LIVE } from './stage.ts';
 import { askForTimers } from './timers.ts';
@@ -67,6 +68,8 @@ export class Workload {
       this.#run('classes', (c) =>
         changeClasses(this.#world, c, { isOver: () => this.#isOver, open: this.#changing }),
       );
+    if (this.#chance.often(0.25))
+      this.#run('receipts', (c) => askForReceipts(this.#world, c.pick(stage.posters), c));
     this.#operate(actors);
   }
 

@@ -1,3 +1,4 @@
+import type { SettingsInput } from '@plane3/deliveryd';
 import {
   bucketStream,
   bucketSubject,
@@ -22,6 +23,7 @@ import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
 import { Ear } from './ear.ts';
 import { Ledger } from './ledger.ts';
+import { settingsOf } from './settings.ts';
 import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } from './stage.ts';
 import type { Violation } from './violation.ts';
 
@@ -52,8 +54,8 @@ export class World {
   readonly logLevel: 'debug' | 'warn';
   /** All parts of this run that could be left out. */
   readonly parts: string[] = [];
-  /** In some runs a member that is away soon has more than it may have. */
-  readonly memberEntriesMax: number;
+  /** Those of the daemons that differ between runs. */
+  readonly settings: SettingsInput;
   /** Of the space. */
   readonly shards: number;
   /** The broker plays three: streams have replicas, of which one may lag. */
@@ -93,7 +95,7 @@ export class World {
     this.#ear = new Ear(this.names, this.ledger);
     this.#seesOthers = this.chanceOf('hosts').often(0.6);
     this.shards = this.chanceOf('shards').often(0.3) ? 2 : 1;
-    this.memberEntriesMax = this.chanceOf('limits').often(0.15) ? 12 : 10_000;
+    this.settings = settingsOf(this.chanceOf('limits'));
     this.isClustered = this.chanceOf('cluster').often(0.3);
     const queues = this.chanceOf('queues');
     this.broker = new Broker({
