@@ -194,6 +194,9 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
     case 'taken-back':
       takenBack(s, e.storeSeqs);
       return;
+    case 'aged':
+      aged(s, e.storeSeqs, e.nowMs);
+      return;
     case 'rejudge':
       rejudge(s, judge, out);
       return;
@@ -290,6 +293,14 @@ function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
     if (h.state === 'handed-over' && nowMs - h.sinceMs >= s.limits.copyAgeMs)
       old.push(h.facts.storeSeq);
   if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
+}
+
+function aged(s: MemberState, storeSeqs: readonly number[], nowMs: number): void {
+  for (const storeSeq of storeSeqs) {
+    const h = s.held.get(storeSeq);
+    if (h?.state === 'handed-over')
+      s.held.set(storeSeq, { ...h, sinceMs: Math.min(h.sinceMs, nowMs - s.limits.copyAgeMs) });
+  }
 }
 
 // --- hand-over

@@ -279,6 +279,8 @@ export type Event =
   | { readonly kind: 'resume' }
   /** These copies are proved gone from the hand-over stream. */
   | { readonly kind: 'taken-back'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
+  /** Their renewal has failed: they may be gone, so they count as old. */
+  | { readonly kind: 'aged'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
   /** Rights or memberships changed. */
   | { readonly kind: 'rejudge'; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number };

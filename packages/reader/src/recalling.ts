@@ -138,14 +138,17 @@ export class Recaller {
     targets = targets.filter((h) => desk.state.byCopy.has(h.copySeq));
     const gone = await this.#removeEach(targets, deadlineMs);
     if (term.ended) return unknown('the term has ended');
-    if (gone.kind !== 'done') return late(gone.kind === 'unknown' ? gone.cause : gone.reason);
     const nowMs = term.nowMs();
+    const storeSeqs = targets.map((h) => h.facts.storeSeq);
+    if (gone.kind !== 'done') {
+      if (cause === 'expired') term.tell(desk, { kind: 'aged', storeSeqs, nowMs });
+      return late(gone.kind === 'unknown' ? gone.cause : gone.reason);
+    }
     for (const { copySeq, facts, handOver } of targets) {
       const storedNs = times.get(copySeq);
       if (storedNs !== undefined)
         this.#late.remember(copySeq, { facts, storedNs, handOver }, nowMs);
     }
-    const storeSeqs = targets.map((h) => h.facts.storeSeq);
     term.tell(desk, { kind: 'taken-back', storeSeqs, nowMs });
     add(term.counters.takenBack, cause, targets.length);
     desk.recallOwed = false;
