@@ -126,6 +126,7 @@ export class Recaller {
       return done(0);
     }
     const times = await this.#times(targets, deadlineMs);
+    if (term.ended) return unknown('the term has ended'); // a successor may have adopted them
     // An ack that came meanwhile, or waited for just that, counts before its copy is gone.
     for (const { copySeq, storedNs } of targets)
       if (storedNs === undefined && times.has(copySeq))

@@ -83,6 +83,37 @@ describe('hand-over on the broker', () => {
     );
     expect(must(await handOver.list())).toHaveLength(2);
   });
+
+  test('a copy that waits for its turn is not sent once the port is closed', async () => {
+    const s = await fresh();
+    s.publisher.inTurns();
+    const handOver = s.handOver();
+    const bob = memberKey('bob');
+    const answers = [await s.put(bob), await s.put(bob)].map(
+      (entry) =>
+        new Promise((ok) =>
+          handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed: () => true }, ok),
+        ),
+    );
+    await handOver.close();
+    expect(await Promise.all(answers)).toMatchObject([{ kind: 'done' }, { kind: 'unknown' }]);
+    expect(must(await s.handOver().list())).toHaveLength(1);
+  });
+
+  test('a removal that waits behind others is not sent once the port is closed', async () => {
+    const s = await fresh();
+    const handOver = s.handOver();
+    const entry = await s.put(memberKey('bob'));
+    await new Promise((ok) =>
+      handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed: () => true }, ok),
+    );
+    const copySeq = must(await handOver.list())[0]?.copySeq ?? 0;
+    const ahead = Array.from({ length: 1_024 }, (_, n) => handOver.removeCopy(copySeq + 1 + n));
+    const last = handOver.removeCopy(copySeq);
+    await handOver.close();
+    await Promise.all([...ahead, last]);
+    expect(must(await s.handOver().list())).toHaveLength(1);
+  });
 });
 
 describe('failures of entries on the broker', () => {

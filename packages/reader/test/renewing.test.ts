@@ -21,7 +21,7 @@ beforeEach(async () => {
   posts.push(w.post(bob).entryId);
   await w.time.settle();
   const floorOf = w.handOver.floorOf.bind(w.handOver);
-  w.handOver.floorOf = async (member) => {
+  w.handOver.floorOf = async () => {
     w.handOver.floorOf = floorOf;
     const seen = { floor: 0, givenThrough: 0, unanswered: 0, waitingPulls: 0 };
     return { kind: 'done', value: seen };
@@ -35,6 +35,14 @@ test('a young copy that went with an old one comes again soon, though its remova
   // Bob pulls and finds nothing: from now on his durable stands behind both.
   await w.time.advance(10 * SWEEP_MS);
   w.handOver.fault = () => undefined;
+  await w.time.advance(5 * SWEEP_MS);
+  expect(ids()).toEqual(posts);
+});
+
+test('a holder in doubt begins no removal: its successor may have adopted the copies', async () => {
+  w.handOver.fault = (call) => (call === 'readCopy' ? 'before' : undefined);
+  await w.time.advance(2 * SWEEP_MS);
+  await w.reader.stop({ retract: false });
   await w.time.advance(5 * SWEEP_MS);
   expect(ids()).toEqual(posts);
 });

@@ -93,6 +93,8 @@ export class NatsHandOver implements HandOver {
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
   #fence = 0;
   #ttl: string | undefined;
+  /** The publisher and the link outlive a term: what still waits here is not sent after its end. */
+  #closed = false;
 
   constructor(o: NatsHandOverOptions) {
     this.#o = o;
@@ -103,7 +105,7 @@ export class NatsHandOver implements HandOver {
     this.#lane = o.publisher.lane<Open>({
       stored: ({ onAnswer }, _stream, copySeq, duplicate) => onAnswer(done({ copySeq, duplicate })),
       notStored: (open, why) => this.#notStored(open, why),
-      isWanted: ({ copy }) => copy.isAllowed(copy.entry),
+      isWanted: ({ copy }) => !this.#closed && copy.isAllowed(copy.entry),
     });
     const fenceSubject = handOverFenceSubject(o.names.prefix, o.shard ?? 0);
     this.#posts = new PostHeaders(({ entry, signature }) => [
@@ -122,6 +124,7 @@ export class NatsHandOver implements HandOver {
   }
 
   async open(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
+    this.#closed = false;
     const info = await this.#api.streamInfo(this.#stream);
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
@@ -140,6 +143,7 @@ export class NatsHandOver implements HandOver {
   }
 
   async close(): Promise<void> {
+    this.#closed = true;
     this.#tap.close();
   }
 
@@ -214,8 +218,12 @@ export class NatsHandOver implements HandOver {
     return done(o.value === undefined ? undefined : this.#copyOfStored(o.value));
   }
 
-  async removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
-    return inOurWords(await this.#removals.run(() => this.#api.deleteSeq(this.#stream, copySeq)));
+  removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
+    return this.#removals.run(async () =>
+      this.#closed
+        ? unknown('closed')
+        : inOurWords(await this.#api.deleteSeq(this.#stream, copySeq)),
+    );
   }
 
   async nextCopy(
