@@ -11,6 +11,7 @@ import {
   wantRead,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
+import { copyTtlMs } from './settings.ts';
 import { factsOf, fits, hold, issue, leave, takenBack } from './window.ts';
 
 /**
@@ -288,10 +289,12 @@ function tick(s: MemberState, nowMs: number, out: Decision[]): void {
 /** Not while a retraction is under way: in an outage one more would wait behind it with each sweep. */
 function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
   if (s.holds > 0) return;
+  // Within the grace pulled ones stay, and are not asked for again once the stream has let them go.
+  const ageMsMax = s.attachment === 'attached' ? Number.POSITIVE_INFINITY : copyTtlMs(s.limits);
+  const isOld = (ageMs: number): boolean => ageMs >= s.limits.copyAgeMs && ageMs <= ageMsMax;
   const old: number[] = [];
   for (const h of s.held.values())
-    if (h.state === 'handed-over' && nowMs - h.sinceMs >= s.limits.copyAgeMs)
-      old.push(h.facts.storeSeq);
+    if (h.state === 'handed-over' && isOld(nowMs - h.sinceMs)) old.push(h.facts.storeSeq);
   if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
 }
 

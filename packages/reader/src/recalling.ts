@@ -13,6 +13,8 @@ import { isDirectCopy } from './direct/tokens.ts';
 import type { EntryFacts, HandedOver } from './model.ts';
 import type { Strays } from './strays.ts';
 
+const ALL_PULLED = Number.POSITIVE_INFINITY;
+
 export type TakenBackCause =
   | 'not-allowed'
   | 'expired'
@@ -66,33 +68,31 @@ export class Recaller {
   /**
    * Takes back copies that are old, for new ones. These come to lie behind all others, so where the member
    * has not pulled an old one, all that it has not pulled go with it: it gets them in their order. What it
-   * has pulled and is not old stays.
+   * has pulled stays if it is not old, or until the end of its grace: it may be at work on it.
    */
   renew(desk: Desk, storeSeqs: readonly number[]): Promise<Outcome<number, never>> {
     const old = new Set(storeSeqs);
     return this.#inTurn(desk, async () => {
-      const givenThrough = await this.#givenThrough(desk, old);
+      const { state } = desk;
+      const isThere = state.attachment === 'attached';
+      const areAllDue = isThere && state.openEntries === old.size;
+      const givenThrough = areAllDue ? ALL_PULLED : await this.#givenThrough(desk);
       const isUnpulled = (storeSeq: number): boolean => {
-        const h = desk.state.held.get(storeSeq);
+        const h = state.held.get(storeSeq);
         return h?.state === 'handed-over' && h.copySeq > givenThrough;
       };
       const takesOthers = storeSeqs.some(isUnpulled);
       const select = ({ storeSeq }: EntryFacts): boolean =>
-        old.has(storeSeq) || (takesOthers && isUnpulled(storeSeq));
+        (isThere && old.has(storeSeq)) || (takesOthers && isUnpulled(storeSeq));
       return this.#run(desk, select, 'expired', this.#term.settings.retractWaitMs);
     });
   }
 
-  /** The last copy that the member has pulled. All count as pulled where it is of no matter, or unknown. */
-  async #givenThrough(desk: Desk, old: ReadonlySet<number>): Promise<number> {
-    const isAsked =
-      desk.state.issuing > 0 || handedOver(desk).some((h) => !old.has(h.facts.storeSeq));
-    const isStored = handedOver(desk).some((h) => !isDirectCopy(h.copySeq));
-    const seen =
-      isAsked && isStored ? await this.#term.ports.handOver.floorOf(desk.member) : undefined;
-    return (
-      (seen?.kind === 'done' ? seen.value?.givenThrough : undefined) ?? Number.POSITIVE_INFINITY
-    );
+  /** The last copy that the member has pulled. Direct ones count as pulled, and all where nobody can say. */
+  async #givenThrough(desk: Desk): Promise<number> {
+    if (handedOver(desk).every((h) => isDirectCopy(h.copySeq))) return ALL_PULLED;
+    const seen = await this.#term.ports.handOver.floorOf(desk.member);
+    return (seen.kind === 'done' ? seen.value?.givenThrough : undefined) ?? ALL_PULLED;
   }
 
   #inTurn(desk: Desk, run: () => Promise<Outcome<number, never>>): Promise<Outcome<number, never>> {

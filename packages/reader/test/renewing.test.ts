@@ -1,4 +1,5 @@
-import { beforeEach, expect, test } from 'vitest';
+import { done } from '@plane3/protocol';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
 const SWEEP_MS = 1_000;
@@ -45,4 +46,17 @@ test('a holder in doubt begins no removal: its successor may have adopted the co
   await w.reader.stop({ retract: false });
   await w.time.advance(5 * SWEEP_MS);
   expect(ids()).toEqual(posts);
+});
+
+test.each([
+  ['has pulled stay: it may be at work on them', Number.MAX_SAFE_INTEGER, 2],
+  ['has not pulled are taken back together', 0, 0],
+])('within the grace, old copies that a member %s', async (_, givenThrough, left) => {
+  const seen = { floor: 0, givenThrough, unanswered: 0, waitingPulls: 0 };
+  const floorOf = vi.fn(async () => done(seen));
+  w.handOver.floorOf = floorOf;
+  w.attachments.tell({ kind: 'absent', member: bob });
+  await w.time.advance(30 * SWEEP_MS);
+  expect(ids()).toHaveLength(left);
+  expect(floorOf.mock.calls.length).toBeLessThan(5);
 });
