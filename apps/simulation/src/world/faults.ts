@@ -267,7 +267,7 @@ export function planFaults(world: World, untilMs: number): void {
     const own = world.chanceOf(part);
     const strike = (line?: Line): void => {
       world.mark(kind);
-      world.ledger.order.disturbed();
+      world.ledger.isDisturbed = true;
       FAULTS[kind]?.(world, own, targetOf(world, own, line));
     };
     const lieInWait = (): void =>

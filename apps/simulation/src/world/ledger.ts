@@ -66,10 +66,12 @@ export class Ledger {
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
   readonly leases = new LeaseLedger();
-  readonly order = new OrderLedger();
   readonly rights = new RightsLedger();
   /** Leaves of the live channel that were answered. */
   mentionLeaves = 0;
+  /** There was a fault, a refusal, or a release by an operator. Order and exact counts are promised until then. */
+  isDisturbed = false;
+  readonly #order = new OrderLedger();
   readonly #names: SpaceNames;
   readonly #onViolation: (v: Violation) => void;
   readonly #memberships = new Map<string, Membership>();
@@ -128,7 +130,7 @@ export class Ledger {
     if (this.#leftBelow.has(key)) this.saw('joined again');
     this.#leaving.delete(key);
     this.#memberships.set(key, { ...m, lost: lost === undefined ? [] : [lost] });
-    this.order.joined(`${key} ${m.generation}`, this.#frontier);
+    this.#order.joined(`${key} ${m.generation}`, this.#frontier);
     this.#judge(this.#intervals.joined(key, m, this.#frontier));
   }
 
@@ -223,7 +225,7 @@ export class Ledger {
 
   /** A member is about to say that it will not take the post. */
   refusing(member: LifecycleKey, seq: number): void {
-    this.order.disturbed();
+    this.isDisturbed = true;
     this.entries.refusing(member, seq);
     this.copies.refusing(`${this.#names.prefix}.dlv.${member}`, seq);
   }
@@ -330,7 +332,7 @@ export class Ledger {
     return (
       this.#intervals.released(`${key} ${generation}`, post.seq) ??
       this.rights.released({ ...post, member }) ??
-      this.order.released(`${key} ${generation}`, post.seq)
+      (this.isDisturbed ? undefined : this.#order.released(`${key} ${generation}`, post.seq))
     );
   }
 

@@ -96,7 +96,7 @@ export class Operator {
       if (entries.length === 0) continue;
       const { entry, channel, seq } = chance.pick(entries);
       await this.#calls.call('explain', { member, channel, seq });
-      this.#world.ledger.order.disturbed();
+      this.#world.ledger.isDisturbed = true;
       const released = await this.#calls.call('release', { entry });
       if (released.kind === 'yes') this.#world.ledger.saw(`release: ${released.data.result}`);
     }

@@ -6,25 +6,17 @@ interface Sequence {
   readonly released: number[];
 }
 
-/**
- * Posts of a channel first come within a member's reach in their order. What is tried again comes later,
- * so this is held only up to the first thing of a run that may cause a retry.
- */
+/** Posts of a channel first come within a member's reach in their order, as long as nothing is tried again. */
 export class OrderLedger {
-  /** By member, channel and generation; `undefined`: no more is promised. */
-  #sequences: Map<string, Sequence> | undefined = new Map();
-
-  /** A fault, a refusal, or an operator who has one entry handed over. */
-  disturbed(): void {
-    this.#sequences = undefined;
-  }
+  /** By member, channel and generation. */
+  readonly #sequences = new Map<string, Sequence>();
 
   joined(membership: string, frontier: number): void {
-    this.#sequences?.set(membership, { from: frontier, released: [] });
+    this.#sequences.set(membership, { from: frontier, released: [] });
   }
 
   released(membership: string, seq: number): Violation | undefined {
-    const s = this.#sequences?.get(membership);
+    const s = this.#sequences.get(membership);
     if (s === undefined || seq <= s.from || s.released.includes(seq)) return undefined;
     const last = s.released.at(-1) ?? 0;
     s.released.push(seq);

@@ -10,8 +10,13 @@ import type { World } from './world.ts';
 const ASK_EVERY_MS = 4_000;
 /** Of its last so many posts. */
 const RECENT = 6;
+/** Until the daemon has heard of a copy that the broker has stored. */
+const HEARD_MS = 5;
 
-/** A sender asks what became of its posts. It is told no more than is true, and never that nobody was owed one. */
+/**
+ * A sender asks what became of its posts. It is told of no confirmation that was not given, unless the store
+ * lost its end and copies were made twice; and of all copies, unless a fault has cost their count.
+ */
 export async function askForReceipts(world: World, actor: Actor, chance: Chance): Promise<void> {
   const { names, network, ledger } = world;
   const { lifecycle, jwt, userKey } = actor;
@@ -25,14 +30,16 @@ export async function askForReceipts(world: World, actor: Actor, chance: Chance)
     const copies = () =>
       [...ledger.entries.stored().keys()].filter((id) => parseEntryId(id)?.seq === seq);
     const before = copies().length;
+    await sleep(HEARD_MS);
     const answer = await calls.call('receipt', { channel, seq });
     if (answer.kind !== 'yes') continue;
     ledger.saw('receipt told');
     const { stored, confirmed } = answer.data;
     const acked = copies().filter((id) => ledger.isAcked(id)).length;
     // Each shard counts its own members.
-    const isNobody = stored === 0 && before > 0 && world.shards === 1;
-    if (confirmed > acked || isNobody)
+    const isShort = stored < before && world.shards === 1 && !ledger.isDisturbed;
+    const isOver = confirmed > acked && !ledger.sometimes.has('inbox lost its tail');
+    if (isShort || isOver)
       world.broke(
         broken('a receipt is true', `${seq}: ${confirmed} of ${stored}, not ${acked} of ${before}`),
       );
