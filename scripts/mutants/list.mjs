@@ -45,7 +45,7 @@ export const MUTANTS = [
   ...of('reader', 'machine.ts', [
     ['no second look when rights change', "judge(h.facts).kind !== 'allow'", 'false'],
     ['order is lost behind a doubt', 'if (s.blocked.has(channel)) {', 'if (false) {'],
-    ['copies never get old', 'nowMs - h.sinceMs >= s.limits.copyAgeMs', 'false'],
+    ['copies never get old', 'ageMs >= s.limits.copyAgeMs', 'false'],
   ]),
   ...of('reader', 'issuing.ts', [
     ['a repeat is not judged', 'isAllowed: this.#isAllowed', 'isAllowed: () => true'],
