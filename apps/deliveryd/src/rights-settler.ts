@@ -14,6 +14,11 @@ const RETRY_MS = 1_000;
  * within reach of its member.
  */
 const OPEN_MAX = 64;
+/**
+ * After a retirement. A copy whose connection broke may land behind the clean-up, and nobody reads that
+ * member's store any more. One that is later still goes with the next start.
+ */
+const SECOND_LOOK_MS = 30_000;
 
 export interface SettlerParts {
   readonly rights: RightsDirectory;
@@ -37,6 +42,7 @@ export class RightsSettler {
   /** Work under way per member; the next change of that member waits for it. */
   readonly #open = new Map<LifecycleKey, Promise<void>>();
   readonly #window = new OpenWindow(OPEN_MAX);
+  readonly #secondLooks = new Map<LifecycleKey, NodeJS.Timeout>();
   #off: () => void = () => {};
   #stopped = false;
 
@@ -65,6 +71,7 @@ export class RightsSettler {
   stop(): void {
     this.#stopped = true;
     this.#off();
+    for (const timer of this.#secondLooks.values()) clearTimeout(timer);
   }
 
   /** The view reached the revision and everything that changes up to it caused is done. */
@@ -77,11 +84,24 @@ export class RightsSettler {
   }
 
   #changed(member: LifecycleKey): void {
-    if (!this.#p.serves(member)) return;
+    if (this.#p.serves(member)) void this.#settle(member).then(() => this.#planSecondLook(member));
+  }
+
+  #planSecondLook(member: LifecycleKey): void {
+    if (this.#stopped || this.#p.rights.rowOf(member)?.retiredAt === undefined) return;
+    clearTimeout(this.#secondLooks.get(member));
+    const look = (): void => {
+      this.#secondLooks.delete(member);
+      void this.#settle(member);
+    };
+    this.#secondLooks.set(member, setTimeout(look, SECOND_LOOK_MS).unref());
+  }
+
+  #settle(member: LifecycleKey): Promise<void> {
     const before = this.#open.get(member) ?? Promise.resolve();
     const work = before.then(() => this.#apply(member));
     this.#open.set(member, work);
-    void work.then(() => {
+    return work.then(() => {
       if (this.#open.get(member) === work) this.#open.delete(member);
     });
   }

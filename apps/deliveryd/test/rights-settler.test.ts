@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { done, type LifecycleKey } from '@plane3/protocol';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
@@ -114,4 +114,39 @@ test('what waits for a member that is retired goes before its memberships end, a
   expect(await settler.settled(1, 10_000)).toBe(true);
   expect(read).toBe(2_001);
   expect(told).toMatchObject([{ event: 'member.disposed', disposed: 2_001 }]);
+});
+
+test('a copy that lands behind a retirement, from a connection that broke, goes with one second look', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const mia: LifecycleKey = `local.mia.${'u'.repeat(26)}`;
+  const row = { retiredAt: 1 };
+  let waiting = 1;
+  const parts = {
+    rights: {
+      view: { entries: () => [[mia, { value: row }]], onChange: () => () => {} },
+      rowOf: () => row,
+    },
+    reader: { rightsChanged: async () => {} },
+    letters: {
+      dispose: async () => {
+        const count = waiting;
+        waiting = 0;
+        return done(count);
+      },
+    },
+    registry: { retire: async () => ({ ok: true, data: { disposed: 0 } }) },
+    fanOut: { settle: async () => done(undefined) },
+    gaps: { forget: async () => done(undefined) },
+    entries: { members: async () => done(new Map([[mia, 1]])) },
+    serves: () => true,
+    log: { info: () => {} },
+  };
+  await new RightsSettler(parts as unknown as SettlerParts).start(0);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(waiting).toBe(0);
+  waiting = 1;
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(waiting).toBe(0);
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -247,10 +247,10 @@ export class Workload {
     const { ledger, stage, names } = this.#world;
     const operator = new Operator(this.#world, 'retirement');
     await sleep(chance.between(8_000, 40_000));
-    const person = this.people[0];
-    const actors = stage.agents[0];
-    if (person === undefined || actors === undefined || this.#isOver) return;
-    const [old, next] = actors;
+    const [old, next] = stage.agents[0] as readonly [Actor, Actor];
+    // A shrunk run may be without it.
+    const person = this.people.find((p) => p.member === lifecycleKey(old.lifecycle));
+    if (person === undefined || this.#isOver) return;
     this.#busy.add(old);
     this.#retired.add(person.member);
     ledger.retiring(person.member);
