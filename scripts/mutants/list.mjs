@@ -42,6 +42,9 @@ export const MUTANTS = [
   ...of('reader', 'answers.ts', [
     ['an ack of another copy confirms', 'storedNs !== said.storedNs', 'false'],
   ]),
+  ...of('reader', 'recalling.ts', [
+    ['an old copy is renewed alone, behind younger ones', 'storeSeqs.some(isUnpulled)', 'false'],
+  ]),
   ...of('reader', 'machine.ts', [
     ['no second look when rights change', "judge(h.facts).kind !== 'allow'", 'false'],
     ['order is lost behind a doubt', 'if (s.blocked.has(channel)) {', 'if (false) {'],
