@@ -196,7 +196,7 @@ export class DeadLetterBook {
       const failed = answers.find((o) => o.kind !== 'done');
       if (failed !== undefined) return failed;
       count += left.length;
-      seq = Math.max(...page.map((m) => m.seq)) + 1;
+      seq = rest.value.nextSeq;
     }
   }
 

@@ -1,4 +1,5 @@
 import { copyMessageId, done, entryId, HEADER, refused } from '@plane3/protocol';
+import type { HandOver, StoredEntry } from '@plane3/reader';
 import {
   chargeStoreContract,
   deadLettersContract,
@@ -50,6 +51,9 @@ describe('entry store on the broker', () => {
   );
 });
 
+const publish = (to: HandOver, entry: StoredEntry, isAllowed = (_: StoredEntry) => true) =>
+  new Promise((ok) => to.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed }, ok));
+
 describe('hand-over on the broker', () => {
   test.each(handOverCases('stored'))('$name', ({ run }) =>
     run(async () => {
@@ -71,12 +75,7 @@ describe('hand-over on the broker', () => {
     const entries = [await s.put(bob), await s.put(bob), await s.put(bob)];
     const forbidden = new Set<unknown>();
     const isAllowed = (entry: unknown): boolean => !forbidden.has(entry);
-    const answers = entries.map(
-      (entry) =>
-        new Promise((ok) =>
-          handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed }, ok),
-        ),
-    );
+    const answers = entries.map((entry) => publish(handOver, entry, isAllowed));
     forbidden.add(entries[1]);
     expect(await Promise.all(answers)).toMatchObject(
       ['done', 'unknown', 'done'].map((kind) => ({ kind })),
@@ -89,12 +88,7 @@ describe('hand-over on the broker', () => {
     s.publisher.inTurns();
     const handOver = s.handOver();
     const bob = memberKey('bob');
-    const answers = [await s.put(bob), await s.put(bob)].map(
-      (entry) =>
-        new Promise((ok) =>
-          handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed: () => true }, ok),
-        ),
-    );
+    const answers = [await s.put(bob), await s.put(bob)].map((entry) => publish(handOver, entry));
     await handOver.close();
     expect(await Promise.all(answers)).toMatchObject([{ kind: 'done' }, { kind: 'unknown' }]);
     expect(must(await s.handOver().list())).toHaveLength(1);
@@ -104,9 +98,7 @@ describe('hand-over on the broker', () => {
     const s = await fresh();
     const handOver = s.handOver();
     const entry = await s.put(memberKey('bob'));
-    await new Promise((ok) =>
-      handOver.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed: () => true }, ok),
-    );
+    await publish(handOver, entry);
     const copySeq = must(await handOver.list())[0]?.copySeq ?? 0;
     const ahead = Array.from({ length: 1_024 }, (_, n) => handOver.removeCopy(copySeq + 1 + n));
     const last = handOver.removeCopy(copySeq);

@@ -54,7 +54,7 @@ export class World {
   readonly logLevel: 'debug' | 'warn';
   /** All parts of this run that could be left out. */
   readonly parts: string[] = [];
-  /** Those of the daemons that differ between runs. */
+  /** Of all its daemons; some differ between runs. */
   readonly settings: SettingsInput;
   /** Of the space. */
   readonly shards: number;
