@@ -53,6 +53,7 @@ export const HARD_CASES = [
   'messages lost',
   'old connection late',
   'a replica is behind',
+  'a replica is ahead',
   'channel stream trimmed',
   'store full',
   'receipt told',

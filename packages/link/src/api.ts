@@ -4,6 +4,7 @@ import { apiSubject, done, type Outcome, refused, unknown } from '@plane3/protoc
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { OpenWindow } from './lane.ts';
+import { leaderBatch } from './leader-batch.ts';
 import type { Link } from './link.ts';
 import {
   type Replies,
@@ -110,8 +111,8 @@ export class JetStreamApi implements ReplySink<Settle> {
    * Up to `batchMax` messages of `subject` from `fromSeq` on, in one request (the stream needs
    * `allow_direct`). `complete`: the broker said that no further one exists. An answer that is
    * cut short or has a hole is `unknown`, never a shorter list. On a cluster any
-   * replica answers, so the end may be an older one. Such a replica also has what was removed since:
-   * there the leader is asked for each message, and a list may be empty before its end (ADR 45).
+   * replica answers, so the end may be an older one. The messages
+   * there are the leader's, which is asked for each (ADR 45).
    */
   async batchOf(
     stream: string,
@@ -131,23 +132,15 @@ export class JetStreamApi implements ReplySink<Settle> {
       this.#replies.send(this.#request(`DIRECT.GET.${stream}`, payload), undefined, sink, sink);
     });
     if (batch.kind !== 'done' || !this.#link.isClustered) return batch;
-    const kept = await this.#keptOf(stream, batch.value.messages);
-    return kept.kind === 'done' ? done({ ...batch.value, messages: kept.value }) : kept;
-  }
-
-  /** Those that the leader still has. After the first failure no more is asked. */
-  async #keptOf(
-    stream: string,
-    messages: readonly StoredMessage[],
-  ): Promise<Outcome<StoredMessage[], ApiRefusal>> {
     let failed: Outcome<never, ApiRefusal> | undefined;
-    const look = async (seq: number): Promise<StoredMessage[]> => {
-      const o = failed ?? (await this.atSeq(stream, seq));
+    // After the first failure no more is asked.
+    const look = async (seq: number) => {
+      const o = failed ?? (await this.nextOf(stream, subject, seq));
       if (o.kind !== 'done') failed = o;
-      return o.kind === 'done' && o.value !== undefined ? [o.value] : [];
+      return o;
     };
-    const kept = await Promise.all(messages.map((m) => this.#looks.run(() => look(m.seq))));
-    return failed ?? done(kept.flat());
+    const asked = { fromSeq, batchMax, bytesMax: bytesMax ?? Number.POSITIVE_INFINITY };
+    return leaderBatch(batch.value, asked, (seq) => this.#looks.run(() => look(seq)));
   }
 
   /** False: it was not there. */

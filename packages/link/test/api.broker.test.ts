@@ -133,6 +133,30 @@ test('a leaf node without stores of its own may lead to a cluster, and counts as
   expect((await link(leaf.url)).isClustered).toBe(true);
 });
 
+test('on a cluster a batch is what the leader has, also where its replica has other things there', async () => {
+  const { api, nats } = await withMessages(['s.b', 's.a', 's.b', 's.a']);
+  const relay = await relayTo(nats.url);
+  const l = await link(relay.url);
+  vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
+  const other = await link(nats.url);
+  const heard = new Promise((ok) => other.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
+  await other.nc.flush();
+  relay.hold('toClient');
+  const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
+  await heard;
+  found(await api.batchOf('S', 's.a', 1, 10));
+  // The same sequences given anew, as by a leader that lost its end in a power cut.
+  found(await api.call('STREAM.DELETE.S'));
+  await createStream(other, 'S', { subjects: ['s.>'] });
+  for (const subject of ['s.a', 's.b', 's.a', 's.a']) await other.nc.request(subject, 'anew');
+  relay.release('toClient');
+  expect(found(await batch).messages.map((m) => [m.seq, m.subject, text(m.body)])).toEqual([
+    [1, 's.a', 'anew'],
+    [3, 's.a', 'anew'],
+    [4, 's.a', 'anew'],
+  ]);
+});
+
 test('batches give every message once, and say when the end is proved', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a', 's.a', 's.b']);
   const first = found(await api.batchOf('S', 's.a', 1, 2));

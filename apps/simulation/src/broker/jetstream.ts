@@ -38,7 +38,7 @@ export interface StreamWatch {
 export interface Kept {
   readonly stream: Stream;
   readonly consumers: Map<string, Consumer>;
-  /** What answers the next batched read in place of the leader, if anything: a replica that lags. */
+  /** What answers the next batched read in place of the leader, if anything: a replica that differs. */
   replica?: (() => Shelf | undefined) | undefined;
 }
 

@@ -51,6 +51,19 @@ const goOn = (world: World, process: Process): void => {
   for (const turn of process.resume()) world.agenda.again(turn);
 };
 
+/** A replica stays as the stream is now, for up to `longestMs`, and answers some of the batched reads. */
+function holdReplica(world: World, chance: Chance, stream: string, longestMs: number): void {
+  const kept = world.account('vault').jetstream.streams.get(stream);
+  if (kept === undefined) return;
+  const then = new Shelf(0);
+  then.restore(kept.stream.shelf.all(), kept.stream.shelf.last);
+  const share = chance.next();
+  kept.replica = () => (chance.often(share) ? then : undefined);
+  world.later(chance.next() * longestMs, () => {
+    kept.replica = undefined;
+  });
+}
+
 /** The broker's process ends; another one reads its store. */
 function killBroker(world: World, chance: Chance, lose: () => void = () => {}): void {
   const { network, broker } = world;
@@ -116,9 +129,15 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'broker killed': (world, chance) => killBroker(world, chance),
   'power lost': (world, chance, { process }) => {
     // Of one of the two stores the disk has only what was there a moment ago.
-    const lose = world.synced(chance.often(0.7) ? 'inbox' : 'dlv');
+    const store = chance.often(0.7) ? 'inbox' : 'dlv';
+    const lose = world.synced(store);
     const cut = (): void =>
       killBroker(world, chance, () => {
+        if (store === 'inbox' && world.isClustered && chance.often(0.7)) {
+          // Its disk had more than the leader's.
+          world.mark('a replica is ahead');
+          holdReplica(world, chance, world.names.streams.inbox, 30_000);
+        }
         lose();
         if (process === undefined || chance.often(0.5)) return;
         // Others are back first, and are given sequences that this one still knows.
@@ -219,16 +238,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'replica lags': (world, chance) => {
     const { inbox, dead } = world.names.streams;
-    const kept = world.account('vault').jetstream.streams.get(chance.often(0.8) ? inbox : dead);
-    if (kept === undefined || !world.isClustered) return;
+    if (!world.isClustered) return;
     world.mark('a replica is behind');
-    const then = new Shelf(0);
-    then.restore(kept.stream.shelf.all(), kept.stream.shelf.last);
-    const share = chance.next();
-    kept.replica = () => (chance.often(share) ? then : undefined);
-    world.later(chance.next() * 10_000, () => {
-      kept.replica = undefined;
-    });
+    holdReplica(world, chance, chance.often(0.8) ? inbox : dead, 10_000);
   },
   'channel stream trimmed': (world, chance, { process }) => {
     // Fan-out is seldom behind unless it was away.

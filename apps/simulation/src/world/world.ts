@@ -228,10 +228,7 @@ export class World {
     const before = rows();
     const lossBefore = this.#lastLoss.get(name);
     return () => {
-      const kept = jetstream.streams.get(name);
-      if (rows() !== before || kept?.stream.shelf !== shelf) return;
-      // One that lagged would be ahead of its leader now. Nothing is promised where replicas differ so.
-      kept.replica = undefined;
+      if (rows() !== before || jetstream.streams.get(name)?.stream.shelf !== shelf) return;
       // What another power loss took since it was noted is on no disk any more.
       const loss = this.#lastLoss.get(name);
       const disk = loss === undefined || loss === lossBefore ? then : { ...loss };
