@@ -3,8 +3,7 @@ import type { Msg } from '@nats-io/nats-core';
 import { apiSubject, done, type Outcome, refused, unknown } from '@plane3/protocol';
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
-import { OpenWindow } from './lane.ts';
-import { leaderBatch } from './leader-batch.ts';
+import { leaderBatch, questionsOf } from './leader-batch.ts';
 import type { Link } from './link.ts';
 import {
   type Replies,
@@ -26,8 +25,6 @@ const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
-/** Questions to the leader about messages of batches: a cluster drops all calls once 10,000 wait. */
-const LOOKS_OPEN_MAX = 128;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
 
@@ -42,7 +39,6 @@ type Settle = (answer: Answer<unknown>) => void;
 export class JetStreamApi implements ReplySink<Settle> {
   readonly #link: Link;
   readonly #replies: Replies;
-  readonly #looks = new OpenWindow(LOOKS_OPEN_MAX);
   readonly #privateHead: string;
   readonly #timeoutMs: number;
   /** Last sequences that `consumerBringBack` asked for, by stream: a thousand idle consumers cost one call. */
@@ -140,7 +136,7 @@ export class JetStreamApi implements ReplySink<Settle> {
       return o;
     };
     const asked = { fromSeq, batchMax, bytesMax: bytesMax ?? Number.POSITIVE_INFINITY };
-    return leaderBatch(batch.value, asked, (seq) => this.#looks.run(() => look(seq)));
+    return leaderBatch(batch.value, asked, (seq) => questionsOf(this.#link).run(() => look(seq)));
   }
 
   /** False: it was not there. */

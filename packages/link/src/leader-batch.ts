@@ -1,12 +1,26 @@
 import { done, type Outcome } from '@plane3/protocol';
 import type { BatchRead } from './direct-batch.ts';
+import { OpenWindow } from './lane.ts';
+import type { Link } from './link.ts';
 import type { StoredMessage } from './stored-message.ts';
 
-/**
- * Questions of one batch that are open together. Where a run was removed all of them are answered with the
- * message behind it: 32 of the largest stay below the 64 MiB at which a broker cuts a connection off.
- */
+/** Questions of one batch that are asked together. */
 export const QUESTIONS_MAX = 32;
+/** Of all batches of a connection: a cluster drops all calls once 10,000 wait. */
+const OPEN_MAX = 128;
+/** Of their answers, if each were of the largest size: a broker cuts off a connection for which 64 MiB wait. */
+const OPEN_BYTES_MAX = 48 * 2 ** 20;
+const BASE64_GROWTH = 4 / 3;
+
+const perLink = new WeakMap<Link, OpenWindow>();
+
+/** The one window for a link's questions to the leader, made at the first use. */
+export function questionsOf(link: Link): OpenWindow {
+  const fitting = Math.floor(OPEN_BYTES_MAX / (link.maxPayload * BASE64_GROWTH));
+  const window = perLink.get(link) ?? new OpenWindow(Math.max(1, Math.min(fitting, OPEN_MAX)));
+  perLink.set(link, window);
+  return window;
+}
 
 /** The leader's first message at or above `fromSeq`; `undefined` if it has none. */
 type NextOf<R extends string> = (fromSeq: number) => Promise<Outcome<StoredMessage | undefined, R>>;
@@ -26,10 +40,12 @@ export async function leaderBatch<R extends string>(
   let nextSeq = asked.fromSeq;
   let bytes = 0;
   const isFull = (): boolean => messages.length >= asked.batchMax || bytes >= asked.bytesMax;
-  // Each round takes a message at least.
+  // Where a run was removed, each question into it fetches the message behind it. So no more are risked
+  // together than the replica has been right about, and one. Each round takes a message at least.
+  let agreed = 0;
   while (expected.length > 0 && !isFull()) {
-    const behind = expected.slice(0, QUESTIONS_MAX).map((seq) => seq + 1);
-    const questions = [nextSeq, ...behind.slice(0, -1)];
+    const round = expected.slice(0, Math.min(agreed + 1, QUESTIONS_MAX));
+    const questions = [nextSeq, ...round.slice(0, -1).map((seq) => seq + 1)];
     const answers = await Promise.all(
       questions.map(async (fromSeq) => ({ fromSeq, answer: await nextOf(fromSeq) })),
     );
@@ -43,6 +59,8 @@ export async function leaderBatch<R extends string>(
       bytes += answer.value.body.length;
       nextSeq = answer.value.seq + 1;
     }
+    const isAgreed = round.every((seq, i) => messages.at(i - round.length)?.seq === seq);
+    agreed = isAgreed ? agreed + round.length : 0;
     expected = expected.filter((seq) => seq >= nextSeq);
   }
   return done({ messages, complete: batch.complete && expected.length === 0 });

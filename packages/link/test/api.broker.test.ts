@@ -157,6 +157,26 @@ test('on a cluster a batch is what the leader has, also where its replica has ot
   ]);
 });
 
+test('on a cluster the answers that are under way to one connection fit its room, however large each may be', async () => {
+  const { l } = await withMessages(Array.from({ length: 100 }, () => 's.a'));
+  vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
+  const { nextOf } = JetStreamApi.prototype;
+  let open = 0;
+  let openMost = 0;
+  const reads = Array.from({ length: 16 }, () => {
+    const api = new JetStreamApi(l, { timeoutMs: 20_000 });
+    api.nextOf = (...question) => {
+      openMost = Math.max(openMost, ++open);
+      return nextOf.apply(api, question).finally(() => open--);
+    };
+    return api.batchOf('S', 's.a', 1, 100);
+  });
+  for (const read of reads) expect(found(await read).messages).toHaveLength(100);
+  expect(openMost).toBeGreaterThan(1);
+  // Bodies come as base64; a broker cuts off a connection for which 64 MiB wait.
+  expect((openMost * l.maxPayload * 4) / 3).toBeLessThan(64 * 2 ** 20);
+});
+
 test('batches give every message once, and say when the end is proved', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a', 's.a', 's.b']);
   const first = found(await api.batchOf('S', 's.a', 1, 2));

@@ -49,6 +49,8 @@ test('whatever a replica has or lacks, a batch is the beginning of what the lead
       );
       const lastSeq = batch.messages.at(-1)?.seq ?? 0;
       expect(messages.length).toBeGreaterThanOrEqual(owed.filter((s) => s <= lastSeq).length);
+      // Each answer that is not taken is a body sent in vain, and may be of the largest size.
+      expect(questions.all).toBeLessThanOrEqual(2 * messages.length + 1);
       expect(questions.openMost).toBeLessThanOrEqual(QUESTIONS_MAX);
     }),
   ));
