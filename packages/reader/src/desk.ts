@@ -1,8 +1,8 @@
 import { done, type LifecycleKey, type OneAtATime, type Outcome } from '@plane3/protocol';
-import { SeqsByMember } from './by-member.ts';
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
+import { SeqsBy } from './seqs-by.ts';
 import type { ReaderSettings } from './settings.ts';
 
 /** One attached or lingering member: its machine and what the runtime keeps beside it. */
@@ -189,7 +189,8 @@ export interface LateCopy {
 /** Copies that were taken back, for acks that come late: bounded in time and number. */
 export class LateAcks {
   readonly #byCopy = new Map<number, LateCopy & { readonly untilMs: number }>();
-  readonly #copySeqs = new SeqsByMember();
+  readonly #copySeqs = new SeqsBy<LifecycleKey>();
+  readonly #ofEntry = new SeqsBy<number>();
   readonly #maxEntries: number;
   readonly #forMs: number;
 
@@ -200,8 +201,10 @@ export class LateAcks {
 
   remember(copySeq: number, copy: LateCopy, nowMs: number): void {
     const { facts, storedNs, handOver } = copy;
+    this.delete(copySeq); // a stream that lost its end gives a sequence anew
     this.#byCopy.set(copySeq, { facts, storedNs, handOver, untilMs: nowMs + this.#forMs });
     this.#copySeqs.add(facts.entry.member, copySeq);
+    this.#ofEntry.add(facts.storeSeq, copySeq);
     this.forget(nowMs);
   }
 
@@ -222,9 +225,16 @@ export class LateAcks {
   }
 
   delete(copySeq: number): void {
-    const member = this.#byCopy.get(copySeq)?.facts.entry.member;
+    const facts = this.#byCopy.get(copySeq)?.facts;
+    if (facts === undefined) return;
     this.#byCopy.delete(copySeq);
-    if (member !== undefined) this.#copySeqs.delete(member, copySeq);
+    this.#copySeqs.delete(facts.entry.member, copySeq);
+    this.#ofEntry.delete(facts.storeSeq, copySeq);
+  }
+
+  /** The entry is out of the store: an ack would have it leave, and be counted, once more. */
+  left(storeSeq: number): void {
+    for (const copySeq of this.#ofEntry.of(storeSeq)) this.delete(copySeq);
   }
 
   forget(nowMs: number): void {

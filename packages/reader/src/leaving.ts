@@ -1,6 +1,5 @@
 import type { LifecycleKey } from '@plane3/protocol';
 import { Burier } from './burying.ts';
-import { SeqsByMember } from './by-member.ts';
 import type { Charges } from './charges.ts';
 import { Cleaner } from './cleaning.ts';
 import { add } from './counters.ts';
@@ -8,6 +7,7 @@ import { type Desk, pause, type Term } from './desk.ts';
 import type { EntryFacts, LeaveCause } from './model.ts';
 import type { Disposal } from './release-policy.ts';
 import { type Departure, Remover } from './removing.ts';
+import { SeqsBy } from './seqs-by.ts';
 
 const FINISH_LOOK_MS = 5;
 
@@ -29,9 +29,11 @@ export class Leaver {
   onParked: () => void = () => {};
   /** Called when something has left the store. */
   onGone: () => void = () => {};
+  /** Called for each entry that is out of the store, whoever took it out. */
+  onLeft: (storeSeq: number) => void = () => {};
   /** Parked, waiting or under way. */
   readonly #known = new Map<number, Departure>();
-  readonly #storeSeqs = new SeqsByMember();
+  readonly #storeSeqs = new SeqsBy<LifecycleKey>();
   /** Of those, what a disposal has taken out and counted already. */
   readonly #counted = new Set<number>();
   readonly #watches = new Set<{ readonly member: LifecycleKey; readonly leftSeqs: Set<number> }>();
@@ -218,6 +220,7 @@ export class Leaver {
   #left({ entry: { member }, entryId, storeSeq }: EntryFacts): void {
     for (const watch of this.#watches) if (watch.member === member) watch.leftSeqs.add(storeSeq);
     this.#charges.forget(member, entryId);
+    this.onLeft(storeSeq);
     const desk = this.#deskOf(member);
     if (desk !== undefined) this.#term.tell(desk, { kind: 'left', storeSeq, entryId });
   }

@@ -147,7 +147,8 @@ export class Recaller {
     }
     for (const { copySeq, facts, handOver } of targets) {
       const storedNs = times.get(copySeq);
-      if (storedNs !== undefined)
+      // One that was answered for meanwhile waits for no ack, and its entry may be gone.
+      if (storedNs !== undefined && desk.state.byCopy.has(copySeq))
         this.#late.remember(copySeq, { facts, storedNs, handOver }, nowMs);
     }
     term.tell(desk, { kind: 'taken-back', storeSeqs, nowMs });

@@ -104,6 +104,7 @@ export class ReaderTerm implements Term {
     this.leaver.onParked = () => this.#marker.parked();
     this.leaver.onGone = () => this.#reads.goOn();
     this.late = new LateAcks(o.settings.lateAcksMax, o.settings.lateAckMs);
+    this.leaver.onLeft = (storeSeq) => this.late.left(storeSeq);
     this.strays = new Strays(this, this.leaver);
     this.recaller = new Recaller(this, this.late, this.strays);
     const { leaver, late, recaller } = this;

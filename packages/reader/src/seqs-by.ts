@@ -1,0 +1,20 @@
+/** Which sequences are a member's or an entry's, so that nobody has to look through those of all. */
+export class SeqsBy<Key> {
+  readonly #seqs = new Map<Key, Set<number>>();
+
+  of(key: Key): Iterable<number> {
+    return this.#seqs.get(key) ?? [];
+  }
+
+  add(key: Key, seq: number): void {
+    const of = this.#seqs.get(key);
+    if (of === undefined) this.#seqs.set(key, new Set([seq]));
+    else of.add(seq);
+  }
+
+  delete(key: Key, seq: number): void {
+    const of = this.#seqs.get(key);
+    of?.delete(seq);
+    if (of?.size === 0) this.#seqs.delete(key);
+  }
+}

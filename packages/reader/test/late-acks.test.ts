@@ -1,0 +1,64 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { World } from './world.ts';
+
+let w: World;
+let bob: string;
+
+beforeEach(async () => {
+  // A purge does not say which of its entries were there.
+  w = Object.assign(new World({ purgeFrom: 1 }), { removesMany: true });
+  bob = w.member('bob');
+  await w.boot();
+  await w.attach(bob);
+  w.post(bob);
+  await w.time.settle();
+});
+
+async function setRights(channels: readonly string[]): Promise<void> {
+  w.rights.set(bob, channels);
+  await Promise.all([w.reader.rightsChanged(bob), w.time.advance(2_000)]);
+}
+
+async function expectCountedOnceAfter(copy: Parameters<World['handOver']['ack']>[0]) {
+  await w.time.advance(2_000);
+  expect(w.store.of(bob)).toEqual([]);
+  w.handOver.ack(copy);
+  await w.time.advance(2_000);
+  expect(w.removed).toHaveLength(1);
+}
+
+function copyInHand() {
+  const [copy] = w.handOver.of(bob);
+  if (copy === undefined) throw new Error('no copy');
+  return copy;
+}
+
+describe('the ack of a copy that was taken back counts no entry twice (seed 100006091)', () => {
+  test('whose next copy was confirmed', async () => {
+    const first = copyInHand();
+    await setRights([]);
+    await setRights(['general']);
+    w.handOver.ack(copyInHand());
+    await expectCountedOnceAfter(first);
+  });
+
+  test('that was disposed of', async () => {
+    const first = copyInHand();
+    await Promise.all([w.reader.dispose({ member: bob, reason: 'left' }), w.time.advance(2_000)]);
+    await expectCountedOnceAfter(first);
+  });
+
+  test('that was confirmed and gone before the copy was', async () => {
+    const first = copyInHand();
+    const removeCopy = w.handOver.removeCopy.bind(w.handOver);
+    w.handOver.removeCopy = async (copySeq) => {
+      w.handOver.removeCopy = removeCopy;
+      w.handOver.ack(first);
+      await new Promise<void>((ok) => w.time.after(1_000, ok));
+      expect(w.store.of(bob)).toEqual([]);
+      return removeCopy(copySeq);
+    };
+    await setRights([]);
+    await expectCountedOnceAfter(first);
+  });
+});
