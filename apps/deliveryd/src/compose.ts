@@ -90,6 +90,7 @@ class DeliveryEngine implements Engine {
       fanOut: () => this.#fanOut,
       reader: () => this.#reader,
       letters: () => this.#letters,
+      keepReceipts: () => this.#receipts.keep(),
       decided: () => this.#progress.decided(),
       holdsFence,
     });

@@ -1,4 +1,4 @@
-import type { Answer, FanOut, GapLedger } from '@plane3/fan-out';
+import type { Answer, CaughtUp, FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
 import type { EntryFacts, Reader } from '@plane3/reader';
 
@@ -25,6 +25,7 @@ export async function catchUpJoin(
     readonly fanOut: FanOut;
     readonly reader: Pick<Reader, 'disposing'>;
     readonly gaps: GapLedger;
+    readonly keepReceipts: () => Promise<void>;
     readonly holdsFence: () => Promise<Outcome<void>>;
   },
   { row, from, to }: Range,
@@ -35,12 +36,13 @@ export async function catchUpJoin(
     e.kind === 'mention' && e.channel === channel && e.entry.seq > from;
   if (p.reader.disposing(member).some(standsIn))
     return unknown('mentions that a leave has ended are not out of the store yet');
-  const copied: Outcome<{ readonly lost?: Lost }> =
+  const copied: Outcome<Partial<CaughtUp>> =
     to > from ? await p.fanOut.catchUp({ member, channel, generation, from, to }) : done({});
   if (copied.kind !== 'done') return copied;
+  const { copied: made = 0, present = 0, lost } = copied.value;
+  if (made + present > 0) await p.keepReceipts();
   const held = await p.holdsFence();
   if (held.kind !== 'done') return held;
-  const { lost } = copied.value;
   if (lost === undefined) return done({});
   const loss = { member, channel, incarnation, ...lost, reason: 'evicted' } as const;
   const noted = await new Promise<Answer>((told) => p.gaps.note([loss], told));

@@ -19,21 +19,20 @@ export interface RegistryNeeds {
   readonly fanOut: () => FanOut;
   readonly reader: () => Reader;
   readonly letters: () => DeadLetterBook;
+  readonly keepReceipts: () => Promise<void>;
   readonly decided: RegistryPorts['position']['decided'];
   readonly holdsFence: () => Promise<Outcome<void>>;
 }
 
 export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
   const { names, connections, incarnation, settings, log, shard } = p;
-  const { gaps, holdsFence } = n;
   return new Registry(
     {
       store: membershipsOfShard(n.memberships, shard),
       frontier: new NatsFrontier(connections.space, names.streams.chat),
       position: { decided: n.decided },
       catchUp: {
-        copy: (range) =>
-          catchUpJoin({ fanOut: n.fanOut(), reader: n.reader(), gaps, holdsFence }, range),
+        copy: (range) => catchUpJoin({ ...n, fanOut: n.fanOut(), reader: n.reader() }, range),
       },
       boundary: {
         close: ({ incarnation, leaveCursor: seq, ...membership }) =>

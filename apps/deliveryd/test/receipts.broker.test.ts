@@ -78,6 +78,20 @@ test('after a killed daemon nothing is told that was not counted', async () => {
   await expect.poll(() => asked(next)).toMatchObject({ unknown: 0 });
 });
 
+test('what a join has caught up is counted, also if the daemon is killed behind its answer', async () => {
+  const early = await world.member(await world.agent('early', { read: ['past'] }));
+  const late = await world.agent('late', { read: ['past'] });
+  await early.post('past', 'so that a cursor can lie before the next one');
+  const { seq } = must(await early.post('past', 'hello?'));
+  await expect.poll(() => asked(seq, early, 'past')).toMatchObject({ stored: 0 });
+  await daemon.stop(); // "nobody" is written down
+  daemon = await world.daemon();
+  await world.joinAs(late, 'past', seq - 1);
+  daemon.kill();
+  daemon = await world.daemon();
+  await expect.poll(() => asked(seq, early, 'past')).toMatchObject({ stored: 1, pending: 1 });
+});
+
 test('S28 sending to one that listens, to one that is away and with no daemon gives three receipts', async () => {
   await world.channel('talk', 'live');
   const poster = await world.member(await world.agent('pat', { read: ['talk', 'news'] }));

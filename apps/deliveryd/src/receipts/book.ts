@@ -10,6 +10,8 @@ export const KEPT_MS = 24 * 3_600_000;
 const WRITES_OPEN = 16;
 /** An end never waits longer for the last write. */
 const STOP_WAIT_MS = 2_000;
+/** Nor a join for the count of what it caught up: a receipt is not worth its failure. */
+const KEEP_WAIT_MS = 500;
 
 export interface BookParts {
   readonly link: Link;
@@ -28,6 +30,7 @@ export class ReceiptBook {
   #saved: Saved | undefined;
   #passed: PostPlace | undefined;
   #writing: Promise<void> = Promise.resolve();
+  #isQueued = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(parts: BookParts) {
@@ -47,7 +50,7 @@ export class ReceiptBook {
       'chunk' in row && row.incarnation === head?.incarnation ? [row.chunk] : [],
     );
     if (head !== undefined) this.#saved = { head, chunks };
-    this.#timer = setInterval(() => void this.write(), WRITE_EVERY_MS);
+    this.#timer = setInterval(() => void this.#writeNext(), WRITE_EVERY_MS);
     this.#timer.unref();
     return read.kind === 'done' ? done(undefined) : read;
   }
@@ -63,15 +66,25 @@ export class ReceiptBook {
     return this.#passed?.seq ?? 0;
   }
 
-  /** One write after the other; what fails is written with the next. */
-  write(): Promise<void> {
-    this.#writing = this.#writing.then(() => this.#write());
-    return this.#writing;
+  /** Writes now what is counted so far. */
+  keep(waitMs = KEEP_WAIT_MS): Promise<void> {
+    return Promise.race([this.#writeNext(), sleep(waitMs, undefined, { ref: false })]);
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.race([this.write(), sleep(STOP_WAIT_MS, undefined, { ref: false })]);
+    return this.keep(STOP_WAIT_MS);
+  }
+
+  /** One write after the other, and one for all who wait; what fails is written with the next. */
+  #writeNext(): Promise<void> {
+    if (this.#isQueued) return this.#writing;
+    this.#isQueued = true;
+    this.#writing = this.#writing.then(() => {
+      this.#isQueued = false;
+      return this.#write();
+    });
+    return this.#writing;
   }
 
   /** The head last: what it speaks for is stored by then. */

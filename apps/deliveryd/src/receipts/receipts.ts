@@ -74,6 +74,11 @@ export class Receipts {
     return this.#book.load();
   }
 
+  /** For copies of posts that fan-out has passed: the next daemon would not be told of them again. */
+  keep(): Promise<void> {
+    return this.#book.keep();
+  }
+
   /** After fan-out and reader have stopped. */
   stop(): Promise<void> {
     return this.#book.stop();
