@@ -1,4 +1,4 @@
-import type { LifecycleKey } from '@plane3/protocol';
+import { Fifo, type LifecycleKey } from '@plane3/protocol';
 import { Burier } from './burying.ts';
 import type { Charges } from './charges.ts';
 import { Cleaner } from './cleaning.ts';
@@ -10,6 +10,8 @@ import { type Departure, Remover } from './removing.ts';
 import { SeqsBy } from './seqs-by.ts';
 
 const FINISH_LOOK_MS = 5;
+/** Entries that are remembered as counted: those of about a second at the highest rate. */
+const COUNTED_MAX = 16_384;
 
 interface Parked {
   readonly departure: Departure;
@@ -35,7 +37,10 @@ export class Leaver {
   readonly #known = new Map<number, Departure>();
   readonly #storeSeqs = new SeqsBy<LifecycleKey>();
   /** Of those, what a disposal has taken out and counted already. */
+  readonly #takenOut = new Set<number>();
+  /** A purge does not say which entries it found, so whoever else removed one at that time claims it too. */
   readonly #counted = new Set<number>();
+  readonly #countedInOrder = new Fifo<number>();
   readonly #watches = new Set<{ readonly member: LifecycleKey; readonly leftSeqs: Set<number> }>();
   readonly #remover: Remover;
   readonly #burier: Burier;
@@ -189,7 +194,7 @@ export class Leaver {
     const isLetter = cause === 'dead-letter' && !this.#burier.has(facts.storeSeq);
     const counted = cause === 'confirmed' || isLetter ? cause : reason;
     if (gone) this.#count(facts, counted);
-    if (gone && cause !== undefined) this.#counted.add(facts.storeSeq);
+    if (gone && cause !== undefined) this.#takenOut.add(facts.storeSeq);
     this.#left(facts);
     return gone && counted === reason;
   }
@@ -199,7 +204,7 @@ export class Leaver {
     const { storeSeq, entry } = d.facts;
     this.#known.delete(storeSeq);
     this.#storeSeqs.delete(entry.member, storeSeq);
-    const isCounted = this.#counted.delete(storeSeq);
+    const isCounted = this.#takenOut.delete(storeSeq);
     if (gone && !isCounted) this.#count(d.facts, d.cause);
     const desk = this.#deskOf(entry.member);
     this.#left(d.facts);
@@ -211,6 +216,10 @@ export class Leaver {
   }
 
   #count(facts: EntryFacts, cause: LeaveCause): void {
+    if (this.#counted.has(facts.storeSeq)) return;
+    this.#counted.add(facts.storeSeq);
+    this.#countedInOrder.push(facts.storeSeq);
+    if (this.#counted.size > COUNTED_MAX) this.#counted.delete(this.#countedInOrder.shift() ?? 0);
     const { ports, counters } = this.#term;
     ports.progress.removed?.(facts, cause);
     if (cause === 'confirmed') counters.confirmed++;

@@ -10,7 +10,7 @@ export const KEPT_MS = 24 * 3_600_000;
 const WRITES_OPEN = 16;
 /** An end never waits longer for the last write. */
 const STOP_WAIT_MS = 2_000;
-/** Nor a join for the count of what it caught up: a receipt is not worth its failure. */
+/** Nor a join for the count of what it caught up; it holds a place of the catch-ups meanwhile. */
 const KEEP_WAIT_MS = 500;
 
 export interface BookParts {

@@ -14,6 +14,8 @@ beforeEach(async () => {
   await w.time.settle();
 });
 
+const after = (ms: number) => new Promise<void>((ok) => w.time.after(ms, ok));
+
 async function setRights(channels: readonly string[]): Promise<void> {
   w.rights.set(bob, channels);
   await Promise.all([w.reader.rightsChanged(bob), w.time.advance(2_000)]);
@@ -54,11 +56,37 @@ describe('the ack of a copy that was taken back counts no entry twice (seed 1000
     w.handOver.removeCopy = async (copySeq) => {
       w.handOver.removeCopy = removeCopy;
       w.handOver.ack(first);
-      await new Promise<void>((ok) => w.time.after(1_000, ok));
+      await after(1_000);
       expect(w.store.of(bob)).toEqual([]);
       return removeCopy(copySeq);
     };
     await setRights([]);
     await expectCountedOnceAfter(first);
   });
+});
+
+test('an entry is counted once although a purge is answered before the disposal that took it', async () => {
+  const remove = w.store.remove.bind(w.store);
+  w.store.remove = (storeSeq) => remove(storeSeq).finally(() => after(300));
+  await Promise.all([w.reader.dispose({ member: bob, reason: 'left' }), w.time.advance(3_000)]);
+  expect(w.removed).toHaveLength(1);
+});
+
+test('an entry is counted once although it is found malformed after it was confirmed and gone', async () => {
+  await w.confirmAll(bob);
+  await w.time.advance(2_000);
+  const entry = w.put(bob);
+  entry.body[0] = 0xff;
+  w.reader.noteStored(entry);
+  await w.time.settle();
+  const read = w.store.read.bind(w.store);
+  w.store.read = (...asked) => {
+    w.store.read = read;
+    return read(...asked).finally(() => after(3_000));
+  };
+  w.handOver.ack(copyInHand(), { payload: 'term' });
+  await w.time.advance(2_500);
+  w.handOver.ack(copyInHand());
+  await w.time.advance(5_000);
+  expect(w.removed.filter((e) => e.storeSeq === entry.storeSeq)).toHaveLength(1);
 });
