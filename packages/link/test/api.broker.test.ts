@@ -149,7 +149,7 @@ test('on a cluster a batch is what the leader has, also where its replica has ot
   found(await api.call('STREAM.DELETE.S'));
   await createStream(other, 'S', { subjects: ['s.>'] });
   for (const subject of ['s.a', 's.b', 's.a', 's.a'])
-    await new Publisher(other).publish(subject, utf8('anew'));
+    await new Publisher(other).publish(subject, utf8('anew'), []);
   relay.release('toClient');
   expect(found(await batch).messages.map((m) => [m.seq, m.subject, text(m.body)])).toEqual([
     [1, 's.a', 'anew'],
