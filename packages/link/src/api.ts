@@ -108,7 +108,7 @@ export class JetStreamApi implements ReplySink<Settle> {
    * `allow_direct`). `complete`: the broker said that no further one exists. An answer that is
    * cut short or has a hole is `unknown`, never a shorter list. On a cluster any
    * replica answers, so the end may be an older one. The messages
-   * there are the leader's, which is asked for each (ADR 45).
+   * there are the leader's, which is asked for each (ADR 46).
    */
   async batchOf(
     stream: string,

@@ -27,7 +27,7 @@ type NextOf<R extends string> = (fromSeq: number) => Promise<Outcome<StoredMessa
 
 /**
  * The leader's messages from `asked.fromSeq` on, without a hole, whatever the replica that gave `batch` has
- * or lacks (ADR 45). Its sequences only say where to ask, so that the questions need not wait for each other.
+ * or lacks (ADR 46). Its sequences only say where to ask, so that the questions need not wait for each other.
  * `complete` may still be the replica's word. The message that reaches `bytesMax` is the last one.
  */
 export async function leaderBatch<R extends string>(

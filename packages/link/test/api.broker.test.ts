@@ -22,6 +22,22 @@ const found = <T>(o: { kind: string; value?: T }): T => {
   return o.value as T;
 };
 
+/** A batch of `s.a` as on a cluster, whose replica answers with what was there before `meanwhile`. */
+async function outdatedBatch(url: string, meanwhile: () => Promise<void>) {
+  const relay = await relayTo(url);
+  const l = await link(relay.url);
+  vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
+  const asked = await link(url);
+  const heard = new Promise((ok) => asked.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
+  await asked.nc.flush();
+  relay.hold('toClient');
+  const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
+  await heard;
+  await meanwhile();
+  relay.release('toClient');
+  return found(await batch).messages;
+}
+
 test('leader reads give the message with its headers, or prove that there is none', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a']);
   const last = found(await api.lastOf('S', 's.a'));
@@ -108,19 +124,10 @@ test.each([
   'on a cluster a batch has nothing that its replica has not heard the removal of: %j',
   async (removed, left) => {
     const { api, nats } = await withMessages(['s.a', 's.a', 's.a']);
-    const relay = await relayTo(nats.url);
-    const l = await link(relay.url);
-    vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
-    const asked = await link(nats.url);
-    const heard = new Promise((ok) => asked.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
-    await asked.nc.flush();
-    // An answer of before the removal, as a replica that lags gives it.
-    relay.hold('toClient');
-    const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
-    await heard;
-    for (const seq of removed) await api.deleteSeq('S', seq);
-    relay.release('toClient');
-    expect(found(await batch).messages.map((m) => m.seq)).toEqual(left);
+    const seen = await outdatedBatch(nats.url, async () => {
+      for (const seq of removed) await api.deleteSeq('S', seq);
+    });
+    expect(seen.map((m) => m.seq)).toEqual(left);
   },
 );
 
@@ -134,24 +141,16 @@ test('a leaf node without stores of its own may lead to a cluster, and counts as
 });
 
 test('on a cluster a batch is what the leader has, also where its replica has other things there', async () => {
-  const { api, nats } = await withMessages(['s.b', 's.a', 's.b', 's.a']);
-  const relay = await relayTo(nats.url);
-  const l = await link(relay.url);
-  vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
-  const other = await link(nats.url);
-  const heard = new Promise((ok) => other.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
-  await other.nc.flush();
-  relay.hold('toClient');
-  const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
-  await heard;
-  found(await api.batchOf('S', 's.a', 1, 10));
-  // The same sequences given anew, as by a leader that lost its end in a power cut.
-  found(await api.call('STREAM.DELETE.S'));
-  await createStream(other, 'S', { subjects: ['s.>'] });
-  for (const subject of ['s.a', 's.b', 's.a', 's.a'])
-    await new Publisher(other).publish(subject, utf8('anew'), []);
-  relay.release('toClient');
-  expect(found(await batch).messages.map((m) => [m.seq, m.subject, text(m.body)])).toEqual([
+  const { l, api, nats } = await withMessages(['s.b', 's.a', 's.b', 's.a']);
+  const seen = await outdatedBatch(nats.url, async () => {
+    found(await api.batchOf('S', 's.a', 1, 10));
+    // The same sequences given anew, as by a leader that lost its end in a power cut.
+    found(await api.call('STREAM.DELETE.S'));
+    await createStream(l, 'S', { subjects: ['s.>'] });
+    for (const subject of ['s.a', 's.b', 's.a', 's.a'])
+      await new Publisher(l).publish(subject, utf8('anew'), []);
+  });
+  expect(seen.map((m) => [m.seq, m.subject, text(m.body)])).toEqual([
     [1, 's.a', 'anew'],
     [3, 's.a', 'anew'],
     [4, 's.a', 'anew'],
