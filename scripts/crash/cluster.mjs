@@ -14,12 +14,12 @@ const run = promisify(execFile);
 const CLI = path.resolve(import.meta.dirname, '../../apps/cotal/bundle/main.js');
 const NODES = 3;
 /** `cotal cluster-config` puts the brokers' own port so far above that of the clients. */
-const ROUTES_ABOVE = 2_000;
+export const ROUTES_ABOVE = 2_000;
 /** Until every copy of every stream is where it belongs again. */
 const WHOLE_MAX_MS = 90_000;
 const LOOK_MS = 200;
 
-const ended = (child) =>
+export const ended = (child) =>
   child.exitCode !== null || child.signalCode !== null
     ? Promise.resolve()
     : new Promise((ok) => child.once('exit', ok));
@@ -34,7 +34,7 @@ const isFree = (port) =>
   });
 
 /** Ports of which the one for routes is free too; below those that the system lends. */
-async function freePorts(count) {
+export async function freePorts(count) {
   const ports = [];
   while (ports.length < count) {
     const port = 12_000 + Math.floor(Math.random() * 16_000);
