@@ -1,4 +1,10 @@
-import { incarnationOf, JetStreamApi, newLifeMark, type StreamInfo } from '@plane3/link';
+import {
+  earlierLivesOf,
+  incarnationOf,
+  JetStreamApi,
+  newLifeMark,
+  type StreamInfo,
+} from '@plane3/link';
 import { streamIncarnation } from '@plane3/protocol';
 import type { Cursor } from './backup/plan.ts';
 import { cursorsOf } from './backup/restore.ts';
@@ -23,7 +29,8 @@ export const goOnBehindLostEnd = (mesh: MeshContext): Promise<void> =>
 
     // A shard that is behind the others goes on from where it stands.
     const lastSeq = Math.min(left, ...cursors.map((c) => c.seq));
-    const mark = newLifeMark(streamIncarnation(new Date().toISOString()), { incarnation, lastSeq });
+    const next = streamIncarnation(new Date().toISOString());
+    const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlierLivesOf(info));
     const config = { ...info.config, metadata: { ...info.config.metadata, ...mark } };
     const maker = new JetStreamApi(await links.get('provisioner'));
     proved(await maker.call(`STREAM.UPDATE.${chat}`, config));

@@ -5,6 +5,8 @@ const KEY = 'cotal-incarnation';
 const INCARNATION = /^[0-9a-z]{1,16}$/;
 const EARLIER_KEY = 'cotal-earlier';
 const EARLIER = /^([0-9a-z]{1,16})\.([0-9]{1,15})$/;
+/** Lives that are remembered: power may fail again before the memberships of the new one are on disk. */
+const EARLIER_MAX = 16;
 
 /** For the configuration of a stream that is put back from a copy: it goes on as the one it was. */
 export const incarnationMark = (incarnation: string): Readonly<Record<string, string>> => ({
@@ -30,17 +32,26 @@ export interface EarlierLife {
 
 /**
  * For a stream that lost its end, as by a power cut: the sequences of what is gone are given to other
- * messages, so behind what is left it counts as another stream.
+ * messages, so behind what is left it counts as another stream. `earlier`: the latest first.
  */
 export const newLifeMark = (
   incarnation: string,
-  earlier: EarlierLife,
+  ...earlier: readonly [EarlierLife, ...EarlierLife[]]
 ): Readonly<Record<string, string>> => ({
   ...incarnationMark(incarnation),
-  [EARLIER_KEY]: `${earlier.incarnation}.${earlier.lastSeq}`,
+  [EARLIER_KEY]: earlier
+    .slice(0, EARLIER_MAX)
+    .map((life) => `${life.incarnation}.${life.lastSeq}`)
+    .join(','),
 });
 
-export function earlierLifeOf(info: Pick<StreamInfo, 'config'>): EarlierLife | undefined {
-  const [, incarnation, lastSeq] = EARLIER.exec(info.config.metadata?.[EARLIER_KEY] ?? '') ?? [];
-  return incarnation === undefined ? undefined : { incarnation, lastSeq: Number(lastSeq) };
-}
+/** The latest first. */
+export const earlierLivesOf = (info: Pick<StreamInfo, 'config'>): EarlierLife[] =>
+  (info.config.metadata?.[EARLIER_KEY] ?? '').split(',').flatMap((text) => {
+    const [, incarnation, lastSeq] = EARLIER.exec(text) ?? [];
+    return incarnation === undefined ? [] : [{ incarnation, lastSeq: Number(lastSeq) }];
+  });
+
+/** The one before the present one. */
+export const earlierLifeOf = (info: Pick<StreamInfo, 'config'>): EarlierLife | undefined =>
+  earlierLivesOf(info)[0];

@@ -14,6 +14,7 @@ export { headerOf } from './header-of.ts';
 export {
   type EarlierLife,
   earlierLifeOf,
+  earlierLivesOf,
   incarnationMark,
   incarnationOf,
   newLifeMark,

@@ -29,7 +29,7 @@ function claimOf(
   if (before?.incarnation === frontier.incarnation && claimed < (before.leaveCursor ?? 0))
     return 'none';
   // What is left of before the loss of the end may belong to an interval that a leave has ended.
-  if (claimed < (frontier.earlier?.lastSeq ?? 0)) return 'too-far';
+  if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
   if (frontier.seq - claimed > window.windowPosts) return 'too-far';
   return claimed === frontier.seq ? 'holds' : 'by-age';
 }

@@ -66,8 +66,8 @@ export interface Frontier {
   readonly incarnation: string;
   /** Last sequence of the channel stream. */
   readonly seq: number;
-  /** The stream lost its end once. Up to `lastSeq` its posts are those of then, and decided. */
-  readonly earlier?: { readonly incarnation: string; readonly lastSeq: number };
+  /** Each time that the stream lost its end, the latest first. Up to `lastSeq` its posts were left, and decided. */
+  readonly earlier?: readonly { readonly incarnation: string; readonly lastSeq: number }[];
 }
 
 export interface Decided {

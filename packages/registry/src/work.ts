@@ -129,12 +129,20 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
 }
 
 /**
- * Where the posts begin that came after the earlier interval. A stream that was made anew has no
- * others; one that lost its end still has some of then, which a join under way may not have copied.
+ * Where the posts begin that the membership has not had. A stream that was made anew has no others. One
+ * that lost its end, or was put back, still has some of an interval that counted in it: those before
+ * that interval may lie behind a leave, and those in it are copied only if it is the row's own and active.
  */
-function startOf(row: MembershipRow, { earlier }: Frontier): number {
-  if (earlier?.incarnation !== row.incarnation) return 0;
-  return row.state === 'joining' ? Math.min(row.joinCursor, earlier.lastSeq) : earlier.lastSeq;
+function startOf(row: MembershipRow, { incarnation, earlier = [] }: Frontier): number {
+  let leftSeq = Number.POSITIVE_INFINITY;
+  for (const life of [{ incarnation, lastSeq: leftSeq }, ...earlier]) {
+    leftSeq = Math.min(leftSeq, life.lastSeq);
+    const interval = [...row.past, row].findLast((i) => i.incarnation === life.incarnation);
+    if (interval === undefined) continue;
+    const isCopied = interval === row && row.state !== 'joining';
+    return isCopied ? leftSeq : Math.min(interval.joinCursor, leftSeq);
+  }
+  return 0;
 }
 
 /**

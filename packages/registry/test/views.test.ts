@@ -154,6 +154,56 @@ describe('views', () => {
     expect(late).toMatchObject({ joinCursor: 5, lost: { from: 2, to: 5 } });
   });
 
+  describe('posts from before a join stay out of it', () => {
+    /** Alice joins behind three posts. */
+    async function joinedLate(): Promise<Space> {
+      const space = new Space();
+      const p = await started(space);
+      for (let i = 0; i < 3; i++) space.post('team');
+      p.decide();
+      ok(await p.registry.join(team));
+      await p.registry.stop();
+      return space;
+    }
+    async function joinCursorAfterStart(space: Space): Promise<number | undefined> {
+      space.decided = space.chat.lastSeq;
+      const p = await started(space);
+      const { incarnation } = space.chat;
+      await expect
+        .poll(() => space.rowOf(alice, 'team'))
+        .toMatchObject({ incarnation, state: 'active' });
+      await p.registry.stop();
+      return space.rowOf(alice, 'team')?.joinCursor;
+    }
+
+    it.each([
+      [5, 3],
+      [2, 2],
+    ])(
+      'when the stream loses its end at 3 and again at %i, and the row knows of neither',
+      async (lastSeq, joinCursor) => {
+        const space = await joinedLate();
+        space.chat.loseEnd(3, '2');
+        for (let i = 0; i < 3; i++) space.post('team');
+        space.chat.loseEnd(lastSeq, '3');
+        expect(await joinCursorAfterStart(space)).toBe(joinCursor);
+      },
+    );
+
+    it.each([false, true])(
+      'when the stream is put back after another stood in its place (its end lost: %s)',
+      async (isCut) => {
+        const space = await joinedLate();
+        space.chat.recreate('2');
+        expect(await joinCursorAfterStart(space)).toBe(0);
+        space.chat.recreate('1');
+        for (let i = 0; i < 4; i++) space.chat.post();
+        if (isCut) space.chat.loseEnd(4, '3');
+        expect(await joinCursorAfterStart(space)).toBe(3);
+      },
+    );
+  });
+
   it('listeners hear each change of a row once', async () => {
     const p = await started(new Space());
     const heard: (string | undefined)[] = [];

@@ -35,7 +35,7 @@ export class MemoryChannelStream implements FrontierReader {
 
   /** As after a power cut: nothing is left behind `lastSeq`, where new posts go. */
   loseEnd(lastSeq: number, incarnation: string): void {
-    this.#earlier = { incarnation: this.#incarnation, lastSeq };
+    this.#earlier = [{ incarnation: this.#incarnation, lastSeq }, ...(this.#earlier ?? [])];
     this.#incarnation = incarnation;
     this.#storedAtMs.length = lastSeq;
   }

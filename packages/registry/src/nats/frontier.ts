@@ -1,4 +1,4 @@
-import { earlierLifeOf, incarnationOf, JetStreamApi, type Link } from '@plane3/link';
+import { earlierLivesOf, incarnationOf, JetStreamApi, type Link } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { Frontier } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
@@ -32,11 +32,11 @@ export class NatsFrontier implements FrontierReader {
     const { state, ts } = info.value;
     const brokerMs = ts === undefined ? Date.now() : Date.parse(ts);
     this.#time = { brokerMs, heardMs: performance.now() };
-    const earlier = earlierLifeOf(info.value);
+    const earlier = earlierLivesOf(info.value);
     return done({
       incarnation: incarnationOf(info.value),
       seq: state.last_seq,
-      ...(earlier === undefined ? {} : { earlier }),
+      ...(earlier.length === 0 ? {} : { earlier }),
     });
   }
 
