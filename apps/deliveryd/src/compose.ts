@@ -27,6 +27,7 @@ import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
 import { overallState, statusParts } from './status-parts.ts';
 import { type Stores, storesOf } from './stores.ts';
+import { Witness } from './witness.ts';
 
 /**
  * The composition: the only place where the six domain packages meet. One engine is one term of
@@ -58,6 +59,7 @@ class DeliveryEngine implements Engine {
   readonly #handOverFence: HandOverFence;
   readonly #progress: Progress;
   readonly #revisions: SeenRevisions;
+  readonly #witness: Witness;
   readonly #sinceMs = Date.now();
   readonly #writeFanOut: (e: FanOutEvent) => void;
   #server: EndpointServer | undefined;
@@ -107,6 +109,15 @@ class DeliveryEngine implements Engine {
       members: stores.memberships.revision,
     });
     this.#revisions = new SeenRevisions(revisions, p.onFenceLost);
+    this.#witness = new Witness({
+      link: connections.vault,
+      publisher: p.termWrites,
+      names,
+      rights: stores.rights.view,
+      members: () => stores.memberships.facts(),
+      recollection: p.recollection,
+      onLoss: p.onFenceLost,
+    });
     const mayWrite = () => !this.#stopped && p.lease.trusted();
     this.#handOverFence = new HandOverFence(p, {
       mayWrite,
@@ -164,8 +175,7 @@ class DeliveryEngine implements Engine {
 
   async start(): Promise<void> {
     const { fence, incarnation, connections, names, shard } = this.#p;
-    const { rights, channels, presence, stream, gaps, holds, memberships, inbox, watch } =
-      this.#stores;
+    const { rights, channels, presence, stream, gaps, holds, watch } = this.#stores;
     await this.#step('rights', () => rights.view.start());
     await this.#step('channels', () => channels.start());
     void followPresence(presence, () => this.#stopped);
@@ -182,18 +192,9 @@ class DeliveryEngine implements Engine {
     );
     await this.#step('memberships', () => this.#registry.start());
     await this.#step('receipts', async () => done(await this.#receipts.load()));
+    await this.#step('memberships and rights', () => this.#judgeBuckets());
     // Without a cursor (a space's first start) every post that is kept is decided.
     const { onRecreated } = this.#p.settings;
-    if (onRecreated === 'refuse') {
-      const where = { api: inbox, names, shard: shard.index, log: this.#p.log };
-      await this.#step('memberships and rights', () =>
-        refuseForgotten(where, {
-          acl: rights.view,
-          channels: channels.view,
-          members: memberships.facts(),
-        }),
-      );
-    }
     await this.#step('member store', async () => done(await watch.start()));
     await this.#step('fan-out', () =>
       this.#fanOut.start({ fenceSeq: fence.inbox, incarnation, onRecreated }),
@@ -205,6 +206,16 @@ class DeliveryEngine implements Engine {
     const { publicText } = this.#serveKey;
     await this.#step('instance record', () => recordInstance(this.#p, publicText, this.#sinceMs));
     await this.#step('endpoint', () => this.#open());
+  }
+
+  /** By the cursor and by the witness: a power cut may have left either. */
+  async #judgeBuckets(): Promise<Outcome<void, string>> {
+    const { names, shard, log, acceptsLosses: accepts } = this.#p;
+    const { rights, channels, memberships, inbox: api } = this.#stores;
+    const buckets = { acl: rights.view, channels: channels.view, members: memberships.facts() };
+    const where = { api, names, shard: shard.index, log };
+    const lost = accepts ? done(undefined) : await refuseForgotten(where, buckets);
+    return lost.kind === 'done' ? this.#witness.start({ accepts, lost: lost.value }) : lost;
   }
 
   /** The lease may come into doubt during a start: what began since then ends too, and no more does. */
@@ -247,6 +258,7 @@ class DeliveryEngine implements Engine {
   async #endParts(inDoubt: boolean): Promise<void> {
     const { rights, channels, presence, watch } = this.#stores;
     this.#settler.stop();
+    this.#witness.stop();
     this.#classes.stop();
     const server = this.#server?.stop();
     // In doubt at once: the endpoint waits for what it has taken on, and none of that may go on.
@@ -275,6 +287,7 @@ class DeliveryEngine implements Engine {
     if (goesInStep(this.#p)) keepInStep(this.#fanOut, this.#reader);
     this.#registry.onChange((_channel, member) => {
       this.#reader.progressed();
+      this.#witness.membershipChanged();
       void this.#reader.membershipChanged(member);
     });
     this.#stores.rights.view.onState(() => this.#revisions.look());
@@ -344,7 +357,11 @@ class DeliveryEngine implements Engine {
           frontier: this.#stores.stream.frontier,
           answerBytesMax: () => connections.space.maxPayload,
           onDrain: this.#p.onDrain,
-          settledRights: (revision, timeoutMs) => this.#settler.settled(revision, timeoutMs),
+          settledRights: async (revision, timeoutMs) => {
+            const isSettled = await this.#settler.settled(revision, timeoutMs);
+            if (isSettled) await this.#witness.noted();
+            return isSettled;
+          },
           state: () => this.#state(),
           parts: () => this.#parts(),
         }),

@@ -9,6 +9,7 @@ import type { Logger } from './log.ts';
 import type { Mesh } from './mesh.ts';
 import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
+import type { Recollection } from './witness.ts';
 
 /** What one term of the lease is built from. */
 export interface EngineParts {
@@ -29,6 +30,9 @@ export interface EngineParts {
   /** Advances with every term; part of every reply's subject. */
   readonly epoch: string;
   readonly fence: { readonly inbox: number; readonly dlv: number };
+  /** Rights and memberships count as they are, whatever was seen of them before. */
+  readonly acceptsLosses: boolean;
+  readonly recollection: Recollection;
   readonly observer: { readonly evictor: 'present' | 'absent' };
   readonly schedules: () => StatusPart;
   readonly feed: () => StatusPart;

@@ -4,7 +4,6 @@ import {
   done,
   inboxCursorSubject,
   type Outcome,
-  Plane3Error,
   parseJson,
   refused,
   type SpaceNames,
@@ -25,7 +24,7 @@ export interface ReadBucket {
  * Whether the buckets still know what the stored cursor was written by. Whoever one that was made anew
  * does not name any more would be owed nothing from then on, in silence. One that only lost its end, as
  * by a power cut, is gone on with: its members join again by themselves. Not so the rights: one that was
- * taken away may be back.
+ * taken away may be back. Answers what shows that, for the witness to refuse.
  */
 export async function refuseForgotten(
   o: {
@@ -35,7 +34,7 @@ export async function refuseForgotten(
     readonly log: Logger;
   },
   buckets: Readonly<Record<string, ReadBucket>>,
-): Promise<Outcome<void, string>> {
+): Promise<Outcome<string | undefined, string>> {
   const subject = inboxCursorSubject(o.names.prefix, o.shard);
   const cursor = await newestCursor(o.api, o.names.streams.inbox, subject);
   if (cursor.kind !== 'done') return cursor;
@@ -48,11 +47,7 @@ export async function refuseForgotten(
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
     if (Date.parse(now.created) > Date.parse(cursor.value.time))
       return refused('store-recreated', detail);
-    if (name === 'acl')
-      throw new Plane3Error('store-recreated', {
-        detail: `${detail}: the last changes of rights are lost, as by a power cut`,
-        help: 'look who may read what: cotal agent list; take away again what is back: cotal agent set; then: cotal up --accept-recreated',
-      });
+    if (name === 'acl') return done(detail);
     o.log.warn(
       { event: 'bucket.end-lost', component: 'daemon', bucket: name, seen, last: now.revision },
       'its last changes are lost, as by a power cut',

@@ -32,6 +32,7 @@ import { ScheduleLodger } from './schedule-lodger.ts';
 import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { termWrites } from './term-writes.ts';
+import type { Recollection } from './witness.ts';
 
 /** The daemon's principal, as its lease row and its credential name it. */
 const HOLDER = 'local.delivery';
@@ -72,6 +73,8 @@ export interface DaemonParts {
   /** Whoever opened them closes them, after this has stopped. */
   readonly connections: Connections;
   readonly observer: Admitted;
+  /** This process has served the shard before, and lost it. */
+  readonly isAgain: boolean;
   /** Called whenever the lease is taken, before anything is served; what it throws ends the daemon. */
   readonly onHeld?: ((incarnation: string) => Promise<void>) | undefined;
   /** An operator wants the process to finish within that time. */
@@ -91,6 +94,7 @@ export class ShardDaemon {
   readonly #lodger: ScheduleLodger;
   readonly #feed: MembershipFeed;
   readonly #host: DeliveryHandlers;
+  readonly #recollection: Recollection = {};
   #lease!: LeaseRuntime;
   #engine: Engine | undefined;
   /** How often the lease came into doubt. */
@@ -278,6 +282,9 @@ export class ShardDaemon {
       incarnation: this.incarnation,
       epoch: String(fence.leaseRevision),
       fence: { inbox: fence.inbox, dlv: fence.dlv },
+      // Whoever started it has looked at what was lost until then, not at what is lost later.
+      acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isAgain,
+      recollection: this.#recollection,
       observer: this.#p.observer,
       schedules: () => this.#ofSpace(() => this.#lodger.part()),
       feed: () => this.#ofSpace(() => this.#feed.part()),

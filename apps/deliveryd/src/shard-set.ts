@@ -23,7 +23,7 @@ import { reportOfAll } from './shard-report.ts';
 const LOOK_MS = 500;
 const READY_LOOK_MS = 50;
 
-export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'onDrain'> {
+export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'isAgain' | 'onDrain'> {
   /** How many shards the space has. */
   readonly count: number;
   readonly http: HttpSurface | undefined;
@@ -49,6 +49,8 @@ export class ShardSet {
   readonly #standby: readonly number[];
   readonly #row: Bucket;
   readonly #daemons = new Map<number, ShardDaemon>();
+  /** Shards that it serves or has served. */
+  readonly #served = new Set<number>();
   /** Shards that are being started. */
   readonly #starting = new Map<number, Promise<void>>();
   /** Since when nobody was seen to hold a shard that this process waits for. */
@@ -188,6 +190,7 @@ export class ShardSet {
       ...this.#p,
       log,
       shard,
+      isAgain: this.#served.has(index),
       onHeld: (incarnation) => this.#identity.held(index, incarnation),
       // An operator asks each shard; the first who hears it finishes for the whole process.
       onDrain: (waitMs) => {
@@ -196,6 +199,7 @@ export class ShardSet {
     });
     await daemon.start(orStopped);
     this.#daemons.set(index, daemon);
+    this.#served.add(index);
     void daemon.ended.then((e) => this.#ended(index, daemon, e));
   }
 

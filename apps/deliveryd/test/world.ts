@@ -372,15 +372,19 @@ export class World {
     });
   }
 
-  /** Notes a stream as the disk has it now. Answers a power cut after which it has just that. */
-  synced(name: string): () => Promise<void> {
-    const folder = this.#folderOf(name);
-    const copy = path.join(this.root, 'then');
-    cpSync(folder, copy, { recursive: true });
+  /** Notes streams as the disk has them now. Answers a power cut after which it has just that. */
+  synced(...names: string[]): () => Promise<void> {
+    const places = names.map((name) => ({
+      folder: this.#folderOf(name),
+      copy: path.join(this.root, `then-${name}`),
+    }));
+    for (const { folder, copy } of places) cpSync(folder, copy, { recursive: true });
     return async () => {
       await this.nats.kill();
-      rmSync(folder, { recursive: true });
-      renameSync(copy, folder);
+      for (const { folder, copy } of places) {
+        rmSync(folder, { recursive: true });
+        renameSync(copy, folder);
+      }
       await this.restartBroker();
     };
   }

@@ -112,13 +112,14 @@ function freePlace(target: string): void {
 
 async function copyAll(mesh: MeshContext, links: AdminLinks, draft: Draft): Promise<StreamCopy[]> {
   const copy = (account: Account, role: StreamRole) => copyOne(mesh, links, draft, account, role);
-  const together = await copyTogether(mesh, links, draft);
-  const done = new Set(together.map((s) => s.role));
+  // These note how far rights were seen: copied after them, they would make a daemon miss some.
+  const first = [...(await copyTogether(mesh, links, draft)), await copy('vault', 'state')];
+  const done = new Set(first.map((s) => s.role));
   const rest: StreamCopy[] = [];
   for (const account of ['vault', 'space'] as const)
     for (const role of KEPT_ROLES[account])
       if (!done.has(role)) rest.push(await copy(account, role));
-  return [...together, ...rest];
+  return [...first, ...rest];
 }
 
 /**

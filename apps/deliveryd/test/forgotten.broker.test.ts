@@ -1,0 +1,76 @@
+import { bucketStream } from '@plane3/protocol';
+import type { IssuedAgent } from '@plane3/space/nats';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { must, NAMES, World } from './world.ts';
+
+// No post follows the changes here, so no cursor of fan-out tells of them.
+
+const ACL = bucketStream(NAMES.buckets.acl);
+const MEMBERS = bucketStream(NAMES.buckets.members);
+const STATE = bucketStream(NAMES.buckets.state);
+const RIGHTS_LOST = { code: 'store-recreated', help: expect.stringContaining('cotal agent list') };
+
+let world: World;
+let mia: IssuedAgent;
+beforeEach(async () => {
+  world = await World.start({ leaseTtlMs: 10_000 });
+  mia = await world.agent('mia');
+});
+afterEach(() => world.stop());
+
+async function takeRightAway(): Promise<void> {
+  await world.settled(must(await world.agents.set(mia.lifecycle, { read: [] })).revision);
+}
+
+/** A daemon has seen a right go, and the broker has forgotten that since. */
+async function loseRevocation(): Promise<void> {
+  const daemon = await world.daemon();
+  const cutPower = world.synced(ACL);
+  await takeRightAway();
+  await daemon.stop();
+  await cutPower();
+}
+
+test('a right that is back stops the next daemon, until it is accepted once', async () => {
+  await loseRevocation();
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  await (await world.daemon({ onRecreated: 'restart' })).stop();
+  expect((await world.daemon()).delivery.status().state).toBe('serving');
+});
+
+test('also where other rights were written before any daemon looked', async () => {
+  await loseRevocation();
+  await world.agent('nora');
+  await world.agent('zoe');
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
+
+test('and where what showed it was overwritten after the refusal', async () => {
+  await loseRevocation();
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  const nora = await world.agent('nora');
+  for (const read of [['a'], ['b'], []]) must(await world.agents.set(nora.lifecycle, { read }));
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
+
+test.each(['refuse', 'restart'] as const)(
+  'a daemon that outlives the power cut (%s) remembers what the broker forgot altogether',
+  async (onRecreated) => {
+    const daemon = await world.daemon({ onRecreated });
+    const cutPower = world.synced(ACL, STATE);
+    await takeRightAway();
+    await cutPower();
+    expect(await daemon.delivery.ended).toMatchObject(RIGHTS_LOST);
+    await daemon.stop();
+    await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  },
+);
+
+test('memberships made anew are refused, however little the last cursor knew of them', async () => {
+  const daemon = await world.daemon();
+  await world.joinAs(mia, 'team');
+  await world.remakeStream(MEMBERS);
+  expect(await daemon.delivery.ended).toMatchObject({ code: 'store-recreated' });
+  await daemon.stop();
+  await expect(world.daemon()).rejects.toThrow('members was made anew');
+});
