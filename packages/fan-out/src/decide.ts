@@ -12,8 +12,13 @@ export interface DecideContext {
   readonly prefix: string;
   readonly directory: Directory;
   readonly budget: MentionBudget;
-  /** Whether the member's part of the store has room for one more copy of this channel and size. */
-  readonly hasRoom: (member: LifecycleKey, channel: string, bytes: number) => boolean;
+  /** Whether the member's part of the store has room for one more such copy. */
+  readonly hasRoom: (
+    member: LifecycleKey,
+    channel: string,
+    bytes: number,
+    kind: Owed['kind'],
+  ) => boolean;
   /** Signs a post once for all its copies; absent: no signature. */
   readonly sign?: (post: SoundPost) => string;
 }
@@ -64,7 +69,8 @@ function memberCopies(post: SoundPost, { directory, hasRoom }: DecideContext): O
   const bytes = post.frame.length;
   for (const { member, generation } of directory.membersOf(post.channel, post.seq)) {
     if (isOwn(member, post.from)) continue;
-    if (hasRoom(member, post.channel, bytes)) copies.push({ member, generation, kind: 'durable' });
+    if (hasRoom(member, post.channel, bytes, 'durable'))
+      copies.push({ member, generation, kind: 'durable' });
     else copies.push({ member, generation, kind: 'durable', over: true });
   }
   return copies;
@@ -89,7 +95,7 @@ function withMentions(
     if (!directory.mayRead(member, post.channel)) return 'unauthorised';
     if (!budget.charge(post.from, post.seq, post.storedAtMs)) return 'over-budget';
     const owed = { member, generation: MENTION_GENERATION, kind: 'mention' } as const;
-    const fits = hasRoom(member, post.channel, post.frame.length);
+    const fits = hasRoom(member, post.channel, post.frame.length, 'mention');
     copies.push(fits ? owed : { over: true, ...owed });
     return 'copied';
   };

@@ -168,7 +168,7 @@ export class Performer {
       prefix: this.settings.prefix,
       directory,
       budget: this.budget,
-      hasRoom: (member, channel, bytes) => this.hasRoom(member, channel, bytes, nowMs),
+      hasRoom: (member, channel, bytes, kind) => this.hasRoom(member, channel, bytes, kind, nowMs),
       ...(sign === undefined ? {} : { sign }),
     });
     term.dispatch({ kind: 'decided', plan });
@@ -179,12 +179,16 @@ export class Performer {
     member: LifecycleKey,
     channel: string,
     bytes: number,
+    kind: Copy['kind'] = 'durable',
     nowMs = this.ports.clock.monotonicMs(),
   ): boolean {
     // The right is looked at only where it matters: this is asked for every copy.
     const isWithheld =
       this.levels.takes(member, WITHHELD_PART) && !this.ports.directory.mayRead(member, channel);
-    const admission = this.levels.admit(member, bytes, nowMs, isWithheld ? WITHHELD_PART : 1);
+    const admission =
+      kind === 'mention'
+        ? this.levels.admitMention(member, bytes, nowMs)
+        : this.levels.admit(member, bytes, nowMs, isWithheld ? WITHHELD_PART : 1);
     if (admission === 'measure' || admission === 'no-measure') {
       const isBusy = this.toMeasure.size > 0;
       this.toMeasure.add(member);

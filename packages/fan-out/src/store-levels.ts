@@ -9,6 +9,10 @@ export interface StoreLimits {
 export const STORE_LIMITS: StoreLimits = { entriesMax: 10_000, bytesMax: 64 * 1024 * 1024 };
 /** Posts that the member may not read now get no more than this part: it cannot clear them away. */
 export const WITHHELD_PART = 1 / 2;
+/** Nor do mentions: whoever may post on a live channel sends them, asked for or not (I14). */
+const MENTION_PART = 1 / 2;
+/** What they may take beyond it until the level is measured: a burst is quicker than that. */
+const MENTION_OVERRUN_PART = 1 / 8;
 
 /** The entries of a full member are counted again at most this often. */
 export const MEASURE_EVERY_MS = 2_000;
@@ -27,6 +31,8 @@ export interface Level {
 interface MemberLevel {
   entries: number;
   bytes: number;
+  /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
+  overrun: number;
   measuring: boolean;
   /** `undefined`: not since the recovery. */
   measuredAtMs: number | undefined;
@@ -97,6 +103,16 @@ export class StoreLevels {
     return 'measure';
   }
 
+  /** As {@link admit}, within the part of mentions, and not without bound while it is measured. */
+  admitMention(member: LifecycleKey, bytes: number, nowMs: number): Admission {
+    const level = this.#levels.get(member);
+    if (level?.measuring && level.overrun >= MENTION_OVERRUN_PART) return 'no';
+    const admission = this.admit(member, bytes, nowMs, MENTION_PART);
+    if (level?.measuring && (admission === 'yes' || admission === 'measure'))
+      level.overrun += Math.max(1 / this.limits.entriesMax, bytes / this.limits.bytesMax);
+    return admission;
+  }
+
   /**
    * Whether a number of entries that the broker has just told says all: they are too many, or it is
    * certain what they weigh, since nobody else has removed any.
@@ -124,6 +140,7 @@ export class StoreLevels {
     level.measuring = false;
     if (exact === undefined) return;
     level.measuredAtMs = nowMs;
+    level.overrun = 0;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
     if (exact.bytes !== undefined) {
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
@@ -170,6 +187,7 @@ export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,
   bytes,
+  overrun: 0,
   measuring: false,
   measuredAtMs: undefined,
   readAtMs: undefined,

@@ -152,6 +152,46 @@ describe('S149 the limit of a member’s part of the store', () => {
     ]);
   });
 
+  test.each([{ entriesMax: 10 }, { bytesMax: 100_000 }])(
+    'I14 mentions leave half of it to durable posts: %o',
+    async (storeLimits) => {
+      const w = team();
+      w.directory.classes.set('live', 'live');
+      w.directory.grant(peer('bob'), 'live');
+      w.directory.names.set('bob', peer('bob'));
+      const f = await w.started({ settings: { storeLimits } });
+      const text = 'x'.repeat(9_000);
+      for (let i = 0; i < 20; i++) {
+        w.post({ from: 'eve', channel: 'live', text, mentions: ['bob'] });
+        await w.settle(f);
+      }
+      expect(w.copies()).toHaveLength(6); // five and the one during which it was measured
+      expect(f.status()).toMatchObject({ membersFull: 0, counters: { overLimit: 14 } });
+      for (let i = 0; i < 4; i++) w.post({ from: 'alice', channel: 'team', text });
+      await w.settle(f);
+      expect(w.gaps.gapsOf(BOB, [joined('team')])).toEqual([
+        { channel: 'live', from: 7, to: 20, reason: 'store-limit' },
+      ]);
+    },
+  );
+
+  test.each([{ entriesMax: 16 }, { bytesMax: 150_000 }])(
+    'I14 nor do they fill it while it is measured: %o',
+    async (storeLimits) => {
+      const w = team();
+      w.directory.classes.set('live', 'live');
+      w.directory.grant(peer('bob'), 'live');
+      w.directory.names.set('bob', peer('bob'));
+      const f = await w.started({ settings: { storeLimits } });
+      w.store.levels = () => new Promise(() => {});
+      const text = 'x'.repeat(9_200);
+      for (let i = 0; i < 20; i++)
+        w.post({ from: 'eve', channel: 'live', text, mentions: ['bob'] });
+      await w.settle(f);
+      expect(w.copies().length).toBeLessThanOrEqual(10); // a half and an eighth
+    },
+  );
+
   test('holds in catch-up as well', async () => {
     const w = team();
     w.directory.rows.length = 0;
