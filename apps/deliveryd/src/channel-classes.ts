@@ -131,26 +131,30 @@ export class ChannelClasses {
   /**
    * A change that was made while no daemon ran has no time of its own: only the last write of the
    * channel's record has, and that may have changed something else. In doubt members get a post: a
-   * copy too many costs little, one too few is a lost post.
+   * copy too many costs little, one too few is a lost post. Nor do times tell the order for sure,
+   * since the broker's clock may have been set back: only what comes from now on is behind it.
    */
   async #catchUp(key: string, incarnation: string): Promise<Outcome<void>> {
     const kept = this.#rows.get(key);
     const { now, saidIn } = this.#wanted(key);
     if (this.#isWrittenDown(key) && kept?.row.incarnation === incarnation) return done(undefined);
     const row = kept?.row ?? unsaid(incarnation);
+    const last = await this.#p.frontier(); // after the record was looked at
+    if (last.kind !== 'done') return last;
+    const isNews = now === 'live' || now !== row.now;
     let beforeMs = 0;
-    if (now === 'live' || now !== row.now) {
+    if (isNews) {
       const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
       const stored = await config.get(key);
       if (stored.kind !== 'done') return stored;
-      // Removed meanwhile: what is not decided yet meets its absence.
+      // Removed meanwhile: what is not decided yet meets its absence, in doubt.
       if (stored.value !== undefined)
         beforeMs = Number(BigInt(rfc3339ToNs(stored.value.time)) / NS_PER_MS);
     }
-    let next = changed(row, now, incarnation, { beforeMs, inDoubt: true });
-    // Times are whole milliseconds: a post of the record's own may be older or newer.
-    if (now === 'live')
-      next = changed(next, now, incarnation, { beforeMs: beforeMs + 1, inDoubt: true });
+    const stands = { throughSeq: last.value, inDoubt: true } as const;
+    let next = changed(row, now, incarnation, { beforeMs, ...stands });
+    // A post that bears a later time than the record may be older all the same, and owed.
+    if (isNews && now !== 'durable') next = changed(next, now, incarnation, stands);
     return this.#write(key, { ...next, saidIn });
   }
 

@@ -15,16 +15,15 @@ import {
 /** What a key of the channel configuration says about the class; `null`: nothing. */
 export type ClassValue = DeliveryClass | null;
 
-type Until =
-  /** Seen by a running daemon: posts up to this sequence were decided with `was`. */
-  (
-    | { readonly throughSeq: number }
-    /** Made while no daemon ran: the broker stored it at this time, ms. */
-    | { readonly beforeMs: number }
-  ) & {
-    /** For a part of that time it may have said `durable`: the bucket keeps only its last word. */
-    readonly inDoubt?: true;
-  };
+/** A post came before a change if it is within each bound that is given; one at least is. */
+interface Until {
+  /** No post behind this sequence came before it. */
+  readonly throughSeq?: number;
+  /** Made while no daemon ran: the broker stored it at this time, ms. */
+  readonly beforeMs?: number;
+  /** For a part of that time it may have said `durable`: the bucket keeps only its last word. */
+  readonly inDoubt?: true;
+}
 
 /** Up to a place the key said something else than afterwards. */
 type ClassChange = Until & { readonly was: ClassValue };
@@ -50,12 +49,13 @@ export interface Place {
 }
 
 const concerns = (c: ClassChange, at: Place): boolean =>
-  'throughSeq' in c ? at.seq <= c.throughSeq : at.storedAtMs < c.beforeMs;
+  (c.throughSeq === undefined || at.seq <= c.throughSeq) &&
+  (c.beforeMs === undefined || at.storedAtMs < c.beforeMs);
 
-/** The last post of that channel stream that a change names; 0: none does. */
+/** The last post of that channel stream that a change is known by alone; 0: none does. */
 export const lastSeen = (row: ClassRow, incarnation: string): number =>
   row.incarnation === incarnation
-    ? Math.max(0, ...row.changes.map((c) => ('throughSeq' in c ? c.throughSeq : 0)))
+    ? Math.max(0, ...row.changes.map((c) => (c.beforeMs === undefined ? (c.throughSeq ?? 0) : 0)))
     : 0;
 
 /** What the key said at a post. */
@@ -98,9 +98,14 @@ export function changed(
   // A stream that lost its end may hold posts from before the last change, whose sequence is void now.
   const was = !isSame && row.now === now && last !== undefined ? last.was : row.now;
   const changes: ClassChange[] = [...row.changes, { was, ...where }];
-  const holds = (c: ClassChange): boolean => isSame || 'beforeMs' in c;
-  return { incarnation, now, changes: newest(changes.filter(holds)) };
+  return { incarnation, now, changes: newest(isSame ? changes : carried(changes, where)) };
 }
+
+/** Into another stream: those that have a time, and none of them came later than the newest. */
+const carried = (changes: readonly ClassChange[], { throughSeq }: Until): ClassChange[] =>
+  changes
+    .filter((c) => c.beforeMs !== undefined)
+    .map(({ throughSeq: _, ...c }) => (throughSeq === undefined ? c : { throughSeq, ...c }));
 
 const newest = (changes: readonly ClassChange[]): readonly ClassChange[] =>
   changes.length <= CHANGES_MAX

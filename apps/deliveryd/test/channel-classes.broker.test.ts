@@ -74,9 +74,11 @@ test('posts that wait for their decision when a channel is made live are durable
 test('posts that wait for their decision when a channel is made durable keep their mentions', async () => {
   await world.channel('lobby', 'live');
   const { classesOf } = await viewed();
-  const decided = () => ({ incarnation: 'a1', seq: 3 });
-  const classes = classesOf(decided);
-  must(await classes.start('a1'));
+  const decided = () => ({ incarnation: 'b1', seq: 3 }); // a stream that is shorter at first
+  let last = 0;
+  const classes = classesOf(decided, () => last);
+  must(await classes.start('b1'));
+  last = 7;
   const at = (seq: number) => classes.classOf('lobby', { seq, storedAtMs: Date.now() + 60_000 });
   await world.channel('lobby', 'durable');
   await expect.poll(() => at(8)).toBe('durable');
@@ -118,7 +120,7 @@ test('a post from before the first word on its channel, which no daemon heard, i
   const classes = classesOf(decided);
   must(await classes.start('a1'));
   expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('durable');
-  expect(classes.classOf('fresh', { seq: 2, storedAtMs: Date.now() + 60_000 })).toBe('live');
+  expect(classes.classOf('fresh', { seq: 8, storedAtMs: Date.now() + 60_000 })).toBe('live');
   classes.stop();
   // And the other way round it keeps its mentions.
   const liveAtMs = Date.now() + 1;
@@ -129,6 +131,19 @@ test('a post from before the first word on its channel, which no daemon heard, i
   must(await next.start('a1'));
   expect(next.classOf('fresh', { seq: 2, storedAtMs: liveAtMs })).toBe('either');
 });
+
+test.each([
+  ['before the change, and bears a later time', 7, 30_000, 'either'],
+  ['behind the start, and bears an earlier time', 8, -30_000, 'live'],
+])(
+  'a channel is made live while no daemon runs and the clock is set back: a post came %s',
+  async (_, seq, offMs, met) => {
+    await world.channel(`set-back-${seq}`, 'live');
+    const classes = (await viewed()).classesOf(() => undefined);
+    must(await classes.start('a1'));
+    expect(classes.classOf(`set-back-${seq}`, { seq, storedAtMs: Date.now() + offMs })).toBe(met);
+  },
+);
 
 test('a channel that gets its first class while a daemon starts has that class', async () => {
   await world.channel('early', 'live');

@@ -68,6 +68,15 @@ test.each<ClassValue>(['durable', null])(
   },
 );
 
+test('a change that is known by its time ends at a sequence of the stream that counts now', () => {
+  const first: ClassRow = { incarnation: 'a1', now: 'durable', changes: [] };
+  const row = changed(first, 'live', 'a1', { beforeMs: 1_000, throughSeq: 2 });
+  expect([2, 3].map((seq) => valueAt(row, aPost(seq)))).toEqual(['durable', 'live']);
+  expect(valueAt(row, { seq: 2, storedAtMs: 1_000 })).toBe('live');
+  const next = changed(row, 'live', 'b2', { beforeMs: 0, throughSeq: 4 });
+  expect([4, 5].map((seq) => valueAt(next, aPost(seq)))).toEqual(['durable', 'live']);
+});
+
 test('nothing else is taken for a row', () => {
   for (const text of ['', 'null', '{"v":1}', '{"v":1,"incarnation":"a","now":"x","changes":[]}'])
     expect(decodeClassRow(new TextEncoder().encode(text))).toBeUndefined();
