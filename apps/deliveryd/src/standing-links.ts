@@ -1,6 +1,6 @@
 import type { CredentialInForce, StatusPart } from '@plane3/endpoint';
 import { type CredentialFacts, credentialFacts, type Link, type LinkOptions } from '@plane3/link';
-import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { shareSpent } from '@plane3/space';
 import { leaveCutOff } from './cut-off.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -17,6 +17,11 @@ const LOOK_MS = 250;
 const SELF_ADOPT_SHARE = 0.8;
 /** From this share on a credential without a successor is shown as degraded. */
 const DEGRADED_SHARE = 0.9;
+/** A proof that did not reach the broker is repeated after this time, then after twice as long. */
+const RETRY_MIN_MS = 500;
+const RETRY_MAX_MS = 30_000;
+/** Faults of the way to the broker: they say nothing about the file. */
+const UNREACHED: readonly ErrorCode[] = ['broker-unreachable', 'transport-refused'];
 
 /** One connection and the file that the broker accepted on it. */
 interface Standing {
@@ -35,7 +40,16 @@ const SHOWN: Readonly<Record<MeshCredential, string>> = {
 interface Kept {
   readonly fingerprint: string | null;
   readonly reason: string;
+  /** Absent: the file itself was refused. `atMs` is of the monotonic clock. */
+  readonly retry?: { readonly afterMs: number; readonly atMs: number };
 }
+
+/** The log has said so already. */
+const isStillUnreached = (before: Kept | undefined, now: Kept | 'adopted'): boolean =>
+  now !== 'adopted' &&
+  now.retry !== undefined &&
+  before?.retry !== undefined &&
+  now.fingerprint === before.fingerprint;
 
 /**
  * The daemon's connections under its standing credentials. Each reads its credential at every
@@ -135,12 +149,13 @@ export class StandingLinks {
     if (isDue || this.#kept.size > 0) void this.#adoptIfNew();
   }
 
-  /** A file that was refused once is not tried again until it is another one. */
+  /** A file that was refused once is not tried again until it is another one; one unjudged is. */
   async #adoptIfNew(): Promise<void> {
     const isNew = MESH_CREDENTIALS.some((name) => {
       const found = this.#fingerprintInStore(name);
       if (found === null) return false;
       const kept = this.#kept.get(name);
+      if (kept?.retry !== undefined && performance.now() >= kept.retry.atMs) return true;
       const isInForce = found === this.#inForce(name);
       return kept === undefined ? !isInForce : isInForce || found !== kept.fingerprint;
     });
@@ -150,6 +165,7 @@ export class StandingLinks {
   async #adoptAll(): Promise<CredentialInForce[]> {
     const all: CredentialInForce[] = [];
     for (const name of MESH_CREDENTIALS) {
+      const before = this.#kept.get(name);
       const kept = await this.#adopt(name);
       if (kept === 'in-force' || kept === 'adopted') this.#kept.delete(name);
       else this.#kept.set(name, kept);
@@ -165,7 +181,7 @@ export class StandingLinks {
         ...reason,
       };
       all.push(told);
-      if (state !== 'in-force') this.#tell(told);
+      if (kept !== 'in-force' && !isStillUnreached(before, kept)) this.#tell(told);
     }
     return all;
   }
@@ -178,7 +194,10 @@ export class StandingLinks {
       await this.#prove(name, own[0]?.link.userKey);
     } catch (e) {
       const reason = isPlane3Error(e) ? `${e.code}: ${e.message}` : 'not a credentials file';
-      return { fingerprint, reason };
+      if (!isPlane3Error(e) || !UNREACHED.includes(e.code)) return { fingerprint, reason };
+      const lastMs = this.#kept.get(name)?.retry?.afterMs;
+      const afterMs = lastMs === undefined ? RETRY_MIN_MS : Math.min(2 * lastMs, RETRY_MAX_MS);
+      return { fingerprint, reason, retry: { afterMs, atMs: performance.now() + afterMs } };
     }
     for (const s of own) {
       // One that is lost at this moment reads the new file by itself when it comes back, and one

@@ -98,6 +98,18 @@ describe('adoption', () => {
     await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
   });
 
+  test('one whose proof did not reach the broker is tried again, and nobody has to ask', async () => {
+    await renew('delivery');
+    daemon.relay.refuse(true);
+    const answer = await reload();
+    daemon.relay.refuse(false);
+    expect(answer).toMatchObject({ data: { credentials: [{ state: 'kept' }, {}] } });
+    await expect
+      .poll(() => daemon.log.findLast((l) => l.event === 'credential.adopted'))
+      .toMatchObject(inForce('delivery'));
+    await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
+  });
+
   test('S66 a daemon that nobody asks looks into its store before its credentials end', async () => {
     for (const name of ['delivery', 'delivery-vault'] as const)
       await renew(name, { lifetimeMs: 12_000 });
