@@ -148,10 +148,10 @@ export class Explainer {
 
   #ofMention(lifecycle: Lifecycle, post: Post): Why {
     const member = lifecycleKey(lifecycle);
-    const isNamed = mentionedNames(post.message).some((name) => {
-      const who = this.#p.rights.resolveMention(name);
-      return who !== 'none' && who !== 'ambiguous' && lifecycleKey(who) === member;
-    });
+    const named = mentionedNames(post.message).map((name) => this.#p.rights.resolveMention(name));
+    const isNamed = named.some((who) => typeof who !== 'string' && lifecycleKey(who) === member);
+    if (!isNamed && named.includes('ambiguous'))
+      return why('live-only', 'the channel was live, and a name that several bear mentions nobody');
     if (!isNamed) return why('live-only', 'the channel was live and the post does not name it');
     return this.#p.rights.mayRead(member, post.channel)
       ? why('gone', 'the member confirmed its copy, or the sender named too many within a minute')

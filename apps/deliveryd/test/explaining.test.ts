@@ -42,3 +42,37 @@ test.each([
     expect(told).toMatchObject({ value: { state: 'dead-lettered', letter: wanted } });
   },
 );
+
+test('a post with a name that several bear is not said to name somebody else', async () => {
+  const message = {
+    id: 'm1',
+    ts: 1,
+    space: 'main',
+    from: { id: 'local.alice', name: 'alice' },
+    channel: 'lobby',
+    parts: [{ kind: 'text', text: 'hello' }],
+    mentions: ['bob'],
+  };
+  const stored = {
+    subject: 'cotal.main.chat.local.alice.lobby',
+    body: new TextEncoder().encode(JSON.stringify(message)),
+    time: new Date(0).toISOString(),
+  };
+  const parts = {
+    names: { prefix: 'cotal.main', streams: { chat: 'CHAT' } },
+    chat: {
+      streamInfo: async () => done({ config: { metadata: incarnationMark('now') } }),
+      atSeq: async () => done(stored),
+    },
+    decided: () => ({ seq: 9 }),
+    reader: { explain: async () => done(undefined) },
+    letters: { list: async () => done({ letters: [] }) },
+    classes: { classOf: () => 'live' },
+    registry: { membershipOf: () => undefined },
+    rights: { resolveMention: () => 'ambiguous' },
+  };
+  const told = await new Explainer(parts as unknown as ExplainerParts).explain(BOB, 'lobby', 7);
+  expect(told).toMatchObject({
+    value: { state: 'live-only', detail: expect.stringContaining('several') },
+  });
+});
