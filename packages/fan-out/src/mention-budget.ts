@@ -2,6 +2,8 @@
  * How many mention copies one sender may cause in a minute, so that nobody crowds out others.
  * Time is the broker's own: the moment at which it stored the post. A replay therefore decides
  * like the first time: everything charged at or after the replayed sequence is forgotten first.
+ * That holds for one budget only. Nothing is stored, so the next daemon knows no earlier charge,
+ * and may copy what this one did not.
  * Memory: at most `copiesMax` numbers a sender, and no sender without a charge in the window.
  */
 export interface MentionBudget {
