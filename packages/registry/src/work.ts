@@ -133,8 +133,8 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
  * that lost its end, or was put back, still has some of an interval that counted in it: those before
  * that interval may lie behind a leave, and those in it are copied only if it is the row's own and active.
  */
-function startOf(row: MembershipRow, { incarnation, earlier = [] }: Frontier): number {
-  let leftSeq = Number.POSITIVE_INFINITY;
+function startOf(row: MembershipRow, { incarnation, seq, earlier = [] }: Frontier): number {
+  let leftSeq = seq;
   for (const life of [{ incarnation, lastSeq: leftSeq }, ...earlier]) {
     leftSeq = Math.min(leftSeq, life.lastSeq);
     const interval = [...row.past, row].findLast((i) => i.incarnation === life.incarnation);

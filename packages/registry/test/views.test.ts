@@ -190,6 +190,15 @@ describe('views', () => {
       },
     );
 
+    it('and those that come are in it, when the stream is put back shorter than the join', async () => {
+      const space = await joinedLate();
+      space.chat.recreate('2');
+      await joinCursorAfterStart(space);
+      space.chat.recreate('1');
+      space.chat.post();
+      expect(await joinCursorAfterStart(space)).toBe(1);
+    });
+
     it.each([false, true])(
       'when the stream is put back after another stood in its place (its end lost: %s)',
       async (isCut) => {
