@@ -16,7 +16,7 @@ const LOOK_EVERY_MS = 200;
  * No start here mends it: a daemon elsewhere serves, or a person has to look first. Broker, manager and all who are
  * connected go on, and the daemon is tried once a minute.
  */
-const FOR_OTHERS: readonly ErrorCode[] = ['lease-held', 'store-recreated'];
+const FOR_OTHERS: readonly ErrorCode[] = ['lease-held', 'store-recreated', 'rights-lost'];
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**

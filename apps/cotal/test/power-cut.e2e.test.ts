@@ -1,12 +1,12 @@
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { startBroker } from '@plane3/broker';
-import { spaceNames } from '@plane3/protocol';
+import { bucketStream, spaceNames } from '@plane3/protocol';
 import { readMeshRecord, spacePaths } from '@plane3/space';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Mesh } from './cli.ts';
 
-const { streams } = spaceNames('main');
+const { streams, buckets } = spaceNames('main');
 
 let mesh: Mesh;
 beforeEach(async () => {
@@ -117,4 +117,20 @@ it('S147 copies that a power cut took are made again from their posts', async ()
     parts: { fan_out: { counters: Record<string, number> } };
   }>('status');
   expect(parts.fan_out.counters).toMatchObject({ copies: 6 });
+});
+
+it('who is to repair lost rights is told to look at them first, by a restore too', async () => {
+  const backup = path.join(mesh.root, 'backup');
+  await mesh.ok('backup', backup);
+  const lose = await synced(bucketStream(buckets.acl));
+  await mesh.ok('agent', 'set', 'bob', '--read', 'other');
+  await mesh.ok('down');
+  lose();
+  const repair = /repair: look who may read what: cotal agent list/;
+  expect(await mesh.run('up')).toMatchObject({ code: 3, stderr: expect.stringMatching(repair) });
+  expect((await mesh.run('doctor')).stdout).toContain('repair: cotal agent list');
+  await mesh.ok('down');
+  const tried = await mesh.run('restore', backup, '--older', '--dry-run');
+  expect(tried.stderr).toContain('later changes of rights are lost');
+  await mesh.ok('up', '--accept-recreated');
 });

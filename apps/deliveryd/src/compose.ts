@@ -210,12 +210,11 @@ class DeliveryEngine implements Engine {
 
   /** By the cursor and by the witness: a power cut may have left either. */
   async #judgeBuckets(): Promise<Outcome<void, string>> {
-    const { names, shard, log, acceptsLosses: accepts } = this.#p;
+    const { names, shard, log, acceptsLosses } = this.#p;
     const { rights, channels, memberships, inbox: api } = this.#stores;
     const buckets = { acl: rights.view, channels: channels.view, members: memberships.facts() };
     const where = { api, names, shard: shard.index, log };
-    const lost = accepts ? done(undefined) : await refuseForgotten(where, buckets);
-    return lost.kind === 'done' ? this.#witness.start({ accepts, lost: lost.value }) : lost;
+    return this.#witness.start(acceptsLosses ? 'accepted' : await refuseForgotten(where, buckets));
   }
 
   /** The lease may come into doubt during a start: what began since then ends too, and no more does. */

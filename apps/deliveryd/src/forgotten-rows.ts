@@ -45,9 +45,9 @@ export async function refuseForgotten(
     const now = buckets[name];
     if (now === undefined || now.revision >= seen) continue;
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
+    if (name === 'acl') return done(detail);
     if (Date.parse(now.created) > Date.parse(cursor.value.time))
       return refused('store-recreated', detail);
-    if (name === 'acl') return done(detail);
     o.log.warn(
       { event: 'bucket.end-lost', component: 'daemon', bucket: name, seen, last: now.revision },
       'its last changes are lost, as by a power cut',

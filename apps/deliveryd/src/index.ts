@@ -16,3 +16,4 @@ export { shardAskedAbout } from './shard.ts';
 export { asWanted, readShardCount } from './shard-count.ts';
 export { LODGERS } from './status-parts.ts';
 export { proveSystemPair } from './system-pair.ts';
+export { areRightsMissed } from './witness.ts';

@@ -34,7 +34,7 @@ export const SETTING_HELP: Readonly<Record<keyof Settings, string>> = {
   feedEveryMs: 'how often the display feed of memberships looks who is there',
   viewFreshnessMs: 'a view of a bucket that was not proved current for this long decides nothing',
   onRecreated:
-    'a channel stream that was made anew: refuse and say so, or take it up; what the old one held above the cursor is lost either way. `restart` also takes rights and memberships as they are at the start, whatever they have lost: do not leave it set',
+    'a channel stream that was made anew: refuse and say so, or take it up; what the old one held above the cursor is lost either way. With `restart` a start also accepts memberships made anew, and a loss of rights for which an earlier one was refused: do not leave it set',
   http: '`HOST:PORT` of live, ready, status, metrics and the status page; unset: nobody listens',
   httpToken: 'opens status and metrics over HTTP; unset: a new one at each start',
   timersCompareMs: 'from one comparison of armed timers with waiting ones to the next',

@@ -73,8 +73,8 @@ export interface DaemonParts {
   /** Whoever opened them closes them, after this has stopped. */
   readonly connections: Connections;
   readonly observer: Admitted;
-  /** This process has served the shard before, and lost it. */
-  readonly isAgain: boolean;
+  /** It does not begin with its process. */
+  readonly isTakenOver: boolean;
   /** Called whenever the lease is taken, before anything is served; what it throws ends the daemon. */
   readonly onHeld?: ((incarnation: string) => Promise<void>) | undefined;
   /** An operator wants the process to finish within that time. */
@@ -283,7 +283,7 @@ export class ShardDaemon {
       epoch: String(fence.leaseRevision),
       fence: { inbox: fence.inbox, dlv: fence.dlv },
       // Whoever started it has looked at what was lost until then, not at what is lost later.
-      acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isAgain,
+      acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isTakenOver,
       recollection: this.#recollection,
       observer: this.#p.observer,
       schedules: () => this.#ofSpace(() => this.#lodger.part()),

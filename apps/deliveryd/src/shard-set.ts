@@ -22,8 +22,10 @@ import { reportOfAll } from './shard-report.ts';
 /** From one look at the connections, and at the leases of shards that this process waits for, to the next. */
 const LOOK_MS = 500;
 const READY_LOOK_MS = 50;
+/** Refusals that no further try of a running process gets past. */
+const FOR_A_START: readonly string[] = ['end-lost', 'rights-lost', 'store-recreated'];
 
-export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'isAgain' | 'onDrain'> {
+export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'isTakenOver' | 'onDrain'> {
   /** How many shards the space has. */
   readonly count: number;
   readonly http: HttpSurface | undefined;
@@ -49,8 +51,6 @@ export class ShardSet {
   readonly #standby: readonly number[];
   readonly #row: Bucket;
   readonly #daemons = new Map<number, ShardDaemon>();
-  /** Shards that it serves or has served. */
-  readonly #served = new Set<number>();
   /** Shards that are being started. */
   readonly #starting = new Map<number, Promise<void>>();
   /** Since when nobody was seen to hold a shard that this process waits for. */
@@ -182,7 +182,7 @@ export class ShardSet {
     return [...this.#daemons].sort(([a], [b]) => a - b).map(([, daemon]) => daemon);
   }
 
-  async #startOne(index: number, orStopped: OrStopped): Promise<void> {
+  async #startOne(index: number, orStopped: OrStopped, isTakenOver = false): Promise<void> {
     const { names, count } = this.#p;
     const shard = makeShard(index, count, names);
     const log = count === 1 ? this.#p.log : this.#p.log.child({ shard: index });
@@ -190,7 +190,7 @@ export class ShardSet {
       ...this.#p,
       log,
       shard,
-      isAgain: this.#served.has(index),
+      isTakenOver,
       onHeld: (incarnation) => this.#identity.held(index, incarnation),
       // An operator asks each shard; the first who hears it finishes for the whole process.
       onDrain: (waitMs) => {
@@ -199,7 +199,6 @@ export class ShardSet {
     });
     await daemon.start(orStopped);
     this.#daemons.set(index, daemon);
-    this.#served.add(index);
     void daemon.ended.then((e) => this.#ended(index, daemon, e));
   }
 
@@ -270,14 +269,14 @@ export class ShardSet {
   #takeOver(index: number): void {
     const { log } = this.#p;
     const at = { component: 'shards', shard: index };
-    const work = this.#startOne(index, this.#orClosed)
+    const work = this.#startOne(index, this.#orClosed, true)
       .then(
         () => log.warn({ event: 'shard.taken', ...at }, 'nobody served it'),
         (e: unknown) => {
           if (this.#closing !== undefined) return;
           void this.#identity.lost(index);
           // The next start repairs that. Who only stands in for another goes on with its own shards.
-          if (isPlane3Error(e) && e.code === 'end-lost' && this.#serve.includes(index))
+          if (isPlane3Error(e) && FOR_A_START.includes(e.code) && this.#serve.includes(index))
             this.#end(e);
           else if (!isHeld(e))
             log.warn({ event: 'shard.not-taken', ...at, why: String(e) }, 'tried again');

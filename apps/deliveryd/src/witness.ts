@@ -1,4 +1,11 @@
-import { Bucket, type BucketView, type Link, type Publisher, within } from '@plane3/link';
+import {
+  Bucket,
+  type BucketView,
+  type Link,
+  type Publisher,
+  readBucket,
+  within,
+} from '@plane3/link';
 import {
   done,
   type Outcome,
@@ -28,6 +35,7 @@ const seenSchema = z.looseObject({
   lost: z.string().optional(),
 });
 type Seen = z.infer<typeof seenSchema>;
+type ByCursor = Outcome<string | undefined, string> | 'accepted';
 
 /** Outlasts the terms of a daemon: a power cut may take the note together with the rights. */
 export interface Recollection {
@@ -67,21 +75,16 @@ export class Witness {
   /**
    * With the rights loaded, and before anything is released by them.
    *
-   * @param o.accepts somebody has looked: what is there now counts
-   * @param o.lost another sign that rights were lost
-   * @throws Plane3Error `store-recreated` where rights were lost
+   * @param byCursor what the cursor says, with its sign of lost rights; or `accepted`: somebody has looked
+   * @throws Plane3Error `rights-lost`
    */
-  async start(o: {
-    readonly accepts: boolean;
-    readonly lost: string | undefined;
-  }): Promise<Outcome<void, string>> {
+  async start(byCursor: ByCursor): Promise<Outcome<void, string>> {
     const { rights, recollection } = this.#p;
     const row = await this.#bucket.get(KEY);
     if (row.kind !== 'done') return row;
     this.#noted = row.value && parseRecord(seenSchema, row.value.value);
     const now = this.#now();
-    // An acceptance that is not stored would be asked for again.
-    const judged = o.accepts ? await this.#write(now) : await this.#judge(now, o.lost);
+    const judged = await this.#judge(now, byCursor);
     if (judged.kind !== 'done') return judged;
     recollection.seen = now;
     this.#isWatching = true;
@@ -121,20 +124,25 @@ export class Witness {
     return { v: 1, ...joined, revision: rights.revision, updatedAt };
   }
 
-  async #judge(now: Seen, known: string | undefined): Promise<Outcome<void, string>> {
+  /** The rights first: who accepts another loss has not looked at them. */
+  async #judge(now: Seen, byCursor: ByCursor): Promise<Outcome<void, string>> {
     const { rights, recollection } = this.#p;
     const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
+    const told = this.#noted?.lost;
+    const sign = byCursor !== 'accepted' && byCursor.kind === 'done' ? byCursor.value : undefined;
+    const lost = told ?? sign ?? before.map((seen) => lossOf(seen, rights)).find(Boolean);
+    // An acceptance that is not stored would be asked for again.
+    if (byCursor === 'accepted' && lost === told) return this.#write(now);
+    if (lost !== undefined) {
+      await this.#write({ ...this.#noted, ...now, lost });
+      throw new Plane3Error('rights-lost', { detail: lost });
+    }
+    if (byCursor !== 'accepted' && byCursor.kind !== 'done') return byCursor;
     // One that was put back from a copy has another time of creation too, but its rows.
     const { revision, created } = this.#p.members();
-    if (revision === 0 && before.some(({ members = created }) => members !== created))
-      return refused('store-recreated', 'members was made anew');
-    const lost = known ?? before.map((seen) => seen.lost ?? lossOf(seen, rights)).find(Boolean);
-    if (lost === undefined) return done(undefined);
-    await this.#write({ ...now, lost });
-    throw new Plane3Error('store-recreated', {
-      detail: `${lost}: the last changes of rights are lost, as by a power cut`,
-      help: 'look who may read what: cotal agent list; take away again what is back: cotal agent set; then: cotal up --accept-recreated',
-    });
+    return revision === 0 && before.some(({ members = created }) => members !== created)
+      ? refused('store-recreated', 'members was made anew')
+      : done(undefined);
   }
 
   #look(onLoss = this.#p.onLoss): void {
@@ -173,6 +181,22 @@ export class Witness {
     this.#noted = seen;
     return done(undefined);
   }
+}
+
+/** Whether a daemon has noted more of the rights than goes up to `revision`, or that some are lost. */
+export async function areRightsMissed(
+  link: Link,
+  names: SpaceNames,
+  revision: number,
+): Promise<boolean> {
+  const parse = (bytes: Uint8Array) => parseRecord(seenSchema, bytes);
+  for (const keyFilter of [KEY, `*.${KEY}`]) {
+    const rows = await readBucket(link, names.buckets.state, { parse, keyFilter });
+    if (rows.kind !== 'done') return false; // lost with the rest
+    for (const [, { value }] of rows.value)
+      if (value.lost !== undefined || value.revision > revision) return true;
+  }
+  return false;
 }
 
 const isNoted = (seen: Seen, noted: Seen | undefined): boolean =>

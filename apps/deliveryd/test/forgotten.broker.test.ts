@@ -8,7 +8,7 @@ import { must, NAMES, World } from './world.ts';
 const ACL = bucketStream(NAMES.buckets.acl);
 const MEMBERS = bucketStream(NAMES.buckets.members);
 const STATE = bucketStream(NAMES.buckets.state);
-const RIGHTS_LOST = { code: 'store-recreated', help: expect.stringContaining('cotal agent list') };
+const RIGHTS_LOST = { code: 'rights-lost', help: expect.stringContaining('cotal agent list') };
 
 let world: World;
 let mia: IssuedAgent;
@@ -36,6 +36,13 @@ test('a right that is back stops the next daemon, until it is accepted once', as
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
   await (await world.daemon({ onRecreated: 'restart' })).stop();
   expect((await world.daemon()).delivery.status().state).toBe('serving');
+});
+
+test('nobody accepts it who was not told of it, or was told of another loss', async () => {
+  await loseRevocation();
+  await world.remakeStream(MEMBERS);
+  await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
+  expect((await world.daemon({ onRecreated: 'restart' })).delivery.status().state).toBe('serving');
 });
 
 test('also where other rights were written before any daemon looked', async () => {

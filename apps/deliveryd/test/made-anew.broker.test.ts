@@ -96,7 +96,7 @@ test('a daemon that runs while the rights lose their end, as by a power loss, do
     return revision;
   });
   expect(await Promise.race([daemon.delivery.ended, sleep(15_000)])).toMatchObject({
-    code: 'store-recreated',
+    code: 'rights-lost',
     message: expect.stringContaining('acl ends at'),
     help: expect.stringContaining('cotal agent list'),
   });

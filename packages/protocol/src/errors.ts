@@ -353,6 +353,13 @@ export const ERRORS = {
     'the channel stream has lost its end, as by a power cut',
     'go on behind what is left: cotal up',
   ),
+  'rights-lost': e(
+    'space',
+    'stop',
+    3,
+    'the last changes of rights are lost, as by a power cut',
+    'look who may read what: cotal agent list; take away again what is back: cotal agent set; then: cotal up --accept-recreated',
+  ),
   'agent-unknown': e(
     'space',
     'refuse',

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
-import { newestCursor } from '@plane3/deliveryd';
+import { areRightsMissed, newestCursor } from '@plane3/deliveryd';
 import {
   earlierLifeOf,
   incarnationMark,
@@ -10,6 +10,7 @@ import {
   readBucket,
 } from '@plane3/link';
 import {
+  bucketStream,
   inboxCursorSubject,
   leaseRowSchema,
   Plane3Error,
@@ -116,7 +117,14 @@ async function bringBack(
     const now = found.streams.get(placeOf(s));
     return { ...told(s, 'kept'), messages: now?.messages ?? 0, last_seq: now?.lastSeq ?? 0 };
   });
-  if (f.dryRun) return [...keep, ...replace.map((s) => told(s, 'would-restore'))];
+  const coming = [...keep, ...replace.map((s) => told(s, 'would-restore'))];
+  // Now: the note that a daemon would refuse by may be replaced.
+  const rights = coming.find((s) => s.name === bucketStream(ctx.names.buckets.acl));
+  if (await areRightsMissed(await links.get('operator-vault'), ctx.names, rights?.last_seq ?? 0))
+    ctx.out.warn(
+      'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
+    );
+  if (f.dryRun) return coming;
   await clear(links, replace);
   const done: Restored[] = [];
   for (const s of replace) {

@@ -39,10 +39,7 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
     .option('--replicas <n>', 'copies of each stream', whole(1))
     .option('--shards <n>', 'of a new space: parts that daemons can share', whole(1, 64))
     .option('--server <url>', 'a broker that runs elsewhere', servers)
-    .option(
-      '--accept-recreated',
-      'take up a channel stream made anew; what the old one held is lost',
-    )
+    .option('--accept-recreated', 'go on with what was made anew, or with rights that lost changes')
     .action(async (o: UpOptions) =>
       setExit(
         await up(context(o), {
