@@ -358,7 +358,7 @@ export const ERRORS = {
     'stop',
     3,
     'the last changes of rights are lost, as by a power cut',
-    'look who may read what: cotal agent list; take away again what is back: cotal agent set; then: cotal up --accept-recreated',
+    'look who may read what: cotal agent list; take away again what is back: cotal agent set NAME --read CH; then: cotal up --accept-recreated',
   ),
   'agent-unknown': e(
     'space',
