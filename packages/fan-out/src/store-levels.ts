@@ -31,6 +31,8 @@ export interface Level {
 interface MemberLevel {
   entries: number;
   bytes: number;
+  /** Of `bytes`: by the mean of the store, with removals of the member's own mean, or read and added up. */
+  weight: 'guessed' | 'estimated' | 'exact';
   /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
   overrun: number;
   measuring: boolean;
@@ -69,7 +71,7 @@ export class StoreLevels {
     this.#full = 0;
     const each = meanBytes * MEAN_FACTOR;
     for (const [member, entries] of counts)
-      this.#levels.set(member, fresh(entries, entries * each));
+      this.#levels.set(member, { ...fresh(entries, entries * each), weight: 'guessed' });
   }
 
   /**
@@ -106,22 +108,31 @@ export class StoreLevels {
   /** As {@link admit}, within the part of mentions, and not without bound while it is measured. */
   admitMention(member: LifecycleKey, bytes: number, nowMs: number): Admission {
     const level = this.#levels.get(member);
-    if (level?.measuring && level.overrun >= MENTION_OVERRUN_PART) return 'no';
+    if (level === undefined) return this.admit(member, bytes, nowMs, MENTION_PART);
+    const wasMeasuring = level.measuring;
+    if (level.overrun >= MENTION_OVERRUN_PART) {
+      level.measuring = true; // again, where it failed
+      return wasMeasuring ? 'no' : 'no-measure';
+    }
     const admission = this.admit(member, bytes, nowMs, MENTION_PART);
-    if (level?.measuring && (admission === 'yes' || admission === 'measure'))
-      level.overrun += Math.max(1 / this.limits.entriesMax, bytes / this.limits.bytesMax);
-    return admission;
+    if (admission === 'no' || admission === 'no-measure') return admission;
+    // A stranger's mentions may weigh far more than the mean that a recovery took them for.
+    if (level.weight === 'guessed') level.measuring = true;
+    if (!level.measuring) return 'yes';
+    level.overrun += Math.max(1 / this.limits.entriesMax, bytes / this.limits.bytesMax);
+    return wasMeasuring ? 'yes' : 'measure';
   }
 
   /**
    * Whether a number of entries that the broker has just told says all: they are too many, or it is
-   * certain what they weigh, since nobody else has removed any.
+   * certain what they weigh, since none was removed, or they were read a moment ago.
    */
   isTold(member: LifecycleKey, entries: number, nowMs: number): boolean {
     if (entries >= this.limits.entriesMax) return true;
     const level = this.#levels.get(member);
     if (level?.readAtMs === undefined) return false;
-    return entries >= level.entries || nowMs - level.readAtMs < READ_EVERY_MS;
+    const isCertain = level.weight === 'exact' && entries >= level.entries;
+    return isCertain || nowMs - level.readAtMs < READ_EVERY_MS;
   }
 
   /**
@@ -145,6 +156,7 @@ export class StoreLevels {
     if (exact.bytes !== undefined) {
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.readAtMs = nowMs;
+      level.weight = 'exact';
     }
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
@@ -157,6 +169,7 @@ export class StoreLevels {
     if (level === undefined || level.entries === 0) return;
     level.bytes -= level.bytes / level.entries;
     level.entries--;
+    if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
     if (level.entries < entriesMax * FULL_PART && level.bytes < bytesMax * FULL_PART)
       this.#setFull(level, false);
@@ -187,6 +200,7 @@ export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,
   bytes,
+  weight: 'exact',
   overrun: 0,
   measuring: false,
   measuredAtMs: undefined,

@@ -66,7 +66,7 @@ describe('the level of a member’s part of the store', () => {
     expect(l.full).toBe(0);
   });
 
-  test('where bytes decide, too; the store is read for them once, and again only for what others removed', () => {
+  test('where bytes decide, too; the store is read for them once, and again only after removals', () => {
     const l = levels(1_000, 100);
     const take = (at: number) => l.admit(MEMBER, 25, at);
     expect([take(0), take(0), take(0), take(0), take(0)]).toEqual([
@@ -81,8 +81,12 @@ describe('the level of a member’s part of the store', () => {
       expect([take(1), take(1)]).toEqual(['yes', 'no']);
     }
     expect(take(MEASURE_EVERY_MS)).toBe('no-measure');
-    expect(l.isTold(MEMBER, 4, READ_EVERY_MS)).toBe(true);
-    expect(l.isTold(MEMBER, 3, READ_EVERY_MS)).toBe(false);
+    expect(l.isTold(MEMBER, 4, READ_EVERY_MS - 1)).toBe(true);
+    // What left was taken for the mean, and may have been nearly all of the bytes.
+    expect(l.isTold(MEMBER, 4, READ_EVERY_MS)).toBe(false);
+    l.measured(MEMBER, l.levelOf(MEMBER), l.levelOf(MEMBER), READ_EVERY_MS);
+    expect(l.isTold(MEMBER, 4, 2 * READ_EVERY_MS)).toBe(true);
+    expect(l.isTold(MEMBER, 3, 2 * READ_EVERY_MS)).toBe(false);
   });
 
   test('an unanswered measurement refuses nothing', () => {
@@ -98,5 +102,28 @@ describe('the level of a member’s part of the store', () => {
     expect(l.admit(MEMBER, 1, 0)).toBe('measure'); // 9 × 100 × 4 may be above 1,000
     l.measured(MEMBER, { entries: 9, bytes: 300 }, l.levelOf(MEMBER), 0);
     expect(l.admit(MEMBER, 1, 0)).toBe('yes');
+  });
+});
+
+describe('I14 mentions keep to their part', () => {
+  test('where a recovery took them for lighter than they are', () => {
+    const l = levels(1_000, 800);
+    l.begin(new Map([[MEMBER, 40]]), 1);
+    const guessed = l.levelOf(MEMBER);
+    expect(l.admitMention(MEMBER, 10, 0)).toBe('measure');
+    l.measured(MEMBER, { entries: 40, bytes: 400 }, guessed, 0);
+    expect(l.admitMention(MEMBER, 10, 0)).toBe('no');
+  });
+
+  test('where no measurement is answered, and are admitted again once one is', () => {
+    const l = levels(1_000, 800);
+    let admission = '';
+    for (let i = 0; i < 100; i++) {
+      admission = l.admitMention(MEMBER, 25, 0);
+      l.measured(MEMBER, undefined, before, 0);
+    }
+    expect([l.levelOf(MEMBER).bytes, admission]).toEqual([500, 'no-measure']);
+    l.measured(MEMBER, before, l.levelOf(MEMBER), 0);
+    expect(l.admitMention(MEMBER, 25, 0)).toBe('yes');
   });
 });
