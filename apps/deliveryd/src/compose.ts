@@ -10,7 +10,7 @@ import { DeadLetterBook } from './dead-letters.ts';
 import type { Engine, EngineParts } from './engine.ts';
 import { fanOutLog } from './fan-out-log.ts';
 import { fanOutOf } from './fan-out-part.ts';
-import { refuseForgotten, SeenRevisions } from './forgotten-rows.ts';
+import { forgottenByCursor, SeenRevisions } from './forgotten-rows.ts';
 import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
 import { goesInStep, keepInStep } from './in-step.ts';
@@ -115,6 +115,8 @@ class DeliveryEngine implements Engine {
       names,
       rights: stores.rights.view,
       members: () => stores.memberships.facts(),
+      log: p.log,
+      accepts: p.acceptsLosses,
       recollection: p.recollection,
       onLoss: p.onFenceLost,
     });
@@ -199,6 +201,7 @@ class DeliveryEngine implements Engine {
     await this.#step('fan-out', () =>
       this.#fanOut.start({ fenceSeq: fence.inbox, incarnation, onRecreated }),
     );
+    await this.#step('witness', () => this.#witness.start());
     const judgedBy = rights.view.revision;
     await this.#step('reader', () => this.#reader.start({ fenceSeq: fence.dlv, incarnation }));
     await this.#step('changed rights', () => this.#settler.start(judgedBy));
@@ -210,11 +213,11 @@ class DeliveryEngine implements Engine {
 
   /** By the cursor and by the witness: a power cut may have left either. */
   async #judgeBuckets(): Promise<Outcome<void, string>> {
-    const { names, shard, log, acceptsLosses } = this.#p;
+    const { names, shard, log } = this.#p;
     const { rights, channels, memberships, inbox: api } = this.#stores;
     const buckets = { acl: rights.view, channels: channels.view, members: memberships.facts() };
-    const where = { api, names, shard: shard.index, log };
-    return this.#witness.start(acceptsLosses ? 'accepted' : await refuseForgotten(where, buckets));
+    const found = await forgottenByCursor({ api, names, shard: shard.index, log }, buckets);
+    return found.kind === 'done' ? this.#witness.judge(found.value) : found;
   }
 
   /** The lease may come into doubt during a start: what began since then ends too, and no more does. */

@@ -5,7 +5,6 @@ import {
   inboxCursorSubject,
   type Outcome,
   parseJson,
-  refused,
   type SpaceNames,
 } from '@plane3/protocol';
 import type { Logger } from './log.ts';
@@ -20,13 +19,19 @@ export interface ReadBucket {
   readonly created: string;
 }
 
+/** What shows that rights are lost, and that another bucket was made anew. */
+export interface Forgotten {
+  rights?: string;
+  madeAnew?: string;
+}
+
 /**
  * Whether the buckets still know what the stored cursor was written by. Whoever one that was made anew
  * does not name any more would be owed nothing from then on, in silence. One that only lost its end, as
  * by a power cut, is gone on with: its members join again by themselves. Not so the rights: one that was
- * taken away may be back. Answers what shows that, for the witness to refuse.
+ * taken away may be back.
  */
-export async function refuseForgotten(
+export async function forgottenByCursor(
   o: {
     readonly api: JetStreamApi;
     readonly names: SpaceNames;
@@ -34,26 +39,27 @@ export async function refuseForgotten(
     readonly log: Logger;
   },
   buckets: Readonly<Record<string, ReadBucket>>,
-): Promise<Outcome<string | undefined, string>> {
+): Promise<Outcome<Forgotten, string>> {
   const subject = inboxCursorSubject(o.names.prefix, o.shard);
   const cursor = await newestCursor(o.api, o.names.streams.inbox, subject);
   if (cursor.kind !== 'done') return cursor;
-  if (cursor.value === undefined) return done(undefined);
+  const found: Forgotten = {};
+  if (cursor.value === undefined) return done(found);
   const json = parseJson(cursor.value.body);
   const noted = (json.ok ? json.value : undefined) as { revisions?: Revisions } | undefined;
   for (const [name, seen] of Object.entries(noted?.revisions ?? {})) {
     const now = buckets[name];
     if (now === undefined || now.revision >= seen) continue;
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
-    if (name === 'acl') return done(detail);
-    if (Date.parse(now.created) > Date.parse(cursor.value.time))
-      return refused('store-recreated', detail);
-    o.log.warn(
-      { event: 'bucket.end-lost', component: 'daemon', bucket: name, seen, last: now.revision },
-      'its last changes are lost, as by a power cut',
-    );
+    if (name === 'acl') found.rights = detail;
+    else if (Date.parse(now.created) > Date.parse(cursor.value.time)) found.madeAnew = detail;
+    else
+      o.log.warn(
+        { event: 'bucket.end-lost', component: 'daemon', bucket: name, seen, last: now.revision },
+        'its last changes are lost, as by a power cut',
+      );
   }
-  return done(undefined);
+  return done(found);
 }
 
 /**

@@ -10,6 +10,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'daemon.drain': 'an operator lets it finish and stop',
   'term.cut-off': 'a term of the lease was cut off and is begun anew',
   'bucket.end-lost': 'a bucket ends before what was seen of it, as after a power cut; it goes on',
+  'bucket.loss-accepted':
+    'rights were lost, or a bucket made anew, and the start was told to go on',
   'lease.acquired': 'it holds the lease, and how it got it',
   'lease.doubt': 'nobody can prove that the lease is held: nothing is written or answered',
   'lease.regained': 'the lease is held again',

@@ -16,7 +16,8 @@ import {
   type SpaceNames,
 } from '@plane3/protocol';
 import * as z from 'zod';
-import type { ReadBucket } from './forgotten-rows.ts';
+import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
+import type { Logger } from './log.ts';
 
 /** Key of the state bucket. */
 const KEY = 'seen';
@@ -35,7 +36,6 @@ const seenSchema = z.looseObject({
   lost: z.string().optional(),
 });
 type Seen = z.infer<typeof seenSchema>;
-type ByCursor = Outcome<string | undefined, string> | 'accepted';
 
 /** Outlasts the terms of a daemon: a power cut may take the note together with the rights. */
 export interface Recollection {
@@ -49,6 +49,9 @@ export interface WitnessParts {
   readonly names: SpaceNames;
   readonly rights: BucketView<RightsRow>;
   readonly members: () => ReadBucket;
+  readonly log: Logger;
+  /** Somebody has looked: what is there now counts. */
+  readonly accepts: boolean;
   readonly recollection: Recollection;
   /** Everything has to be read again, and judged by a start. */
   readonly onLoss: (detail: string) => void;
@@ -65,6 +68,7 @@ export class Witness {
   #noting: Promise<void> | undefined;
   #again: NodeJS.Timeout | undefined;
   #unlisten: (() => void)[] = [];
+  #hasAccepted = false;
   #isWatching = false;
 
   constructor(p: WitnessParts) {
@@ -73,19 +77,40 @@ export class Witness {
   }
 
   /**
-   * With the rights loaded, and before anything is released by them.
+   * With the rights loaded, and before anything is done by them.
    *
-   * @param byCursor what the cursor says, with its sign of lost rights; or `accepted`: somebody has looked
+   * @param byCursor what the cursor of fan-out shows
    * @throws Plane3Error `rights-lost`
    */
-  async start(byCursor: ByCursor): Promise<Outcome<void, string>> {
-    const { rights, recollection } = this.#p;
+  async judge(byCursor: Forgotten): Promise<Outcome<void, string>> {
+    const { rights, recollection, members, accepts, log } = this.#p;
     const row = await this.#bucket.get(KEY);
     if (row.kind !== 'done') return row;
     this.#noted = row.value && parseRecord(seenSchema, row.value.value);
+    const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
+    const told = this.#noted?.lost;
+    const lost = told ?? byCursor.rights ?? before.map((s) => lossOf(s, rights)).find(Boolean);
+    const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
+    const detail = [lost, madeAnew].filter(Boolean).join('; ');
+    if (detail === '') return done(undefined);
+    // Who accepts another loss has not looked at the rights, unless a refusal said so.
+    if (accepts && lost === told) {
+      log.warn({ event: 'bucket.loss-accepted', component: 'daemon', detail }, 'gone on with');
+      this.#hasAccepted = true;
+      return done(undefined);
+    }
+    if (lost === undefined) return refused('store-recreated', detail);
+    await this.#write({ ...this.#noted, ...this.#now(), lost });
+    throw new Plane3Error('rights-lost', { detail });
+  }
+
+  /** Once the cursor is a new one: until then a start that fails leaves a loss as it was told. */
+  async start(): Promise<Outcome<void, string>> {
+    const { rights, recollection } = this.#p;
     const now = this.#now();
-    const judged = await this.#judge(now, byCursor);
-    if (judged.kind !== 'done') return judged;
+    // An acceptance that is not stored would be asked for again.
+    const stored = this.#hasAccepted ? await this.#write(now) : done(undefined);
+    if (stored.kind !== 'done') return stored;
     recollection.seen = now;
     this.#isWatching = true;
     // The contents are replaced only after a change of state, so the last of the old ones is seen.
@@ -122,27 +147,6 @@ export class Witness {
     const { revision, created } = members();
     const joined = revision > 0 ? { members: created } : {};
     return { v: 1, ...joined, revision: rights.revision, updatedAt };
-  }
-
-  /** The rights first: who accepts another loss has not looked at them. */
-  async #judge(now: Seen, byCursor: ByCursor): Promise<Outcome<void, string>> {
-    const { rights, recollection } = this.#p;
-    const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
-    const told = this.#noted?.lost;
-    const sign = byCursor !== 'accepted' && byCursor.kind === 'done' ? byCursor.value : undefined;
-    const lost = told ?? sign ?? before.map((seen) => lossOf(seen, rights)).find(Boolean);
-    // An acceptance that is not stored would be asked for again.
-    if (byCursor === 'accepted' && lost === told) return this.#write(now);
-    if (lost !== undefined) {
-      await this.#write({ ...this.#noted, ...now, lost });
-      throw new Plane3Error('rights-lost', { detail: lost });
-    }
-    if (byCursor !== 'accepted' && byCursor.kind !== 'done') return byCursor;
-    // One that was put back from a copy has another time of creation too, but its rows.
-    const { revision, created } = this.#p.members();
-    return revision === 0 && before.some(({ members = created }) => members !== created)
-      ? refused('store-recreated', 'members was made anew')
-      : done(undefined);
   }
 
   #look(onLoss = this.#p.onLoss): void {
@@ -201,6 +205,12 @@ export async function areRightsMissed(
 
 const isNoted = (seen: Seen, noted: Seen | undefined): boolean =>
   seen.revision === noted?.revision && seen.members === noted.members;
+
+/** One that was put back from a copy has another time of creation too, but its rows. */
+const remakeOf = ({ members }: Seen, now: ReadBucket): string | undefined =>
+  now.revision === 0 && members !== undefined && members !== now.created
+    ? 'members was made anew'
+    : undefined;
 
 /** Revisions that were lost are given again: to rows that are younger than all that were seen. */
 function lossOf(seen: Seen, rights: BucketView<RightsRow>): string | undefined {

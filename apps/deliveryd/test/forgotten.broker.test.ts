@@ -38,11 +38,29 @@ test('a right that is back stops the next daemon, until it is accepted once', as
   expect((await world.daemon()).delivery.status().state).toBe('serving');
 });
 
-test('nobody accepts it who was not told of it, or was told of another loss', async () => {
-  await loseRevocation();
+test('nobody accepts it who was not told of it, and who is told hears of other losses too', async () => {
+  const daemon = await world.daemon();
+  await world.joinAs(mia, 'team');
+  const cutPower = world.synced(ACL);
+  await takeRightAway();
+  await daemon.stop();
+  await cutPower();
   await world.remakeStream(MEMBERS);
+  const both = expect.stringMatching(/acl ends at.*members was made anew/);
+  const accepting = () => world.daemon({ onRecreated: 'restart' });
+  await expect(accepting()).rejects.toMatchObject({ ...RIGHTS_LOST, message: both });
+  const { log } = await accepting();
+  expect(log.find((l) => l.event === 'bucket.loss-accepted')).toMatchObject({ detail: both });
+});
+
+test('nor where only the cursor shows it', async () => {
+  const first = await world.daemon();
+  const cutPower = world.synced(ACL, STATE);
+  await takeRightAway();
+  await first.stop();
+  await (await world.daemon()).stop(); // each start writes a cursor
+  await cutPower();
   await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
-  expect((await world.daemon({ onRecreated: 'restart' })).delivery.status().state).toBe('serving');
 });
 
 test('also where other rights were written before any daemon looked', async () => {
