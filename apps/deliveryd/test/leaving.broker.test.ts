@@ -1,6 +1,8 @@
+import { Bucket, Publisher } from '@plane3/link';
+import { bucketSubject, HEADER, lifecycleKey } from '@plane3/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
-import { World } from './world.ts';
+import { must, NAMES, World } from './world.ts';
 
 const CHANNELS = ['team', 'talk'];
 
@@ -37,3 +39,29 @@ test('a leave takes the mentions of its channel along, which stood for the membe
   expect(await world.callAs(x, 'leave', { channel: 'talk' })).toMatchObject({ disposed: 1 });
   expect(await (await world.foreign(x)).pull(1, 500)).toEqual([]);
 });
+
+// Seed 100029781: a daemon died with a join's first write on its way, which landed after the leave.
+test.each([
+  ['no row', false, false],
+  ['only a marker', false, true],
+  ['a closed row', true, true],
+])(
+  'a leave that finds %s still keeps out a join that was written before it',
+  async (what, hasJoined, hasLeft) => {
+    const z = await world.agent(what.replaceAll(' ', ''), { read: CHANNELS });
+    const leave = () => world.callAs(z, 'leave', { channel: 'team' });
+    if (hasJoined) await world.joinAs(z, 'team');
+    if (hasLeft) await leave();
+    const link = await world.links.get('delivery-vault');
+    const key = `team/${lifecycleKey(z.lifecycle)}`;
+    const seen = must(await new Bucket(link, undefined, NAMES.buckets.members).lastRevision(key));
+    expect(await leave()).toMatchObject({ alreadyLeft: true });
+    const late = await new Publisher(link).publish(
+      bucketSubject(NAMES.buckets.members, key),
+      Buffer.from('{}'),
+      [[HEADER.expectSubjectSeq, String(seen)]],
+    );
+    expect(late).toMatchObject({ kind: 'refused', reason: 'wrong-sequence' });
+    expect(await world.joinAs(z, 'team')).toMatchObject({ durable: true });
+  },
+);

@@ -83,16 +83,38 @@ export class Bucket {
    * is that one, else `wrong-sequence`. 0 = there must be no value, as {@link get} sees it.
    * `ttlSeconds` needs a bucket that allows it; every write sets it anew.
    */
-  async put(
+  put(
     key: string,
     value: Uint8Array,
     expectedRevision?: number,
     o: { readonly ttlSeconds?: number } = {},
   ): Promise<Outcome<number, PublishRefusal>> {
-    const ttl = ttlOf(o.ttlSeconds);
+    return this.#writeOver(key, value, expectedRevision, ttlOf(o.ttlSeconds));
+  }
+
+  /**
+   * Writes a KV delete marker; with `expectedRevision` by compare-and-set, as {@link put}. It stays for good, or for
+   * `ttlSeconds`.
+   */
+  remove(
+    key: string,
+    expectedRevision?: number,
+    o: { readonly ttlSeconds?: number | undefined } = {},
+  ): Promise<Outcome<number, PublishRefusal>> {
+    const headers: HeaderList = [[OPERATION, 'DEL'], ...ttlOf(o.ttlSeconds)];
+    return this.#writeOver(key, new Uint8Array(0), expectedRevision, headers);
+  }
+
+  /** Where no value is expected, a marker that lies there is written over. */
+  async #writeOver(
+    key: string,
+    value: Uint8Array,
+    expectedRevision: number | undefined,
+    more: HeaderList,
+  ): Promise<Outcome<number, PublishRefusal>> {
     let expected = expectedRevision;
     for (let attempt = 1; ; attempt++) {
-      const written = await this.#write(key, value, expected, ttl);
+      const written = await this.#write(key, value, expected, more);
       const refusedAsExisting = written.kind === 'refused' && written.reason === 'wrong-sequence';
       if (!refusedAsExisting || expectedRevision !== 0 || attempt === CREATE_ATTEMPTS_MAX)
         return written;
@@ -103,19 +125,6 @@ export class Bucket {
       if (m !== undefined && isValue(m)) return written;
       expected = m?.seq ?? 0;
     }
-  }
-
-  /**
-   * Writes a KV delete marker; with `expectedRevision` by compare-and-set. It stays for good, or for
-   * `ttlSeconds`.
-   */
-  remove(
-    key: string,
-    expectedRevision?: number,
-    o: { readonly ttlSeconds?: number | undefined } = {},
-  ): Promise<Outcome<number, PublishRefusal>> {
-    const headers: HeaderList = [[OPERATION, 'DEL'], ...ttlOf(o.ttlSeconds)];
-    return this.#write(key, new Uint8Array(0), expectedRevision, headers);
   }
 
   async #write(

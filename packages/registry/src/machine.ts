@@ -38,6 +38,7 @@ export function initial(writer: string, settings: Settings): State {
     incarnation: '',
     rows: new RowIndex(),
     tasks: new Map(),
+    seals: 0,
     removedAt: new Map(),
     retirements: new Map(),
     open: new Map(),

@@ -151,8 +151,8 @@ export interface Task {
   write: { readonly row: MembershipRow | undefined; readonly expected: number } | undefined;
   /** Generation that the boundary now awaited is about. */
   closing: number;
-  /** Of a leave that ends no membership: how far the mentions of the channel are taken away. */
-  mentions: 'going' | 'gone' | undefined;
+  /** Of a leave that ends no membership: how far the mentions of the channel are taken away; then its key is sealed. */
+  mentions: 'going' | 'gone' | 'sealed' | undefined;
   /**
    * The catch-up call that is not answered yet, even if nobody waits for it now. There is never a
    * second one beside it: its late copies would put back what was confirmed meanwhile.
@@ -216,6 +216,8 @@ export interface State {
   incarnation: string;
   readonly rows: RowIndex;
   readonly tasks: Map<string, Task>;
+  /** Writes for leaves that ended no membership. */
+  seals: number;
   /** Revision of a removal of ours whose echo has not come yet: older echoes are no news. */
   readonly removedAt: Map<string, number>;
   readonly retirements: Map<LifecycleKey, Retirement>;

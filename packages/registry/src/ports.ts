@@ -45,7 +45,10 @@ export interface MembershipStore {
    * `conflict` means that it is another one; nothing was written.
    */
   write(key: string, row: MembershipRow, expected: number): Promise<Outcome<number, WriteRefusal>>;
-  /** Removes the row if its revision still is `expected`; the answered revision is above it. */
+  /**
+   * Removes the row if its revision still is `expected`; the answered revision is above it. With 0
+   * there must be none, and a write that is on its way does not land any more.
+   */
   remove(key: string, expected: number): Promise<Outcome<number, WriteRefusal>>;
   /**
    * Last sequence of the store by its leader: at least every revision ever given out, also those

@@ -10,6 +10,9 @@ import { answer, ask, failure, isOpenEnded, type Out, progressed, rowOf } from '
 
 /** The steps of one (channel, lifecycle) toward its goal. */
 
+/** In one term. Such writes come early in it, and anybody can ask to leave ever new channels. */
+const SEALS_MAX = 4_096;
+
 /** One step on; called whenever nothing is awaited. */
 export function advance(s: State, t: Task, out: Out): void {
   if (s.phase !== 'loaded') return;
@@ -37,8 +40,9 @@ export function advance(s: State, t: Task, out: Out): void {
     return;
   }
   const action = nextAction(t.goal, standingOf(row, s.incarnation));
-  if (action === 'rest' && t.asked?.goal === 'leave' && !t.wrote && t.mentions !== 'gone') {
-    closeMentions(s, t, out);
+  if (action === 'rest' && t.asked?.goal === 'leave' && !t.wrote && t.mentions !== 'sealed') {
+    if (t.mentions === 'gone') seal(s, t, row, out);
+    else closeMentions(s, t, out);
     return;
   }
   if (action === 'rest' || isOtherThanSwept(t, held)) {
@@ -228,6 +232,21 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
 function closeMentions(s: State, t: Task, out: Out): void {
   closeBoundary(s, t, MENTION_GENERATION, undefined, out);
   if (t.waiting === 'close') t.mentions = 'going';
+}
+
+/**
+ * A daemon that died may have a join's first write on its way, which would land behind this leave and
+ * undo it. So the key gets a new revision, though what it says stays.
+ */
+function seal(s: State, t: Task, row: MembershipRow | undefined, out: Out): void {
+  t.mentions = 'sealed';
+  if (s.seals++ >= SEALS_MAX) {
+    finish(s, t, out);
+    return;
+  }
+  // Not by `write`: it is still a leave that found nothing to end.
+  t.write = { row: row && { ...row, writer: s.writer }, expected: rowOf(s, t)?.revision ?? 0 };
+  advance(s, t, out);
 }
 
 function closeBoundary(

@@ -88,7 +88,8 @@ export class Histories {
 
   /** A row goes from the store: nothing but a closed one ever does. */
   forgotten(key: string, row: MembershipRow | undefined): void {
-    assert.equal(row?.state, 'closed', `${key} was removed as ${row?.state}`);
+    if (row === undefined) return; // the marker of a leave that found nothing
+    assert.equal(row.state, 'closed', `${key} was removed as ${row.state}`);
   }
 
   copied(key: string, c: Copy): void {
