@@ -44,6 +44,8 @@ const UNANSWERED_MS_MAX = 60_000;
 const PREDECESSOR_MAX_MS = 1_500;
 /** For taking back what is unconfirmed; past it the lease is released without. */
 const ENGINE_STOP_MAX_MS = 900;
+/** What older terms have sent has landed long ago. */
+const FENCES_KEPT_MAX = 16;
 
 export interface Closed {
   /** No row of this daemon is left. False: nobody could tell, and the row ends by itself. */
@@ -97,6 +99,8 @@ export class ShardDaemon {
   readonly #recollection: Recollection = {};
   #lease!: LeaseRuntime;
   #engine: Engine | undefined;
+  /** Of the hand-over stream in the last terms. */
+  #fences: readonly { dlv: number; leaseRevision: number }[] = [];
   /** How often the lease came into doubt. */
   #doubts = 0;
   /** At least one term began to serve. */
@@ -267,6 +271,7 @@ export class ShardDaemon {
       throw new Plane3Error('lease-lost', { detail: 'in doubt while its host was told of it' });
     const fence = await this.#lease.establishFence();
     if (fence.kind === 'refused') throw whyNot('fence', fence);
+    this.#requireUnused(fence);
     let begun: Engine | undefined;
     await startEngine({
       settings,
@@ -308,6 +313,19 @@ export class ShardDaemon {
       { event: 'daemon.ready', component: 'daemon', incarnation: this.incarnation, ready: true },
       'serves',
     );
+  }
+
+  /**
+   * A hand-over stream that was made anew by hand gives its sequences a second time. Copies that an earlier
+   * term still has on their way would pass a fence with the sequence of its own, so the next term puts another.
+   */
+  #requireUnused({ dlv, leaseRevision }: { dlv: number; leaseRevision: number }): void {
+    const isUsed = this.#fences.some((f) => f.dlv === dlv && f.leaseRevision !== leaseRevision);
+    this.#fences = [...this.#fences, { dlv, leaseRevision }].slice(-FENCES_KEPT_MAX);
+    if (!isUsed) return;
+    const detail = `hand-over: the fence has sequence ${dlv} a second time`;
+    this.#fenceRefused(detail);
+    throw new Plane3Error('lease-lost', { detail });
   }
 
   #ofSpace(part: () => StatusPart): StatusPart {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { incarnationOf, JetStreamApi, newLifeMark, Publisher } from '@plane3/link';
-import { bucketStream, inboxCursorSubject } from '@plane3/protocol';
+import { bucketStream, handOverFenceSubject, inboxCursorSubject } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -154,3 +154,18 @@ async function loseEnd(role: 'acl' | 'members', change: () => Promise<number>): 
   await expect.poll(noted).toBe(revision);
   await cutPower();
 }
+
+// Seed 100031217: copies from a connection that had broken landed behind a leave, under the fence of then.
+test('a hand-over stream whose sequences come again gets a fence that no earlier term has named', async () => {
+  const daemon = await world.daemon();
+  const { dlv } = NAMES.streams;
+  const api = new JetStreamApi(await world.links.get('delivery'));
+  const fence = async () => must(await api.lastOf(dlv, handOverFenceSubject(NAMES.prefix, 0)))?.seq;
+  const before = await fence();
+  const { config } = must(await api.streamInfo(dlv));
+  must(await new JetStreamApi(await world.links.get('restorer')).call(`STREAM.DELETE.${dlv}`));
+  const maker = new JetStreamApi(await world.links.get('provisioner'));
+  must(await maker.call(`STREAM.CREATE.${dlv}`, { ...config, first_seq: before }));
+  await eventually(() => daemon.log.filter((l) => l.event === 'daemon.ready').length > 1);
+  expect(await fence()).not.toBe(before);
+});
