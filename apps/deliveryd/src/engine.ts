@@ -30,7 +30,7 @@ export interface EngineParts {
   /** Advances with every term; part of every reply's subject. */
   readonly epoch: string;
   readonly fence: { readonly inbox: number; readonly dlv: number };
-  /** Rights and memberships count as they are, whatever was seen of them before. */
+  /** It goes on with buckets made anew, and with lost rights for which a start was refused before. */
   readonly acceptsLosses: boolean;
   readonly recollection: Recollection;
   readonly observer: { readonly evictor: 'present' | 'absent' };

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket } from '@plane3/link';
-import { isPlane3Error, leaseKey, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, leaseKey, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
 import { ANSWER_SLACK_MS } from './handler-results.ts';
@@ -23,7 +23,7 @@ import { reportOfAll } from './shard-report.ts';
 const LOOK_MS = 500;
 const READY_LOOK_MS = 50;
 /** Refusals that no further try of a running process gets past. */
-const FOR_A_START: readonly string[] = ['end-lost', 'rights-lost', 'store-recreated'];
+const FOR_A_START: readonly ErrorCode[] = ['end-lost', 'rights-lost', 'store-recreated'];
 
 export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'isTakenOver' | 'onDrain'> {
   /** How many shards the space has. */

@@ -182,19 +182,23 @@ export class Performer {
     kind: Copy['kind'] = 'durable',
     nowMs = this.ports.clock.monotonicMs(),
   ): boolean {
-    // The right is looked at only where it matters: this is asked for every copy.
-    const isWithheld =
-      this.levels.takes(member, WITHHELD_PART) && !this.ports.directory.mayRead(member, channel);
     const admission =
       kind === 'mention'
         ? this.levels.admitMention(member, bytes, nowMs)
-        : this.levels.admit(member, bytes, nowMs, isWithheld ? WITHHELD_PART : 1);
+        : this.levels.admit(member, bytes, nowMs, this.partFor(member, channel));
     if (admission === 'measure' || admission === 'no-measure') {
       const isBusy = this.toMeasure.size > 0;
       this.toMeasure.add(member);
       if (!isBusy) void this.measure();
     }
     return admission === 'yes' || admission === 'measure';
+  }
+
+  /** Of the limits, for a durable copy. The right is looked at only where it matters: this is asked for every one. */
+  private partFor(member: LifecycleKey, channel: string): number {
+    const isWithheld =
+      this.levels.takes(member, WITHHELD_PART) && !this.ports.directory.mayRead(member, channel);
+    return isWithheld ? WITHHELD_PART : 1;
   }
 
   /**

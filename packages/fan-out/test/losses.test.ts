@@ -152,13 +152,19 @@ describe('S149 the limit of a member’s part of the store', () => {
     ]);
   });
 
+  /** Beside the team there is a live channel that bob may read. */
+  function bobMentionable(): World {
+    const w = team();
+    w.directory.classes.set('live', 'live');
+    w.directory.grant(peer('bob'), 'live');
+    w.directory.names.set('bob', peer('bob'));
+    return w;
+  }
+
   test.each([{ entriesMax: 10 }, { bytesMax: 100_000 }])(
     'I14 mentions leave half of it to durable posts: %o',
     async (storeLimits) => {
-      const w = team();
-      w.directory.classes.set('live', 'live');
-      w.directory.grant(peer('bob'), 'live');
-      w.directory.names.set('bob', peer('bob'));
+      const w = bobMentionable();
       const f = await w.started({ settings: { storeLimits } });
       const text = 'x'.repeat(9_000);
       for (let i = 0; i < 20; i++) {
@@ -178,10 +184,7 @@ describe('S149 the limit of a member’s part of the store', () => {
   test.each([{ entriesMax: 16 }, { bytesMax: 150_000 }])(
     'I14 nor do they fill it while it is measured: %o',
     async (storeLimits) => {
-      const w = team();
-      w.directory.classes.set('live', 'live');
-      w.directory.grant(peer('bob'), 'live');
-      w.directory.names.set('bob', peer('bob'));
+      const w = bobMentionable();
       const f = await w.started({ settings: { storeLimits } });
       w.store.levels = () => new Promise(() => {});
       const text = 'x'.repeat(9_200);
