@@ -85,6 +85,7 @@ function enqueue(s: State, channel: string, member: LifecycleKey, asked: Asked, 
 /** Every membership of the lifecycle is closed and its row removed; asking again is harmless. */
 function retire(s: State, request: RequestId, member: LifecycleKey, out: Out): void {
   s.open.set(request, { retiring: member });
+  s.seals.delete(member);
   const running = s.retirements.get(member);
   if (running !== undefined) {
     running.requests.add(request);

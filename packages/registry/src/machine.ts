@@ -38,7 +38,7 @@ export function initial(writer: string, settings: Settings): State {
     incarnation: '',
     rows: new RowIndex(),
     tasks: new Map(),
-    seals: 0,
+    seals: new Map(),
     removedAt: new Map(),
     retirements: new Map(),
     open: new Map(),
@@ -251,14 +251,15 @@ function rowRead(
     return;
   }
   const found = o.value;
+  // Asked first: a seal says what was there before it.
+  if ((found?.revision ?? 0) === mine.expected) {
+    backOff(s, t, 'a write was not answered and is not there', out);
+    return;
+  }
   const landed =
     mine.row === undefined ? found === undefined : found && sameRow(found.row, mine.row);
   if (landed) {
     wrote(s, t, found?.revision ?? mine.expected, out);
-    return;
-  }
-  if ((found?.revision ?? 0) === mine.expected) {
-    backOff(s, t, 'a write was not answered and is not there', out);
     return;
   }
   const { expected } = mine;

@@ -216,8 +216,8 @@ export interface State {
   incarnation: string;
   readonly rows: RowIndex;
   readonly tasks: Map<string, Task>;
-  /** Writes for leaves that ended no membership. */
-  seals: number;
+  /** Writes for leaves that ended no membership; one with a long name counts as several. */
+  readonly seals: Map<LifecycleKey, number>;
   /** Revision of a removal of ours whose echo has not come yet: older echoes are no news. */
   readonly removedAt: Map<string, number>;
   readonly retirements: Map<LifecycleKey, Retirement>;

@@ -10,9 +10,6 @@ import { answer, ask, failure, isOpenEnded, type Out, progressed, rowOf } from '
 
 /** The steps of one (channel, lifecycle) toward its goal. */
 
-/** In one term. Such writes come early in it, and anybody can ask to leave ever new channels. */
-const SEALS_MAX = 4_096;
-
 /** One step on; called whenever nothing is awaited. */
 export function advance(s: State, t: Task, out: Out): void {
   if (s.phase !== 'loaded') return;
@@ -239,11 +236,19 @@ function closeMentions(s: State, t: Task, out: Out): void {
  * undo it. So the key gets a new revision, though what it says stays.
  */
 function seal(s: State, t: Task, row: MembershipRow | undefined, out: Out): void {
-  t.mentions = 'sealed';
-  if (s.seals++ >= SEALS_MAX) {
+  // They are needed early in a term, and anybody can ask to leave ever new channels.
+  const seals = s.seals.get(t.member) ?? 0;
+  if (seals >= s.settings.membershipsMax) {
     finish(s, t, out);
     return;
   }
+  // That finds a store which was made anew. With a write in it, it would pass for one that was put back.
+  if (t.positions === undefined) {
+    readPositions(s, t, true, out);
+    return;
+  }
+  s.seals.set(t.member, seals + Math.ceil(t.channel.length / NAME_MEAN_MAX));
+  t.mentions = 'sealed';
   // Not by `write`: it is still a leave that found nothing to end.
   t.write = { row: row && { ...row, writer: s.writer }, expected: rowOf(s, t)?.revision ?? 0 };
   advance(s, t, out);
@@ -326,8 +331,8 @@ function removed(s: State, t: Task, out: Out): void {
 export function fail(s: State, t: Task, code: ErrorCode, detail: string, out: Out): void {
   const asked = t.asked;
   if (asked?.goal === 'join' || asked?.goal === 'leave') {
-    const outcome = t.wrote && isOpenEnded(s, t) ? 'unknown' : 'not-executed';
-    answer(s, out, asked.request, failure(code, outcome, detail));
+    const isBegun = (t.wrote && isOpenEnded(s, t)) || t.mentions !== undefined;
+    answer(s, out, asked.request, failure(code, isBegun ? 'unknown' : 'not-executed', detail));
     t.asked = undefined;
     t.goal = 'settle';
   }

@@ -1,7 +1,7 @@
-import { lifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
-import { DEFAULT_SETTINGS, type MembershipRow, type MembershipStore } from '@plane3/registry';
+import { lifecycleKey, refused, unknown } from '@plane3/protocol';
+import { DEFAULT_SETTINGS, type MembershipRow } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
-import { alice, bob, lifecycle, ok, type Process, Space, started } from './rig.ts';
+import { alice, bob, lifecycle, ok, type Process, removing, Space, started } from './rig.ts';
 
 const team = { lifecycle: alice, channel: 'team' };
 const member = lifecycleKey(alice);
@@ -27,16 +27,6 @@ const posts = (space: Space, n: number): void => {
 };
 
 /** A store whose removals are answered as the test says. */
-const removing =
-  (answer: (remove: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
-  (s: MembershipStore): MembershipStore => {
-    const remove = s.remove.bind(s);
-    return Object.assign(s, {
-      remove: (key: string, expected: number) =>
-        answer(() => remove(key, expected) as Promise<Outcome<number>>),
-    });
-  };
-
 describe('a closed row', () => {
   it('stays while its leave lies within the window, and goes when it lies beyond', async () => {
     const space = new Space();

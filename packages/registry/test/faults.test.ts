@@ -10,12 +10,11 @@ import {
   type CatchUpRange,
   DEFAULT_SETTINGS,
   type MembershipRow,
-  type MembershipStore,
   type RightAnswer,
   type SeqRange,
 } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
-import { alice, bob, codeOf, Held, ok, Space, started } from './rig.ts';
+import { alice, bob, codeOf, Held, ok, Space, started, writing } from './rig.ts';
 
 const team = { lifecycle: alice, channel: 'team' };
 const BOUND_MS = DEFAULT_SETTINGS.answerWithinMs;
@@ -227,16 +226,6 @@ const answerOf = (o: Outcome<RightAnswer>): RightAnswer =>
   o.kind === 'done' ? o.value : 'cannot-tell';
 
 /** A store whose writes are answered as the test says; what they do is another matter. */
-const writing =
-  (answer: (write: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
-  (s: MembershipStore): MembershipStore => {
-    const write = s.write.bind(s);
-    return Object.assign(s, {
-      write: (key: string, row: MembershipRow, expected: number) =>
-        answer(() => write(key, row, expected) as Promise<Outcome<number>>),
-    });
-  };
-
 describe('writes', () => {
   it('an unanswered write that is there is read back and not written again', async () => {
     const space = new Space();

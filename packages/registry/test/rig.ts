@@ -174,3 +174,25 @@ export function ok<T>(a: Answer<T>): T {
 export function codeOf(a: Answer<unknown>): string {
   return a.ok ? 'ok' : `${a.code} ${a.outcome}`;
 }
+
+/** A store whose removals go through `answer`. */
+export const removing =
+  (answer: (remove: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
+  (s: MembershipStore): MembershipStore => {
+    const remove = s.remove.bind(s);
+    return Object.assign(s, {
+      remove: (key: string, expected: number) =>
+        answer(() => remove(key, expected) as Promise<Outcome<number>>),
+    });
+  };
+
+/** A store whose writes go through `answer`. */
+export const writing =
+  (answer: (write: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
+  (s: MembershipStore): MembershipStore => {
+    const write = s.write.bind(s);
+    return Object.assign(s, {
+      write: (key: string, row: MembershipRow, expected: number) =>
+        answer(() => write(key, row, expected) as Promise<Outcome<number>>),
+    });
+  };
