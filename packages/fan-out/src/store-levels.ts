@@ -152,12 +152,13 @@ export class StoreLevels {
     if (exact === undefined) return;
     level.measuredAtMs = nowMs;
     level.overrun = 0;
+    const { entries } = level;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
     if (exact.bytes !== undefined) {
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.readAtMs = nowMs;
       level.weight = 'exact';
-    }
+    } else if (level.entries < entries) lighten(level, level.entries / entries);
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
     this.#setFull(level, level.entries >= entriesMax || weighs);
@@ -167,9 +168,8 @@ export class StoreLevels {
   roomMade(member: LifecycleKey): void {
     const level = this.#levels.get(member);
     if (level === undefined || level.entries === 0) return;
-    level.bytes -= level.bytes / level.entries;
+    lighten(level, (level.entries - 1) / level.entries);
     level.entries--;
-    if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
     if (level.entries < entriesMax * FULL_PART && level.bytes < bytesMax * FULL_PART)
       this.#setFull(level, false);
@@ -196,6 +196,12 @@ export class StoreLevels {
 }
 
 export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
+
+/** Only that part of the entries is left; those that went are taken for of mean size. */
+function lighten(level: MemberLevel, part: number): void {
+  level.bytes *= part;
+  if (level.weight === 'exact') level.weight = 'estimated';
+}
 
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,

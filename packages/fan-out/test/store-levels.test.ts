@@ -105,6 +105,27 @@ describe('the level of a member’s part of the store', () => {
   });
 });
 
+describe('a member that was full by bytes and is empty is admitted again after one count', () => {
+  test.each([0, 2, 5])('with %i of 5 removals told while its entries were read', (told) => {
+    const l = levels(1_000, 100);
+    for (let i = 0; i < 5; i++) l.admit(MEMBER, 25, 0);
+    const read = l.levelOf(MEMBER);
+    for (let i = 0; i < told; i++) l.roomMade(MEMBER);
+    l.measured(MEMBER, read, read, 0);
+    expect(l.admit(MEMBER, 25, MEASURE_EVERY_MS)).toBe('no-measure');
+    l.measured(MEMBER, { entries: 0 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
+    expect([l.full, l.admit(MEMBER, 25, MEASURE_EVERY_MS)]).toEqual([0, 'yes']);
+  });
+
+  test('and one that lost only some is read again: they may have been the heavy ones', () => {
+    const l = levels(1_000, 100);
+    for (const bytes of [1, 1, 500]) l.admit(MEMBER, bytes, 0);
+    l.measured(MEMBER, l.levelOf(MEMBER), l.levelOf(MEMBER), 0);
+    l.measured(MEMBER, { entries: 2 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
+    expect(l.isTold(MEMBER, 2, READ_EVERY_MS)).toBe(false);
+  });
+});
+
 describe('I14 mentions keep to their part', () => {
   test('where a recovery took them for lighter than they are', () => {
     const l = levels(1_000, 800);
