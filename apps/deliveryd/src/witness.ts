@@ -18,6 +18,7 @@ import {
 import * as z from 'zod';
 import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
 import type { Logger } from './log.ts';
+import { must } from './must.ts';
 
 /** Key of the state bucket. */
 const KEY = 'seen';
@@ -40,6 +41,8 @@ type Seen = z.infer<typeof seenSchema>;
 /** Outlasts the terms of a daemon: a power cut may take the note together with the rights. */
 export interface Recollection {
   seen?: Seen;
+  /** What showed that rights were lost, in case its note was not stored. */
+  lost?: string;
 }
 
 export interface WitnessParts {
@@ -89,7 +92,11 @@ export class Witness {
     this.#noted = row.value && parseRecord(seenSchema, row.value.value);
     const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
     const told = this.#noted?.lost;
-    const lost = told ?? byCursor.rights ?? before.map((s) => lossOf(s, rights)).find(Boolean);
+    const lost =
+      told ??
+      recollection.lost ??
+      byCursor.rights ??
+      before.map((s) => lossOf(s, rights)).find(Boolean);
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);
@@ -100,7 +107,10 @@ export class Witness {
       return done(undefined);
     }
     if (lost === undefined) return refused('store-recreated', detail);
-    await this.#write({ ...this.#noted, ...this.#now(), lost });
+    recollection.lost = lost;
+    // This may be the only one who knows: without its note the term is begun anew.
+    if (told === undefined)
+      must(`a note that ${detail}`, await this.#write({ ...this.#noted, ...this.#now(), lost }));
     throw new Plane3Error('rights-lost', { detail });
   }
 

@@ -1,6 +1,7 @@
-import { bucketStream } from '@plane3/protocol';
+import { Bucket } from '@plane3/link';
+import { bucketStream, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
 // No post follows the changes here, so no cursor of fan-out tells of them.
@@ -90,6 +91,27 @@ test.each(['refuse', 'restart'] as const)(
     await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
   },
 );
+
+test('and does not end before the broker has its note of that, whatever is written meanwhile', async () => {
+  const daemon = await world.daemon();
+  const cutPower = world.synced(ACL, STATE);
+  await takeRightAway();
+  const { put } = Bucket.prototype;
+  let notes = 0;
+  const spy = vi.spyOn(Bucket.prototype, 'put');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: Bucket, key, value, ...rest) {
+    if (!Buffer.from(value).includes('"lost"') || notes++ > 0)
+      return put.call(this, key, value, ...rest);
+    const nora = await world.agent('nora');
+    must(await world.agents.set(nora.lifecycle, { read: [] })); // over the row that showed it
+    return unknown('timeout');
+  });
+  await cutPower();
+  expect(await daemon.delivery.ended).toMatchObject(RIGHTS_LOST);
+  await daemon.stop();
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
 
 test('memberships made anew are refused, however little the last cursor knew of them', async () => {
   const daemon = await world.daemon();
