@@ -179,6 +179,7 @@ class DeliveryEngine implements Engine {
     const { fence, incarnation, connections, names, shard } = this.#p;
     const { rights, channels, presence, stream, gaps, holds, watch } = this.#stores;
     await this.#step('rights', () => rights.view.start());
+    this.#witness.recall();
     await this.#step('channels', () => channels.start());
     void followPresence(presence, () => this.#stopped);
     if (shard.index === 0) channels.displayWith(connections.spaceWrites);

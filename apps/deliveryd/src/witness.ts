@@ -18,7 +18,7 @@ import {
 import * as z from 'zod';
 import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
 import type { Logger } from './log.ts';
-import { must } from './must.ts';
+import { whyNot } from './must.ts';
 
 /** Key of the state bucket. */
 const KEY = 'seen';
@@ -42,7 +42,7 @@ type Seen = z.infer<typeof seenSchema>;
 export interface Recollection {
   seen?: Seen;
   /** What showed that rights were lost, in case its note was not stored. */
-  lost?: string;
+  lost?: string | undefined;
 }
 
 export interface WitnessParts {
@@ -79,6 +79,12 @@ export class Witness {
     this.#bucket = new Bucket(p.link, p.publisher, p.names.buckets.state);
   }
 
+  /** As soon as the rights are loaded: the start may fail before {@link judge}, and the signs go. */
+  recall(): void {
+    const { recollection, rights } = this.#p;
+    recollection.lost ??= recollection.seen && lossOf(recollection.seen, rights);
+  }
+
   /**
    * With the rights loaded, and before anything is done by them.
    *
@@ -108,9 +114,12 @@ export class Witness {
     }
     if (lost === undefined) return refused('store-recreated', detail);
     recollection.lost = lost;
-    // This may be the only one who knows: without its note the term is begun anew.
-    if (told === undefined)
-      must(`a note that ${detail}`, await this.#write({ ...this.#noted, ...this.#now(), lost }));
+    const stored = await this.#write({ ...this.#noted, ...this.#now(), lost });
+    if (stored.kind !== 'done' && told === undefined && recollection.seen !== undefined) {
+      // This may be the only one who knows, and it can begin another term. A first start cannot.
+      const why = whyNot(`a note that ${detail}`, stored);
+      if (why.code === 'broker-unreachable' || why.code === 'lease-lost') throw why;
+    }
     throw new Plane3Error('rights-lost', { detail });
   }
 

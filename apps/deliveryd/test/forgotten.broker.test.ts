@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket } from '@plane3/link';
 import { bucketStream, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
@@ -92,25 +93,41 @@ test.each(['refuse', 'restart'] as const)(
   },
 );
 
-test('and does not end before the broker has its note of that, whatever is written meanwhile', async () => {
-  const daemon = await world.daemon();
-  const cutPower = world.synced(ACL, STATE);
-  await takeRightAway();
-  const { put } = Bucket.prototype;
-  let notes = 0;
-  const spy = vi.spyOn(Bucket.prototype, 'put');
+/** The first such call about the note goes unanswered, after `meanwhile`. */
+function loseAnswer(method: 'get' | 'put', meanwhile: (send: () => unknown) => unknown): void {
+  const send = Bucket.prototype[method];
+  const spy = vi.spyOn(Bucket.prototype, method);
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(async function (this: Bucket, key, value, ...rest) {
-    if (!Buffer.from(value).includes('"lost"') || notes++ > 0)
-      return put.call(this, key, value, ...rest);
-    const nora = await world.agent('nora');
-    must(await world.agents.set(nora.lifecycle, { read: [] })); // over the row that showed it
+  spy.mockImplementation(async function (this: Bucket, ...args: unknown[]) {
+    const call = () => Reflect.apply(send, this, args);
+    if (args[0] !== 'seen' || (method === 'put' && !`${args[1]}`.includes('"lost"'))) return call();
+    spy.mockRestore();
+    await meanwhile(call);
     return unknown('timeout');
   });
-  await cutPower();
-  expect(await daemon.delivery.ended).toMatchObject(RIGHTS_LOST);
-  await daemon.stop();
-  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+}
+
+test.each(['get', 'put'] as const)(
+  'and does not end before the broker has its note of that, though a %s fails and the sign is written over',
+  async (method) => {
+    const daemon = await world.daemon();
+    const cutPower = world.synced(ACL, STATE);
+    await takeRightAway();
+    loseAnswer(method, async () => {
+      const nora = await world.agent('nora');
+      must(await world.agents.set(nora.lifecycle, { read: [] }));
+    });
+    await cutPower();
+    expect(await Promise.race([daemon.delivery.ended, sleep(15_000)])).toMatchObject(RIGHTS_LOST);
+    await daemon.stop();
+    await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  },
+);
+
+test('a start tells of the loss also where its note is not answered: the next one may accept it', async () => {
+  await loseRevocation();
+  loseAnswer('put', (send) => send());
+  await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
 });
 
 test('memberships made anew are refused, however little the last cursor knew of them', async () => {
