@@ -136,7 +136,7 @@ class DeliveryEngine implements Engine {
         mayLeaveStore: (e) => this.#progress.mayLeaveStore(e),
         storedBelow: (member) => this.#progress.storedBelow(member),
         removed: (facts, cause) => {
-          this.#fanOut.roomMade(facts.entry.member);
+          this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes);
           this.#receipts.removed(facts, cause);
         },
       },

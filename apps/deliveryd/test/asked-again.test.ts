@@ -26,6 +26,7 @@ test('a dead letter that the first try has put back is handed over after the sec
     kind: 'durable',
     from: 'local.alice',
     body: new Uint8Array(1),
+    bodyBytes: 1,
     storedAt: 0,
   };
   const headers = new Map(entryHeaders(letter));

@@ -52,6 +52,7 @@ export interface StoredCopy {
   readonly from: string;
   /** The frame, shared by all copies of the post. Not to be changed. */
   readonly body: Uint8Array;
+  readonly bodyBytes: number;
   readonly signature?: string;
   /** When this process learned that it is stored, wall clock ms. */
   readonly storedAt: number;

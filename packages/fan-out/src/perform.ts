@@ -366,6 +366,7 @@ export class Performer {
       kind,
       from: post.from,
       body: post.frame,
+      bodyBytes: post.frame.length,
       storedAt: this.ports.clock.wallMs(),
     };
     this.stored.tell(signature === undefined ? copy : { signature, ...copy });

@@ -247,9 +247,9 @@ export class FanOut {
     this.state.limits = { ...this.limits, copiesOpenMax };
   }
 
-  /** An entry of the member left the store, and there is room for another one. */
-  roomMade(member: LifecycleKey): void {
-    this.performer.levels.roomMade(member);
+  /** An entry of the member left the store, and there is room for as many `bytes` as its body had. */
+  roomMade(member: LifecycleKey, bytes: number): void {
+    this.performer.levels.roomMade(member, bytes);
   }
 
   /**

@@ -31,7 +31,7 @@ export interface Level {
 interface MemberLevel {
   entries: number;
   bytes: number;
-  /** Of `bytes`: by the mean of the store, with removals of the member's own mean, or read and added up. */
+  /** Of `bytes`: by the mean of the store, with removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
   /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
   overrun: number;
@@ -45,7 +45,7 @@ interface MemberLevel {
 
 /**
  * How full each member's part of the store is. The broker counts it at a recovery; from then on every
- * copy counts up and every removal down, one entry of mean size, so a full member that reads one gets one.
+ * copy counts up and every removal down, so a full member that reads one gets one.
  * A copy is refused only after the store itself was asked: the broker for the number of entries, which
  * costs nothing, or the entries for their bytes. What somebody else removed is found by asking again.
  *
@@ -128,11 +128,13 @@ export class StoreLevels {
    * certain what they weigh, since none was removed, or they were read a moment ago.
    */
   isTold(member: LifecycleKey, entries: number, nowMs: number): boolean {
-    if (entries >= this.limits.entriesMax) return true;
     const level = this.#levels.get(member);
-    if (level?.readAtMs === undefined) return false;
+    const areTooMany = entries >= this.limits.entriesMax;
+    // Until they were read nothing is refused for its bytes, and each light one that goes lets a heavy one in.
+    if (level?.readAtMs === undefined)
+      return areTooMany && (level?.bytes ?? 0) < this.limits.bytesMax;
     const isCertain = level.weight === 'exact' && entries >= level.entries;
-    return isCertain || nowMs - level.readAtMs < READ_EVERY_MS;
+    return areTooMany || isCertain || nowMs - level.readAtMs < READ_EVERY_MS;
   }
 
   /**
@@ -158,18 +160,28 @@ export class StoreLevels {
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.readAtMs = nowMs;
       level.weight = 'exact';
-    } else if (level.entries < entries) lighten(level, level.entries / entries);
+    } else if (level.entries < entries) {
+      // Which ones went is not known, and their removal may yet be told.
+      if (level.weight === 'exact') level.weight = 'estimated';
+      if (level.entries === 0) level.bytes = 0;
+    }
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
     this.#setFull(level, level.entries >= entriesMax || weighs);
   }
 
-  /** One entry of the member was removed. */
-  roomMade(member: LifecycleKey): void {
+  /**
+   * One entry of the member was removed, with a body of `bytes`. A mean would not do: light entries that
+   * go would hide heavy ones that stay, without bound.
+   */
+  roomMade(member: LifecycleKey, bytes: number): void {
     const level = this.#levels.get(member);
-    if (level === undefined || level.entries === 0) return;
-    lighten(level, (level.entries - 1) / level.entries);
-    level.entries--;
+    if (level === undefined) return;
+    level.entries = Math.max(0, level.entries - 1);
+    const isGuessOver = level.weight === 'guessed' && level.entries === 0;
+    level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
+    // A read that was under way may have counted it or not.
+    if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
     if (level.entries < entriesMax * FULL_PART && level.bytes < bytesMax * FULL_PART)
       this.#setFull(level, false);
@@ -196,12 +208,6 @@ export class StoreLevels {
 }
 
 export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
-
-/** Only that part of the entries is left; those that went are taken for of mean size. */
-function lighten(level: MemberLevel, part: number): void {
-  level.bytes *= part;
-  if (level.weight === 'exact') level.weight = 'estimated';
-}
 
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,

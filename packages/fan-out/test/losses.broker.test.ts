@@ -55,9 +55,9 @@ test('S149 a member at its limit of bytes gets no more copies, is told which, an
       NAMES.streams.inbox,
       `${NAMES.prefix}.dinbox.${key('carol')}`,
     );
-    if (mine.kind === 'done' && mine.value !== undefined)
-      await mesh.tools.api.deleteSeq(NAMES.streams.inbox, mine.value.seq);
-    f.roomMade(key('carol'));
+    if (mine.kind !== 'done' || mine.value === undefined) continue;
+    await mesh.tools.api.deleteSeq(NAMES.streams.inbox, mine.value.seq);
+    f.roomMade(key('carol'), mine.value.body.length);
   }
   const stored = (await mesh.copies()).filter((c) => c.includes(BOB));
   expect(stored.length).toBeGreaterThanOrEqual(9);

@@ -81,7 +81,7 @@ class Model {
         (c) => c.member === s.who && c.entry.seq <= (w.inbox.cursor?.seq ?? 0),
       );
       if (mine !== undefined) w.inbox.remove(mine.storeSeq);
-      this.daemon.roomMade(s.who);
+      this.daemon.roomMade(s.who, mine?.body.length ?? 0);
     } else if (s.do === 'breathe') await breathe();
     else if (s.do === 'pass') w.time.advance(s.ms);
     else {

@@ -100,7 +100,7 @@ describe('S149 the limit of a member’s part of the store', () => {
     await w.settle(f);
     for (const c of w.inbox.copies.filter((x) => x.member === key('carol'))) {
       w.inbox.remove(c.storeSeq);
-      f.roomMade(key('carol'));
+      f.roomMade(key('carol'), c.body.length);
     }
     for (let i = 0; i < 4; i++) say(w);
     await w.settle(f);

@@ -55,14 +55,14 @@ describe('the level of a member’s part of the store', () => {
     const l = levels(10, 1_000);
     for (let i = 0; i < 11; i++) l.admit(MEMBER, 1, 0);
     l.measured(MEMBER, { entries: 11 }, l.levelOf(MEMBER), 0);
-    l.roomMade(MEMBER); // the one above the limit
+    l.roomMade(MEMBER, 1); // the one above the limit
     for (let read = 0; read < 50; read++) {
-      l.roomMade(MEMBER);
+      l.roomMade(MEMBER, 1);
       expect([l.admit(MEMBER, 1, 1), l.admit(MEMBER, 1, 1)]).toEqual(['yes', 'no']);
     }
     expect(l.full).toBe(1);
-    l.roomMade(MEMBER);
-    l.roomMade(MEMBER);
+    l.roomMade(MEMBER, 1);
+    l.roomMade(MEMBER, 1);
     expect(l.full).toBe(0);
   });
 
@@ -75,14 +75,14 @@ describe('the level of a member’s part of the store', () => {
     ]);
     expect(l.isTold(MEMBER, 5, 0)).toBe(false);
     l.measured(MEMBER, { entries: 5, bytes: 125 }, l.levelOf(MEMBER), 0);
-    l.roomMade(MEMBER); // the one above the limit
+    l.roomMade(MEMBER, 25); // the one above the limit
     for (let read = 0; read < 50; read++) {
-      l.roomMade(MEMBER);
+      l.roomMade(MEMBER, 25);
       expect([take(1), take(1)]).toEqual(['yes', 'no']);
     }
     expect(take(MEASURE_EVERY_MS)).toBe('no-measure');
     expect(l.isTold(MEMBER, 4, READ_EVERY_MS - 1)).toBe(true);
-    // What left was taken for the mean, and may have been nearly all of the bytes.
+    // What left may have been told twice, or not at all.
     expect(l.isTold(MEMBER, 4, READ_EVERY_MS)).toBe(false);
     l.measured(MEMBER, l.levelOf(MEMBER), l.levelOf(MEMBER), READ_EVERY_MS);
     expect(l.isTold(MEMBER, 4, 2 * READ_EVERY_MS)).toBe(true);
@@ -110,7 +110,7 @@ describe('a member that was full by bytes and is empty is admitted again after o
     const l = levels(1_000, 100);
     for (let i = 0; i < 5; i++) l.admit(MEMBER, 25, 0);
     const read = l.levelOf(MEMBER);
-    for (let i = 0; i < told; i++) l.roomMade(MEMBER);
+    for (let i = 0; i < told; i++) l.roomMade(MEMBER, 25);
     l.measured(MEMBER, read, read, 0);
     expect(l.admit(MEMBER, 25, MEASURE_EVERY_MS)).toBe('no-measure');
     l.measured(MEMBER, { entries: 0 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
@@ -124,6 +124,40 @@ describe('a member that was full by bytes and is empty is admitted again after o
     l.measured(MEMBER, { entries: 2 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
     expect(l.isTold(MEMBER, 2, READ_EVERY_MS)).toBe(false);
   });
+});
+
+test.each([
+  ['many at a time', 900, 0],
+  ['with the member at its limit of entries', 1, 1_000],
+])('heavy entries that stay are not hidden by light ones that go, %s', (_, light, kept) => {
+  const l = levels(1_000, 100_000);
+  const stored = { light: 0, heavy: 0 };
+  const real = () => ({
+    entries: stored.light + stored.heavy,
+    bytes: stored.light + stored.heavy * 5_000,
+  });
+  const post = (kind: keyof typeof stored) => {
+    const admission = l.admit(MEMBER, kind === 'light' ? 1 : 5_000, 0);
+    if (admission === 'yes' || admission === 'measure') stored[kind]++;
+    if (!admission.endsWith('measure')) return;
+    const { entries } = real();
+    l.measured(MEMBER, l.isTold(MEMBER, entries, 0) ? { entries } : real(), l.levelOf(MEMBER), 0);
+  };
+  const removeLight = (count: number) => {
+    for (let left = count; left > 0 && stored.light > 0; left--, stored.light--)
+      l.roomMade(MEMBER, 1);
+  };
+  for (let i = 0; i < kept; i++) post('light');
+  for (let round = 0; round < 100; round++) {
+    for (let gone = 0; gone < 900; gone += light) {
+      removeLight(light);
+      for (let i = 0; i < light; i++) post('light');
+    }
+    removeLight(1);
+    post('heavy');
+  }
+  expect(real().bytes).toBeGreaterThan(90_000);
+  expect(real().bytes).toBeLessThanOrEqual(105_000);
 });
 
 describe('I14 mentions keep to their part', () => {

@@ -14,6 +14,8 @@ export interface EntryFacts {
   readonly from: string;
   /** Wall clock ms. */
   readonly storedAt: number;
+  /** Known also where the body is not kept. */
+  readonly bodyBytes: number;
 }
 
 /** With the frame that is handed over as it is. Bodies are shared between copies: not to be changed. */

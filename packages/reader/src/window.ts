@@ -108,4 +108,5 @@ export const factsOf = (e: StoredEntry): EntryFacts => ({
   kind: e.kind,
   from: e.from,
   storedAt: e.storedAt,
+  bodyBytes: e.bodyBytes,
 });

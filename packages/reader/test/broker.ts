@@ -161,6 +161,7 @@ export class Space {
       kind,
       from: 'local.sender',
       body,
+      bodyBytes: body.length,
       storedAt: Date.now(),
       ...(signature === undefined ? {} : { signature }),
     };

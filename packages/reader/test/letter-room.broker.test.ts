@@ -45,7 +45,7 @@ const letter = (member: string, seq: number, body = BODY): DeadLetter => {
   } as const;
   const times = { firstAt: 1, lastAt: 1 };
   return {
-    entry: { ...stored, entry, entryId: id, storeSeq: seq, body },
+    entry: { ...stored, entry, entryId: id, storeSeq: seq, body, bodyBytes: body.length },
     charge: { ...times, entryId: id, attempts: 10, reason: 'refused', detail: '', condemned: true },
   };
 };

@@ -27,6 +27,7 @@ const entry = (storeSeq: number, channel = 'a'): StoredEntry => {
     from: 'local.sender',
     storedAt: 0,
     body: new Uint8Array(1),
+    bodyBytes: 1,
   };
 };
 

@@ -33,6 +33,7 @@ async function makeStore(): Promise<StoreRig> {
         kind,
         from: 'local.sender',
         body: o.body ?? new Uint8Array(1),
+        bodyBytes: o.body?.length ?? 1,
         storedAt: 0,
         ...(o.signature === undefined ? {} : { signature: o.signature }),
       }).storeSeq;

@@ -166,6 +166,7 @@ export class World {
       kind,
       from: o.from ?? SENDER,
       body: new Uint8Array(o.bytes ?? 10),
+      bodyBytes: o.bytes ?? 10,
       storedAt: this.time.wallMs(),
     });
   }

@@ -81,6 +81,7 @@ const letterFor = (seq: number, storeSeq = seq): DeadLetter => {
     kind: 'durable',
     from: 'local.sender',
     body: new Uint8Array(seq),
+    bodyBytes: seq,
     storedAt: 0,
   };
   return { entry, charge: chargeOf(entry.entryId) };

@@ -51,6 +51,7 @@ export const entryFor = (member: LifecycleKey, seq: number): StoredEntry => {
     from: 'local.sender',
     storedAt: 0,
     body: new TextEncoder().encode(`{"n":${seq}}`),
+    bodyBytes: `{"n":${seq}}`.length,
   };
 };
 

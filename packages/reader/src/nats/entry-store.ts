@@ -141,6 +141,7 @@ export function entryOf(m: StoredMessage, member: LifecycleKey): StoredEntry | u
     kind: entry.generation === MENTION_GENERATION ? 'mention' : 'durable',
     from: sharedText(from),
     body: m.body,
+    bodyBytes: m.body.length,
     storedAt: Date.parse(m.time),
     ...(signature === undefined ? {} : { signature }),
   };
