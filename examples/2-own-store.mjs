@@ -196,7 +196,7 @@ const entries = async () => {
   }) => {
     const entry = { member, incarnation: 'example', seq, generation: kind === 'durable' ? 1 : 0 };
     const facts = { entry, entryId: entryId(entry), channel, kind, from: 'local.alice' };
-    return store.put({ ...facts, storedAt: Date.now(), body, signature });
+    return store.put({ ...facts, storedAt: Date.now(), body, bodyBytes: body.length, signature });
   };
   return { store, put };
 };

@@ -18,6 +18,11 @@ const MENTION_OVERRUN_PART = 1 / 8;
 export const MEASURE_EVERY_MS = 2_000;
 /** Its part of the store may be all of the limit: it is read again at most this often. */
 export const READ_EVERY_MS = 30_000;
+/**
+ * No copy is refused for its bytes unless this part of the limit is known to be there. The level runs
+ * high: a copy that is never stored stays charged.
+ */
+const PROVEN_PART = 1 / 2;
 /** What is stored before the first measurement is taken for so many times its mean size. */
 const MEAN_FACTOR = 4;
 /** A full member that has less than this part of the limits left is not full any more. */
@@ -33,12 +38,14 @@ interface MemberLevel {
   bytes: number;
   /** Of `bytes`: by the mean of the store, with removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
+  /** What was read, less all that left since. */
+  provenBytes: number;
   /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
   overrun: number;
   measuring: boolean;
   /** `undefined`: not since the recovery. */
   measuredAtMs: number | undefined;
-  /** When its entries were read for their bytes. */
+  /** When its entries were read for their bytes, while that still says anything. */
   readAtMs: number | undefined;
   isFull: boolean;
 }
@@ -92,6 +99,8 @@ export class StoreLevels {
     const { entriesMax, bytesMax } = this.limits;
     const hasEntries = level.entries < entriesMax * part;
     const fits = hasEntries && level.bytes + bytes <= bytesMax * part;
+    if (!fits && hasEntries && level.provenBytes + bytes < bytesMax * part * PROVEN_PART)
+      level.readAtMs = undefined;
     const known = hasEntries ? level.readAtMs : level.measuredAtMs;
     if (!fits && known !== undefined) {
       const again = !level.measuring && nowMs - (level.measuredAtMs ?? 0) >= MEASURE_EVERY_MS;
@@ -125,7 +134,7 @@ export class StoreLevels {
 
   /**
    * Whether a number of entries that the broker has just told says all: they are too many, or it is
-   * certain what they weigh, since none was removed, or they were read a moment ago.
+   * certain what they weigh, since none was removed, or they were read a moment ago and most are still there.
    */
   isTold(member: LifecycleKey, entries: number, nowMs: number): boolean {
     const level = this.#levels.get(member);
@@ -134,7 +143,8 @@ export class StoreLevels {
     if (level?.readAtMs === undefined)
       return areTooMany && (level?.bytes ?? 0) < this.limits.bytesMax;
     const isCertain = level.weight === 'exact' && entries >= level.entries;
-    return areTooMany || isCertain || nowMs - level.readAtMs < READ_EVERY_MS;
+    const isRecent = nowMs - level.readAtMs < READ_EVERY_MS && entries >= level.entries * FULL_PART;
+    return areTooMany || isCertain || isRecent;
   }
 
   /**
@@ -157,14 +167,11 @@ export class StoreLevels {
     const { entries } = level;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
     if (exact.bytes !== undefined) {
+      level.provenBytes = exact.bytes - Math.max(0, before.bytes - level.bytes);
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.readAtMs = nowMs;
       level.weight = 'exact';
-    } else if (level.entries < entries) {
-      // Which ones went is not known, and their removal may yet be told.
-      if (level.weight === 'exact') level.weight = 'estimated';
-      if (level.entries === 0) level.bytes = 0;
-    }
+    } else if (level.entries < entries && level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
     this.#setFull(level, level.entries >= entriesMax || weighs);
@@ -180,6 +187,7 @@ export class StoreLevels {
     level.entries = Math.max(0, level.entries - 1);
     const isGuessOver = level.weight === 'guessed' && level.entries === 0;
     level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
+    level.provenBytes -= bytes;
     // A read that was under way may have counted it or not.
     if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
@@ -213,6 +221,7 @@ const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,
   bytes,
   weight: 'exact',
+  provenBytes: 0,
   overrun: 0,
   measuring: false,
   measuredAtMs: undefined,

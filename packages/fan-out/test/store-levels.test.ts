@@ -76,7 +76,8 @@ describe('the level of a member’s part of the store', () => {
     expect(l.isTold(MEMBER, 5, 0)).toBe(false);
     l.measured(MEMBER, { entries: 5, bytes: 125 }, l.levelOf(MEMBER), 0);
     l.roomMade(MEMBER, 25); // the one above the limit
-    for (let read = 0; read < 50; read++) {
+    // Until half of what was read has left.
+    for (let read = 0; read < 3; read++) {
       l.roomMade(MEMBER, 25);
       expect([take(1), take(1)]).toEqual(['yes', 'no']);
     }
@@ -112,8 +113,9 @@ describe('a member that was full by bytes and is empty is admitted again after o
     const read = l.levelOf(MEMBER);
     for (let i = 0; i < told; i++) l.roomMade(MEMBER, 25);
     l.measured(MEMBER, read, read, 0);
-    expect(l.admit(MEMBER, 25, MEASURE_EVERY_MS)).toBe('no-measure');
-    l.measured(MEMBER, { entries: 0 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
+    expect(l.admit(MEMBER, 25, MEASURE_EVERY_MS)).toMatch(/measure$/);
+    expect(l.isTold(MEMBER, 0, MEASURE_EVERY_MS)).toBe(false);
+    l.measured(MEMBER, before, l.levelOf(MEMBER), MEASURE_EVERY_MS);
     expect([l.full, l.admit(MEMBER, 25, MEASURE_EVERY_MS)]).toEqual([0, 'yes']);
   });
 
@@ -158,6 +160,41 @@ test.each([
   }
   expect(real().bytes).toBeGreaterThan(90_000);
   expect(real().bytes).toBeLessThanOrEqual(105_000);
+});
+
+describe('a level that is too high refuses nothing to a member that is far from full', () => {
+  const read = (l: StoreLevels, entries: number, bytes: number) =>
+    l.measured(MEMBER, { entries, bytes }, l.levelOf(MEMBER), 0);
+
+  test.each([0, 40, 100])('by copies that were never stored, after a read of %i bytes', (bytes) => {
+    const l = levels(1_000, 100);
+    l.admit(MEMBER, bytes, 0);
+    read(l, 1, bytes);
+    l.roomMade(MEMBER, bytes);
+    for (let i = 0; i < 50; i++) {
+      const admission = l.admit(MEMBER, 10, 0);
+      expect(['yes', 'measure']).toContain(admission);
+      if (admission === 'yes') continue;
+      expect(l.isTold(MEMBER, 0, 0)).toBe(false);
+      read(l, 0, 0);
+    }
+  });
+
+  test('by entries that left while they were read', () => {
+    const l = levels(1_000, 100);
+    for (let i = 0; i < 5; i++) l.admit(MEMBER, 25, 0);
+    const full = l.levelOf(MEMBER);
+    for (let i = 0; i < 4; i++) l.roomMade(MEMBER, 25);
+    l.measured(MEMBER, full, full, 0);
+    expect(l.admit(MEMBER, 10, 0)).toBe('measure');
+  });
+
+  test('and for one count at most where somebody else removed them', () => {
+    const l = levels(1_000, 100);
+    for (let i = 0; i < 5; i++) l.admit(MEMBER, 25, 0);
+    read(l, 5, 125);
+    expect(l.isTold(MEMBER, 1, MEASURE_EVERY_MS)).toBe(false);
+  });
 });
 
 describe('I14 mentions keep to their part', () => {

@@ -42,6 +42,7 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
         [at, 7, BOB, 'a.b', 'durable', 'sig'],
       );
       assert.deepEqual(Buffer.from(e?.body ?? []), Buffer.from(body));
+      assert.equal(e?.bodyBytes, body.length);
       assert.equal(page.complete, true);
     },
   },
