@@ -123,30 +123,31 @@ function run(w: World, c: Command): void {
   }
 }
 
-/** Runs them, and answers how often which hard case occurred. */
-function explore(weights: Partial<Record<Op, number>>): Map<string, number> {
-  const met = new Map<string, number>();
+/** The rarest hard case occurs only a few times in a round, and so now and then not at all. */
+const ROUNDS_MAX = 10;
+
+/** Runs them until each of the `hardCases` has occurred. */
+function explore(weights: Partial<Record<Op, number>>, hardCases: readonly string[]): void {
+  const missed = new Set(hardCases);
   const commands = fc.array(commandOf(weights), { minLength: 50, maxLength: 400, size: 'max' });
-  fc.assert(
-    fc.property(commands, (all) => {
-      const w = new World();
-      for (const c of all) run(w, c);
-      w.settle();
-      w.forgetAll();
-      for (const [what, n] of w.met) met.set(what, (met.get(what) ?? 0) + n);
-    }),
-    { numRuns: Number(process.env['PROP_RUNS'] ?? 200), endOnFailure: false },
-  );
-  return met;
+  const property = fc.property(commands, (all) => {
+    const w = new World();
+    for (const c of all) run(w, c);
+    w.settle();
+    w.forgetAll();
+    for (const [what, n] of w.met) if (n > 0) missed.delete(what);
+  });
+  for (let round = 0; round < ROUNDS_MAX && missed.size > 0; round++)
+    fc.assert(property, { numRuns: Number(process.env['PROP_RUNS'] ?? 200), endOnFailure: false });
+  expect([...missed]).toEqual([]);
 }
 
 it('in every interleaving the stored copies are those that the stream sequences dictate', () => {
-  const met = explore({});
-  for (const what of ['crash', 'rival', 'conflict', 'landed late', 'confirm', 'disposed'])
-    expect(met.get(what) ?? 0, what).toBeGreaterThan(0);
-  for (const what of ['join done', 'leave done', 'retire done', 'caught up', 'write late'])
-    expect(met.get(what) ?? 0, what).toBeGreaterThan(0);
-  expect(met.get('join unavailable unknown') ?? 0).toBeGreaterThan(0);
+  explore({}, [
+    ...['crash', 'rival', 'conflict', 'landed late', 'confirm', 'disposed'],
+    ...['join done', 'leave done', 'retire done', 'caught up', 'write late'],
+    'join unavailable unknown',
+  ]);
 });
 
 it('what was confirmed is not copied again by a process that finds the join of another one half done', () => {
@@ -163,9 +164,8 @@ it('what was confirmed is not copied again by a process that finds the join of a
 });
 
 it('with rows forgotten under way no generation comes twice and no claim reaches behind a leave', () => {
-  const met = explore(FORGETFUL);
-  for (const what of ['compacted', 'compacted before a join', 'conflict', 'crash', 'landed late'])
-    expect(met.get(what) ?? 0, what).toBeGreaterThan(0);
-  for (const what of ['claim behind a kept leave', 'claim behind a forgotten leave'])
-    expect(met.get(what) ?? 0, what).toBeGreaterThan(0);
+  explore(FORGETFUL, [
+    ...['compacted', 'compacted before a join', 'conflict', 'crash', 'landed late'],
+    ...['claim behind a kept leave', 'claim behind a forgotten leave'],
+  ]);
 });
