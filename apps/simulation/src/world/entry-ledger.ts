@@ -21,6 +21,7 @@ export class EntryLedger {
   readonly #refused = new Set<string>();
   readonly #retried = new Set<string>();
   readonly #dropped = new Set<string>();
+  readonly #repeats = new Map<string, number>();
   /** Letters that were taken away. */
   lettersGone = 0;
 
@@ -44,11 +45,20 @@ export class EntryLedger {
     return this.#first;
   }
 
-  entryStored(id: string, storeSeq: number): Violation | undefined {
+  /**
+   * How often it was put back after its member had confirmed it: a letter stays where its retry went
+   * unanswered, and the next retry cannot tell why the entry is gone (seed 1856).
+   */
+  repeatsOf(id: string): number {
+    return this.#repeats.get(id) ?? 0;
+  }
+
+  entryStored(id: string, storeSeq: number, isAcked: boolean): Violation | undefined {
     const isAgain = this.#first.has(id);
     if (this.#inStore.has(id) || (isAgain && !this.#retried.has(slotOf(id))))
       return broken('one entry for a post and member', id);
     if (!isAgain) this.#first.set(id, storeSeq);
+    else if (isAcked) this.#repeats.set(id, this.repeatsOf(id) + 1);
     this.#inStore.set(id, storeSeq);
     return undefined;
   }

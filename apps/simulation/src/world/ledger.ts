@@ -391,7 +391,7 @@ export class Ledger {
   #entryFault(m: Stored): Violation | undefined {
     const headers = m.named;
     const id = idOf(m);
-    const twice = this.entries.entryStored(id, m.seq);
+    const twice = this.entries.entryStored(id, m.seq, this.isAcked(id));
     if (twice !== undefined) return twice;
     // The last of a batch names it for all: they are stored together or not at all. In a run the
     // first one does, and each other one is stored right behind the one before it.

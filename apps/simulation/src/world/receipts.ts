@@ -35,7 +35,9 @@ export async function askForReceipts(world: World, actor: Actor, chance: Chance)
     if (answer.kind !== 'yes') continue;
     ledger.saw('receipt told');
     const { stored, confirmed } = answer.data;
-    const acked = copies().filter((id) => ledger.isAcked(id)).length;
+    const acked = copies()
+      .filter((id) => ledger.isAcked(id))
+      .reduce((sum, id) => sum + 1 + ledger.entries.repeatsOf(id), 0);
     // Each shard counts its own members.
     const isShort = stored < before && world.shards === 1 && !ledger.isDisturbed;
     const isOver = confirmed > acked && !ledger.sometimes.has('inbox lost its tail');
