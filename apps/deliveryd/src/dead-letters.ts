@@ -156,14 +156,10 @@ export class DeadLetterBook {
     this.#disposals.add(isLeft);
     try {
       await this.#turns.idle(d.member);
-      // A write that nobody answered for could still arrive. Once it is repeated it is a duplicate.
-      // The reader is not told, for it would hand it over: its disposal finds it in the store.
       const unanswered = [...this.#writing].filter(([, entry]) => isLeft(entry));
       for (const [id, entry] of unanswered) {
-        const o = await this.#write(entry, id);
-        if (o.kind === 'unknown') return o;
-        if (o.kind === 'done' && !o.value.duplicate)
-          this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
+        const settled = await this.#settle(entry, id);
+        if (settled.kind !== 'done') return settled;
       }
       const entries = await this.#p.reader.dispose(d);
       if (entries.kind !== 'done') return entries;
@@ -174,6 +170,26 @@ export class DeadLetterBook {
     } finally {
       this.#disposals.delete(isLeft);
     }
+  }
+
+  /**
+   * A write that nobody answered for could still arrive; once it is repeated it is a duplicate. But the broker
+   * forgets ids, so one that has arrived is not repeated. The reader is not told, for it would hand it over.
+   */
+  async #settle(entry: StoredEntry, id: number): Promise<Outcome<void>> {
+    const { api, names, reader } = this.#p;
+    const found = await reader.explain(entry.entry.member, (e) => e.entryId === entry.entryId);
+    if (found.kind !== 'done') return found;
+    if (found.value !== undefined) {
+      // A replica that lags shows the one that died.
+      const there = await api.atSeq(names.streams.inbox, found.value.facts.storeSeq);
+      if (there.kind !== 'done') return there;
+      if (there.value?.header(HEADER.entry) === entry.entryId) return done(undefined);
+    }
+    const o = await this.#write(entry, id);
+    if (o.kind === 'done' && !o.value.duplicate)
+      this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
+    return o.kind === 'unknown' ? o : done(undefined);
   }
 
   /** Until the leader says that no letter follows; the room of a member's letters bounds it. */

@@ -16,7 +16,8 @@ import { NAMES } from './world.ts';
 
 const BOB = `local.bob.${'b'.repeat(26)}`;
 
-test('a dead letter that the first try has put back is handed over after the second', async () => {
+/** With one letter, whose writes are stored and not answered. */
+function bookOf() {
   const entry = { member: BOB, incarnation: 'c1', seq: 7, generation: 1 };
   const letter: StoredEntry = {
     entry,
@@ -39,6 +40,7 @@ test('a dead letter that the first try has put back is handed over after the sec
   };
   let inStore: StoredEntry | undefined;
   const told: number[] = [];
+  const store = { writes: 0, isAtLeader: true };
   const book = new DeadLetterBook({
     registry: {
       generationState: () => ({
@@ -47,11 +49,13 @@ test('a dead letter that the first try has put back is handed over after the sec
       }),
     },
     api: {
-      atSeq: async () => done(message),
+      atSeq: async (stream: string) =>
+        done(stream === NAMES.streams.dead || store.isAtLeader ? message : undefined),
       deleteSeq: async () => done(true),
     } as unknown as JetStreamApi,
     publisher: {
       publish: async () => {
+        store.writes++;
         inStore = { ...letter, storeSeq: 40 };
         return unknown('timeout');
       },
@@ -63,13 +67,31 @@ test('a dead letter that the first try has put back is handed over after the sec
       judge: () => ({ kind: 'allow' }),
       explain: async (_: string, fits: (e: StoredEntry) => boolean) =>
         done(inStore && fits(inStore) ? { facts: inStore, state: { kind: 'pending' } } : undefined),
+      dispose: async () => done(1),
       noteStored: (e: StoredEntry) => told.push(e.storeSeq),
     } as unknown as Reader,
     onPutBack: () => {},
   });
+  return { book, told, store };
+}
+
+test('a dead letter that the first try has put back is handed over after the second', async () => {
+  const { book, told } = bookOf();
   expect((await book.retry(3, new Map())).kind).toBe('unknown');
   expect(await book.retry(3, new Map())).toEqual(done({ id: 3, result: 'retried' }));
   expect(told).toEqual([40]);
+});
+
+// Seed 100056169: the broker had forgotten the id of the first write, and stored a second entry.
+test.each([
+  ['is not repeated where the entry lies in the store', true, 1],
+  ['is repeated where only a replica shows the entry', false, 2],
+])('at a disposal its unanswered write %s', async (_, isAtLeader, writes) => {
+  const { book, store } = bookOf();
+  await book.retry(3, new Map());
+  store.isAtLeader = isAtLeader;
+  await book.dispose({ member: BOB, reason: 'retired' });
+  expect([store.writes, book.isWriting(BOB)]).toEqual([writes, !isAtLeader]);
 });
 
 test('a pause is answered when nothing that is paused lies within reach, also where it was noted before', async () => {
