@@ -26,7 +26,6 @@ const posts = (space: Space, n: number): void => {
   for (let i = 0; i < n; i++) space.post('team');
 };
 
-/** A store whose removals are answered as the test says. */
 describe('a closed row', () => {
   it('stays while its leave lies within the window, and goes when it lies beyond', async () => {
     const space = new Space();

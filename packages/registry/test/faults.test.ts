@@ -225,7 +225,6 @@ describe('bounds', () => {
 const answerOf = (o: Outcome<RightAnswer>): RightAnswer =>
   o.kind === 'done' ? o.value : 'cannot-tell';
 
-/** A store whose writes are answered as the test says; what they do is another matter. */
 describe('writes', () => {
   it('an unanswered write that is there is read back and not written again', async () => {
     const space = new Space();

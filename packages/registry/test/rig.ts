@@ -175,7 +175,7 @@ export function codeOf(a: Answer<unknown>): string {
   return a.ok ? 'ok' : `${a.code} ${a.outcome}`;
 }
 
-/** A store whose removals go through `answer`. */
+/** A store whose removals are answered as the test says. */
 export const removing =
   (answer: (remove: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
   (s: MembershipStore): MembershipStore => {
@@ -186,7 +186,7 @@ export const removing =
     });
   };
 
-/** A store whose writes go through `answer`. */
+/** A store whose writes are answered as the test says; what they do is another matter. */
 export const writing =
   (answer: (write: () => Promise<Outcome<number>>) => Promise<Outcome<number>>) =>
   (s: MembershipStore): MembershipStore => {
