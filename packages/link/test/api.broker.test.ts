@@ -22,19 +22,21 @@ const found = <T>(o: { kind: string; value?: T }): T => {
   return o.value as T;
 };
 
+const END_OF_BATCH = 'NATS/1.0 204';
+
 /** A batch of `s.a` as on a cluster, whose replica answers with what was there before `meanwhile`. */
 async function outdatedBatch(url: string, meanwhile: () => Promise<void>) {
   const relay = await relayTo(url);
   const l = await link(relay.url);
   vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
-  const asked = await link(url);
-  const heard = new Promise((ok) => asked.nc.subscribe('$JS.API.DIRECT.GET.S', { callback: ok }));
-  await asked.nc.flush();
-  relay.hold('toClient');
+  // Only the answer shows that the stream has read: others may hear a request before it does.
+  const answered = new Promise<void>((ok) =>
+    relay.onceSeen('toClient', END_OF_BATCH, () => ok(relay.hold('toServer'))),
+  );
   const batch = new JetStreamApi(l, { timeoutMs: 20_000 }).batchOf('S', 's.a', 1, 10);
-  await heard;
+  await answered;
   await meanwhile();
-  relay.release('toClient');
+  relay.release('toServer');
   return found(await batch).messages;
 }
 
@@ -143,7 +145,6 @@ test('a leaf node without stores of its own may lead to a cluster, and counts as
 test('on a cluster a batch is what the leader has, also where its replica has other things there', async () => {
   const { l, api, nats } = await withMessages(['s.b', 's.a', 's.b', 's.a']);
   const seen = await outdatedBatch(nats.url, async () => {
-    found(await api.batchOf('S', 's.a', 1, 10));
     // The same sequences given anew, as by a leader that lost its end in a power cut.
     found(await api.call('STREAM.DELETE.S'));
     await createStream(l, 'S', { subjects: ['s.>'] });
