@@ -1,17 +1,17 @@
 import { timerSubject } from '@plane3/protocol';
 import { type ContractAdapter, SESSION_CONTRACT } from '@plane3/schedule-writer/contract';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { sessionsOf, startSpace, type TestSpace } from './support/broker.ts';
 
 let space: TestSpace;
-beforeAll(async () => {
+// A broker for each case: one that deletes a stream twice in quick succession may keep its messages.
+beforeEach(async () => {
   space = await startSpace();
 });
-afterAll(() => space.stop());
+afterEach(() => space.stop());
 
 const pass = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
-/** A fresh set of streams per case on one broker. */
 async function broker(): Promise<ContractAdapter> {
   const { names } = space;
   await space.makeStreams();
@@ -30,13 +30,7 @@ async function broker(): Promise<ContractAdapter> {
       await space.agent.nc.request(armed, 'planted', { timeout: 5_000 });
     },
     pass,
-    close: async () => {
-      await opened.value.close();
-      for (const stream of [names.streams.timerRequests, names.streams.timers])
-        await space.api('s', `STREAM.DELETE.${stream}`);
-      for (const bucket of [names.buckets.records, names.buckets.state])
-        await space.api('v', `STREAM.DELETE.KV_${bucket}`);
-    },
+    close: () => opened.value.close(),
   };
 }
 

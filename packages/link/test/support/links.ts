@@ -1,5 +1,5 @@
 import { type Link, type LinkEvent, type LinkOptions, openLink } from '@plane3/link';
-import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
+import { eventually, type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { later } from './cleanup.ts';
 import { type Mesh, startMesh } from './operator.ts';
 
@@ -40,15 +40,18 @@ export const apiCall = async (l: Link, operation: string, payload: unknown): Pro
   return answer;
 };
 
+/** Asks again: the broker removes an account's folder a while after its last stream, also under a new one. */
 export const createStream = (l: Link, name: string, o: Record<string, unknown> = {}) =>
-  apiCall(l, `STREAM.CREATE.${name}`, {
-    name,
-    retention: 'limits',
-    storage: 'file',
-    num_replicas: 1,
-    allow_direct: true,
-    ...o,
-  });
+  eventually(() =>
+    apiCall(l, `STREAM.CREATE.${name}`, {
+      name,
+      retention: 'limits',
+      storage: 'file',
+      num_replicas: 1,
+      allow_direct: true,
+      ...o,
+    }),
+  );
 
 export const createBucket = (l: Link, bucket: string, o: Record<string, unknown> = {}) =>
   createStream(l, `KV_${bucket}`, {
