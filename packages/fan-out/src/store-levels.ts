@@ -31,12 +31,15 @@ const FULL_PART = 7 / 8;
 export interface Level {
   readonly entries: number;
   readonly bytes: number;
+  /** Of all that was removed. Only grows: `bytes` hides what left behind what came, and ends at 0. */
+  readonly leftBytes: number;
 }
 
 interface MemberLevel {
   entries: number;
   bytes: number;
-  /** Of `bytes`: by the mean of the store, with removals since, or read and added up. */
+  leftBytes: number;
+  /** Of `bytes`: by the mean of the store, with changes during the read or removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
   /** What was read, less all that left since. */
   provenBytes: number;
@@ -167,10 +170,12 @@ export class StoreLevels {
     const { entries } = level;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
     if (exact.bytes !== undefined) {
-      level.provenBytes = exact.bytes - Math.max(0, before.bytes - level.bytes);
+      // What came or left during the read may be in its sum or not.
+      const leftBytes = Math.max(0, level.leftBytes - before.leftBytes);
+      level.weight = leftBytes === 0 && level.bytes === before.bytes ? 'exact' : 'estimated';
+      level.provenBytes = exact.bytes - leftBytes;
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.readAtMs = nowMs;
-      level.weight = 'exact';
     } else if (level.entries < entries && level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
@@ -188,6 +193,7 @@ export class StoreLevels {
     const isGuessOver = level.weight === 'guessed' && level.entries === 0;
     level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
     level.provenBytes -= bytes;
+    level.leftBytes += bytes;
     // A read that was under way may have counted it or not.
     if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
@@ -205,8 +211,8 @@ export class StoreLevels {
   }
 
   levelOf(member: LifecycleKey): Level {
-    const level = this.#levels.get(member);
-    return { entries: level?.entries ?? 0, bytes: level?.bytes ?? 0 };
+    const { entries, bytes, leftBytes } = this.#levels.get(member) ?? fresh(0, 0);
+    return { entries, bytes, leftBytes };
   }
 
   #setFull(level: MemberLevel, isFull: boolean): void {
@@ -220,6 +226,7 @@ export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,
   bytes,
+  leftBytes: 0,
   weight: 'exact',
   provenBytes: 0,
   overrun: 0,

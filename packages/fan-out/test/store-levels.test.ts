@@ -3,7 +3,7 @@ import { MEASURE_EVERY_MS, READ_EVERY_MS, StoreLevels } from '../src/store-level
 
 const MEMBER = `local.bob.${'u'.repeat(26)}`;
 const levels = (entriesMax = 3, bytesMax = 100) => new StoreLevels({ entriesMax, bytesMax });
-const before = { entries: 0, bytes: 0 };
+const before = { entries: 0, bytes: 0, leftBytes: 0 };
 
 describe('the level of a member’s part of the store', () => {
   test('a copy is refused only when a measurement said full, never on the own count alone', () => {
@@ -48,7 +48,7 @@ describe('the level of a member’s part of the store', () => {
     l.admit(MEMBER, 1, 0);
     l.admit(MEMBER, 1, 0);
     l.measured(MEMBER, { entries: 1, bytes: 1 }, begun, 0);
-    expect(l.levelOf(MEMBER)).toEqual({ entries: 3, bytes: 3 });
+    expect(l.levelOf(MEMBER)).toMatchObject({ entries: 3, bytes: 3 });
   });
 
   test('a full member that reads one gets one, and is not measured for it', () => {

@@ -1,0 +1,113 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type Admission, READ_EVERY_MS, StoreLevels } from '../src/store-levels.ts';
+
+/** The level of one member beside its real store, while entries come and go in the middle of measurements. */
+
+const MEMBER = `local.bob.${'u'.repeat(26)}`;
+const BYTES_MAX = 100;
+const RUNS = { numRuns: 5_000 };
+
+class Member {
+  readonly #levels = new StoreLevels({ entriesMax: 1_000, bytesMax: BYTES_MAX });
+  readonly #store: { readonly bytes: number }[];
+  #measuring: Generator<void> | undefined;
+  nowMs = 0;
+
+  /** After a recovery, which takes its entries for `meanBytes` each. */
+  constructor(sizes: readonly number[], meanBytes: number) {
+    this.#store = sizes.map((bytes) => ({ bytes }));
+    this.#levels.begin(new Map([[MEMBER, sizes.length]]), meanBytes);
+  }
+
+  get bytes(): number {
+    return this.#store.reduce((sum, e) => sum + e.bytes, 0);
+  }
+
+  post(bytes: number): boolean {
+    return this.#take(this.#levels.admit(MEMBER, bytes, this.nowMs), bytes);
+  }
+
+  mention(bytes: number): void {
+    this.#take(this.#levels.admitMention(MEMBER, bytes, this.nowMs), bytes);
+  }
+
+  removeOldest(count: number): void {
+    for (const e of this.#store.splice(0, count)) this.#levels.roomMade(MEMBER, e.bytes);
+  }
+
+  /** Lets so many questions of a measurement be answered. */
+  measure(answers = Number.POSITIVE_INFINITY): void {
+    for (let i = 0; i < answers && this.#measuring !== undefined; i++)
+      if (this.#measuring.next().done) this.#measuring = undefined;
+  }
+
+  #take(admission: Admission, bytes: number): boolean {
+    if (admission.endsWith('measure')) this.#measuring ??= this.#measurement();
+    return !admission.startsWith('no') && this.#store.push({ bytes }) > 0;
+  }
+
+  *#measurement(): Generator<void> {
+    const before = this.#levels.levelOf(MEMBER);
+    yield;
+    const entries = this.#store.length;
+    let known: { entries: number; bytes?: number } = { entries };
+    yield;
+    if (!this.#levels.isTold(MEMBER, entries, this.nowMs)) {
+      known = { entries: this.#store.length, bytes: this.bytes };
+      yield;
+    }
+    this.#levels.measured(MEMBER, known, before, this.nowMs);
+  }
+}
+
+const size = fc.constantFrom(1, 10, 25);
+const few = fc.integer({ min: 1, max: 5 });
+const step = fc.oneof(
+  fc.record({ post: size, times: few }),
+  fc.record({ mention: size }),
+  fc.record({ remove: few }),
+  fc.record({ measure: few }),
+  fc.record({ waitMs: fc.constant(READ_EVERY_MS) }),
+);
+const story = fc.record({
+  sizes: fc.array(size, { maxLength: 8 }),
+  meanBytes: fc.constantFrom(0, 1, 25),
+  steps: fc.array(step, { maxLength: 40, size: 'max' }),
+});
+type Story = typeof story extends fc.Arbitrary<infer S> ? S : never;
+
+function play({ sizes, meanBytes, steps }: Story, onRefusal: (wantedBytes: number) => void) {
+  const m = new Member(sizes, meanBytes);
+  for (const s of steps) {
+    if ('mention' in s) m.mention(s.mention);
+    else if ('remove' in s) m.removeOldest(s.remove);
+    else if ('measure' in s) m.measure(s.measure);
+    else if ('waitMs' in s) m.nowMs += s.waitMs;
+    else for (let i = 0; i < s.times; i++) if (!m.post(s.post)) onRefusal(m.bytes + s.post);
+  }
+  return m;
+}
+
+test('no post is refused for its bytes that would leave half of the limit free', () => {
+  const law = (wantedBytes: number) => expect(wantedBytes).toBeGreaterThanOrEqual(BYTES_MAX / 2);
+  fc.assert(
+    fc.property(story, (s) => void play(s, law)),
+    RUNS,
+  );
+});
+
+test('a member that has room and goes away is not refused for good', () => {
+  fc.assert(
+    fc.property(story, (s) => {
+      const m = play(s, () => {});
+      const isTakenLater = () => {
+        m.measure();
+        m.nowMs += READ_EVERY_MS;
+        return m.post(1);
+      };
+      return m.bytes >= BYTES_MAX || isTakenLater() || isTakenLater() || isTakenLater();
+    }),
+    RUNS,
+  );
+});
