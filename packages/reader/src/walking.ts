@@ -270,7 +270,12 @@ async function removeOne(
   reason: Disposal,
 ): Promise<Outcome<boolean, StoreRefusal>> {
   const deadlineMs = term.nowMs() + term.settings.disposeWaitMs;
-  const o = await untilAnswered(term, deadlineMs, () => term.ports.store.remove(facts.storeSeq));
+  let wasUnanswered = false; // then that try may be why it is not there
+  const o = await untilAnswered(term, deadlineMs, async () => {
+    const tried = await term.ports.store.remove(facts.storeSeq);
+    wasUnanswered ||= tried.kind === 'unknown';
+    return tried;
+  });
   if (o.kind !== 'done' || term.ended) return o;
-  return done(leaver.takenOut(facts, reason, o.value));
+  return done(leaver.takenOut(facts, reason, o.value || wasUnanswered));
 }

@@ -1,3 +1,4 @@
+import { done, unknown } from '@plane3/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { World } from './world.ts';
 
@@ -70,6 +71,18 @@ test('an entry is counted once although a purge is answered before the disposal 
   w.store.remove = (storeSeq) => remove(storeSeq).finally(() => after(300));
   await Promise.all([w.reader.dispose({ member: bob, reason: 'left' }), w.time.advance(3_000)]);
   expect(w.removed).toHaveLength(1);
+});
+
+test('an entry is counted once although the answer to its disposal is lost', async () => {
+  const remove = w.store.remove.bind(w.store);
+  w.store.remove = async (storeSeq) => {
+    w.store.remove = remove;
+    await remove(storeSeq);
+    return unknown('timeout');
+  };
+  const disposed = w.reader.dispose({ member: bob, reason: 'left' });
+  await w.time.advance(3_000);
+  expect([await disposed, w.removed.length]).toEqual([done(1), 1]);
 });
 
 test('an entry is counted once although it is found malformed after it was confirmed and gone', async () => {
