@@ -184,7 +184,10 @@ export class DeadLetterBook {
       // A replica that lags shows the one that died.
       const there = await api.atSeq(names.streams.inbox, found.value.facts.storeSeq);
       if (there.kind !== 'done') return there;
-      if (there.value?.header(HEADER.entry) === entry.entryId) return done(undefined);
+      // An entry can have two letters: what the other one put back says nothing of this write.
+      const own = putBackId(entry, id);
+      const isOwn = (there.value?.header(HEADER.msgId) ?? own) === own;
+      if (isOwn && there.value?.header(HEADER.entry) === entry.entryId) return done(undefined);
     }
     const o = await this.#write(entry, id);
     if (o.kind === 'done' && !o.value.duplicate)
@@ -306,7 +309,7 @@ export class DeadLetterBook {
   #write(entry: StoredEntry, id?: number): Promise<PublishAnswer> {
     const { publisher, names, shard, fenceSeq } = this.#p;
     const headers: HeaderList = [
-      ...(id === undefined ? [] : ([[HEADER.msgId, `${entry.entryId}~dead${id}`]] as const)),
+      ...(id === undefined ? [] : ([[HEADER.msgId, putBackId(entry, id)]] as const)),
       [HEADER.frame, String(FRAME_VERSION)],
       ...entryHeaders(entry),
       [HEADER.expectSubjectSeq, String(fenceSeq)],
@@ -384,3 +387,5 @@ export async function lookAtDeadLetters(
   }
   return { count, oldestAgeMs: Math.max(0, Date.now() - Math.min(...times, Date.now())) };
 }
+
+const putBackId = (entry: StoredEntry, id: number): string => `${entry.entryId}~dead${id}`;

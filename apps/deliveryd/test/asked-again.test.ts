@@ -1,6 +1,6 @@
 import type { HandlerContext } from '@plane3/endpoint';
 import type { JetStreamApi, Publisher } from '@plane3/link';
-import { done, entryId, unknown } from '@plane3/protocol';
+import { done, entryId, HEADER, unknown } from '@plane3/protocol';
 import type { Reader, StoredEntry } from '@plane3/reader';
 import { entryHeaders } from '@plane3/reader/nats';
 import { expect, test } from 'vitest';
@@ -30,7 +30,7 @@ function bookOf() {
     bodyBytes: 1,
     storedAt: 0,
   };
-  const headers = new Map(entryHeaders(letter));
+  const headers = new Map<string, string>(entryHeaders(letter));
   const message = {
     subject: `${NAMES.prefix}.dead.${BOB}`,
     seq: 3,
@@ -54,7 +54,8 @@ function bookOf() {
       deleteSeq: async () => done(true),
     } as unknown as JetStreamApi,
     publisher: {
-      publish: async () => {
+      publish: async (_subject: string, _body: Uint8Array, written: [string, string][]) => {
+        for (const [name, value] of written) headers.set(name, value);
         store.writes++;
         inStore = { ...letter, storeSeq: 40 };
         return unknown('timeout');
@@ -72,7 +73,7 @@ function bookOf() {
     } as unknown as Reader,
     onPutBack: () => {},
   });
-  return { book, told, store };
+  return { book, told, store, headers };
 }
 
 test('a dead letter that the first try has put back is handed over after the second', async () => {
@@ -92,6 +93,14 @@ test.each([
   store.isAtLeader = isAtLeader;
   await book.dispose({ member: BOB, reason: 'retired' });
   expect([store.writes, book.isWriting(BOB)]).toEqual([writes, !isAtLeader]);
+});
+
+test('at a disposal an unanswered write is repeated where another letter has put the entry back', async () => {
+  const { book, store, headers } = bookOf();
+  await book.retry(3, new Map());
+  headers.set(HEADER.msgId, `${headers.get(HEADER.entry)}~dead5`);
+  await book.dispose({ member: BOB, reason: 'retired' });
+  expect(store.writes).toBe(2);
 });
 
 test('a pause is answered when nothing that is paused lies within reach, also where it was noted before', async () => {
