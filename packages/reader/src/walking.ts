@@ -270,12 +270,17 @@ async function removeOne(
   reason: Disposal,
 ): Promise<Outcome<boolean, StoreRefusal>> {
   const deadlineMs = term.nowMs() + term.settings.disposeWaitMs;
-  let wasUnanswered = false; // then that try may be why it is not there
-  const o = await untilAnswered(term, deadlineMs, async () => {
+  let wasUnanswered = false;
+  const remove = async () => {
     const tried = await term.ports.store.remove(facts.storeSeq);
     wasUnanswered ||= tried.kind === 'unknown';
     return tried;
+  };
+  return leaver.watching(facts.entry.member, async (leftSeqs) => {
+    const o = await untilAnswered(term, deadlineMs, remove);
+    if (o.kind !== 'done' || term.ended) return o;
+    // Not there, and nobody else has taken it: the unanswered try has.
+    const gone = o.value || (wasUnanswered && !leftSeqs.has(facts.storeSeq));
+    return done(leaver.takenOut(facts, reason, gone));
   });
-  if (o.kind !== 'done' || term.ended) return o;
-  return done(leaver.takenOut(facts, reason, o.value || wasUnanswered));
 }

@@ -73,16 +73,30 @@ test('an entry is counted once although a purge is answered before the disposal 
   expect(w.removed).toHaveLength(1);
 });
 
-test('an entry is counted once although the answer to its disposal is lost', async () => {
-  const remove = w.store.remove.bind(w.store);
-  w.store.remove = async (storeSeq) => {
-    w.store.remove = remove;
-    await remove(storeSeq);
-    return unknown('timeout');
-  };
-  const disposed = w.reader.dispose({ member: bob, reason: 'left' });
-  await w.time.advance(3_000);
-  expect([await disposed, w.removed.length]).toEqual([done(1), 1]);
+describe('a removal of a disposal that goes unanswered', () => {
+  async function disposeUnanswered(member: string, meanwhile: (seq: number) => Promise<unknown>) {
+    const remove = w.store.remove.bind(w.store);
+    w.store.remove = async (storeSeq) => {
+      w.store.remove = remove;
+      await meanwhile(storeSeq);
+      return unknown('timeout');
+    };
+    const disposed = w.reader.dispose({ member, reason: 'left' });
+    await w.time.advance(4_000);
+    return [await disposed, w.removed.length];
+  }
+
+  test('counts the entry that it took', async () => {
+    const away = w.member('away');
+    w.post(away);
+    expect(await disposeUnanswered(away, (seq) => w.store.remove(seq))).toEqual([done(1), 1]);
+  });
+
+  test('does not count one that left meanwhile as confirmed', async () => {
+    w.handOver.ack(copyInHand());
+    await w.time.settle();
+    expect(await disposeUnanswered(bob, () => after(2_000))).toEqual([done(0), 1]);
+  });
 });
 
 test('an entry is counted once although it is found malformed after it was confirmed and gone', async () => {
