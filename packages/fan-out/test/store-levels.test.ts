@@ -36,7 +36,7 @@ describe('the level of a member’s part of the store', () => {
     const l = levels(1_000, 100);
     expect(l.admit(MEMBER, 60, 0)).toBe('yes');
     expect(l.admit(MEMBER, 60, 0)).toBe('measure');
-    l.measured(MEMBER, { entries: 2, bytes: 120 }, { entries: 2, bytes: 120 }, 0);
+    l.measured(MEMBER, { entries: 2, bytes: 120 }, { ...before, entries: 2, bytes: 120 }, 0);
     expect(l.admit(MEMBER, 1, 0)).toBe('no');
   });
 
