@@ -178,14 +178,18 @@ export class DeadLetterBook {
    */
   async #settle(entry: StoredEntry, id: number): Promise<Outcome<void>> {
     const { api, names, reader } = this.#p;
-    const found = await reader.explain(entry.entry.member, (e) => e.entryId === entry.entryId);
-    if (found.kind !== 'done') return found;
-    if (found.value !== undefined) {
+    const storeSeqs: number[] = [];
+    const read = await reader.explain(entry.entry.member, (e) => {
+      if (e.entryId === entry.entryId) storeSeqs.push(e.storeSeq);
+      return false; // an entry can have two letters, and lie there for each
+    });
+    if (read.kind !== 'done') return read;
+    const own = putBackId(entry, id);
+    for (const storeSeq of storeSeqs) {
       // A replica that lags shows the one that died.
-      const there = await api.atSeq(names.streams.inbox, found.value.facts.storeSeq);
+      const there = await api.atSeq(names.streams.inbox, storeSeq);
       if (there.kind !== 'done') return there;
-      // An entry can have two letters: what the other one put back says nothing of this write.
-      const own = putBackId(entry, id);
+      // Without an id: written after the one with the id had arrived.
       const isOwn = (there.value?.header(HEADER.msgId) ?? own) === own;
       if (isOwn && there.value?.header(HEADER.entry) === entry.entryId) return done(undefined);
     }

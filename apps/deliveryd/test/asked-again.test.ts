@@ -1,5 +1,5 @@
 import type { HandlerContext } from '@plane3/endpoint';
-import type { JetStreamApi, Publisher } from '@plane3/link';
+import type { HeaderList, JetStreamApi, Publisher } from '@plane3/link';
 import { done, entryId, HEADER, unknown } from '@plane3/protocol';
 import type { Reader, StoredEntry } from '@plane3/reader';
 import { entryHeaders } from '@plane3/reader/nats';
@@ -15,6 +15,7 @@ import { NAMES } from './world.ts';
 /** What an operator asks once more because the answer to the first time was lost, though it was done. */
 
 const BOB = `local.bob.${'b'.repeat(26)}`;
+const FIRST_SEQ = 40;
 
 /** With one letter, whose writes are stored and not answered. */
 function bookOf() {
@@ -30,17 +31,16 @@ function bookOf() {
     bodyBytes: 1,
     storedAt: 0,
   };
-  const headers = new Map<string, string>(entryHeaders(letter));
-  const message = {
+  const messageOf = (headers: HeaderList) => ({
     subject: `${NAMES.prefix}.dead.${BOB}`,
     seq: 3,
     time: new Date(0).toISOString(),
     body: letter.body,
-    header: (name: string) => headers.get(name),
-  };
-  let inStore: StoredEntry | undefined;
+    header: (name: string) => new Map(headers).get(name),
+  });
+  const inStore: HeaderList[] = [];
   const told: number[] = [];
-  const store = { writes: 0, isAtLeader: true };
+  const store = { writes: 0, isAtLeader: true, inStore };
   const book = new DeadLetterBook({
     registry: {
       generationState: () => ({
@@ -49,15 +49,16 @@ function bookOf() {
       }),
     },
     api: {
-      atSeq: async (stream: string) =>
-        done(stream === NAMES.streams.dead || store.isAtLeader ? message : undefined),
+      atSeq: async (stream: string, seq: number) => {
+        if (stream === NAMES.streams.dead) return done(messageOf(entryHeaders(letter)));
+        return done(store.isAtLeader ? messageOf(inStore[seq - FIRST_SEQ] ?? []) : undefined);
+      },
       deleteSeq: async () => done(true),
     } as unknown as JetStreamApi,
     publisher: {
-      publish: async (_subject: string, _body: Uint8Array, written: [string, string][]) => {
-        for (const [name, value] of written) headers.set(name, value);
+      publish: async (_subject: string, _body: Uint8Array, headers: HeaderList) => {
         store.writes++;
-        inStore = { ...letter, storeSeq: 40 };
+        inStore.push(headers);
         return unknown('timeout');
       },
     } as unknown as Publisher,
@@ -66,21 +67,27 @@ function bookOf() {
     fenceSeq: 1,
     reader: {
       judge: () => ({ kind: 'allow' }),
-      explain: async (_: string, fits: (e: StoredEntry) => boolean) =>
-        done(inStore && fits(inStore) ? { facts: inStore, state: { kind: 'pending' } } : undefined),
+      explain: async (_: string, fits: (e: StoredEntry) => boolean) => {
+        const facts = inStore.map((_, i) => ({ ...letter, storeSeq: FIRST_SEQ + i })).find(fits);
+        return done(facts && { facts, state: { kind: 'pending' } });
+      },
       dispose: async () => done(1),
       noteStored: (e: StoredEntry) => told.push(e.storeSeq),
     } as unknown as Reader,
     onPutBack: () => {},
   });
-  return { book, told, store, headers };
+  const ofOtherLetter: HeaderList = [
+    [HEADER.msgId, `${letter.entryId}~dead5`],
+    ...entryHeaders(letter),
+  ];
+  return { book, told, store, ofOtherLetter };
 }
 
 test('a dead letter that the first try has put back is handed over after the second', async () => {
   const { book, told } = bookOf();
   expect((await book.retry(3, new Map())).kind).toBe('unknown');
   expect(await book.retry(3, new Map())).toEqual(done({ id: 3, result: 'retried' }));
-  expect(told).toEqual([40]);
+  expect(told).toEqual([FIRST_SEQ]);
 });
 
 // Seed 100056169: the broker had forgotten the id of the first write, and stored a second entry.
@@ -95,12 +102,15 @@ test.each([
   expect([store.writes, book.isWriting(BOB)]).toEqual([writes, !isAtLeader]);
 });
 
-test('at a disposal an unanswered write is repeated where another letter has put the entry back', async () => {
-  const { book, store, headers } = bookOf();
+test.each([
+  ['is repeated where only another letter has put the entry back', 1, 2],
+  ['is not repeated where it lies behind what another letter has put back', 0, 1],
+])('at a disposal its unanswered write %s', async (_, lost, writes) => {
+  const { book, store, ofOtherLetter } = bookOf();
   await book.retry(3, new Map());
-  headers.set(HEADER.msgId, `${headers.get(HEADER.entry)}~dead5`);
+  store.inStore.splice(0, lost, ofOtherLetter);
   await book.dispose({ member: BOB, reason: 'retired' });
-  expect(store.writes).toBe(2);
+  expect(store.writes).toBe(writes);
 });
 
 test('a pause is answered when nothing that is paused lies within reach, also where it was noted before', async () => {
