@@ -7,7 +7,7 @@ type ListedGap = ListData['gaps'][number];
 interface Known {
   readonly gap: ListedGap;
   confirmed: boolean;
-  /** The daemon counts it no more. */
+  /** The daemon was asked to count it no more, whether it answered or not. */
   acknowledged: boolean;
 }
 
@@ -31,7 +31,7 @@ export class Losses {
     this.#p = ports;
   }
 
-  /** As many as the daemon counts by its last answers. Where it counts others there is news. */
+  /** As many as the daemon should count now. Where it counts others, its list has to be read. */
   get size(): number {
     return [...this.#known.values()].filter((k) => !k.acknowledged).length;
   }
@@ -63,7 +63,8 @@ export class Losses {
     const upTo = coveredUpTo(known);
     if (upTo === undefined) return done(undefined);
     const answer = await this.#p.acknowledge(upTo);
-    if (answer.kind === 'done') for (const k of known) if (k.gap.to <= upTo) k.acknowledged = true;
+    // Also unanswered: were it counted on, the same number would hide that it has grown or been replaced.
+    for (const k of known) if (k.gap.to <= upTo) k.acknowledged = true;
     return answer;
   }
 }

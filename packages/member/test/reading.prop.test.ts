@@ -1,3 +1,4 @@
+import { done, unknown } from '@plane3/protocol';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Backlog } from '../src/backlog.ts';
@@ -286,5 +287,41 @@ describe('losses', () => {
     losses.listed([gap(5)]);
     expect(acked).toEqual([5, 5]);
     expect(told).toHaveLength(2);
+  });
+
+  // Seed 100090215: a loss grew behind an unanswered acknowledgement, and the daemon's count stayed 1.
+  test('are all told in the end to one who lists only when the count differs', async () => {
+    const step = fc.constantFrom('new', 'grow', 'attach', 'confirm', 'request-lost', 'answer-lost');
+    const play = async (steps: readonly string[]) => {
+      let open: ReturnType<typeof gap>[] = [];
+      let fate = 'confirm';
+      const told: Lost[] = [];
+      const losses = new Losses({
+        tell: (n) => void told.push(n as Lost),
+        acknowledge: async (upTo) => {
+          if (fate !== 'request-lost') open = open.filter((g) => g.to > upTo);
+          return fate === 'confirm' ? done(undefined) : unknown('timeout');
+        },
+      });
+      let lastSeq = 0;
+      let confirmed = 0;
+      for (const s of [...steps, 'confirm', 'attach', 'confirm']) {
+        if (s === 'new' || s === 'grow') {
+          const grown = s === 'grow' ? open.pop() : undefined;
+          open.push({ ...gap(++lastSeq), from: grown?.from ?? lastSeq });
+        } else if (s === 'attach') {
+          if (open.length !== losses.size) losses.listed(open);
+        } else {
+          fate = s;
+          for (const n of told.slice(confirmed)) await n.confirm();
+          confirmed = told.length;
+        }
+        await Promise.resolve();
+      }
+      for (let seq = 1; seq <= lastSeq; seq++)
+        expect(told.some((n) => n.from <= seq && seq <= n.to)).toBe(true);
+      expect(open).toEqual([]);
+    };
+    await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 20 }), play), { numRuns: 1_000 });
   });
 });
