@@ -111,7 +111,7 @@ export class GapLedger implements LossNotes {
       const kept = this.#kept(key);
       const row = withLoss(kept.row, loss, this.#lastNumber + 1, this.#clock.wallMs());
       if (row !== kept.row) {
-        this.#lastNumber++;
+        this.#lastNumber = highestOf(row);
         kept.row = row;
         keys.add(key);
       } else if (kept.row !== kept.stored) keys.add(key);
@@ -168,7 +168,10 @@ export class GapLedger implements LossNotes {
         .map((n) => n.number),
     );
     if (numbers.size === 0) return done(0);
-    const after = acknowledge(before, notices, numbers);
+    // After a crash the stored row counts, where a notice may still have its earlier number.
+    const shared = [SPACE_KEY, ...memberships.map((m) => channelKey(m.channel))];
+    const areStored = shared.every((k) => this.#rows.get(k)?.row === this.#rows.get(k)?.stored);
+    const after = acknowledge(before, areStored ? notices : undefined, numbers);
     const kept = this.#kept(key);
     kept.row = { notices: kept.row.notices.filter(isOpen(after)), acknowledged: after };
     const answer = await new Promise<Answer>((told) => {
@@ -287,7 +290,7 @@ export class GapLedger implements LossNotes {
         const stored = at.value === undefined ? EMPTY_ROW : decodeGapRow(at.value.value);
         if (stored === undefined) return refusal('rejected', `unreadable row ${key}`);
         if (at.value !== undefined) {
-          kept.row = merged(kept.row, stored);
+          kept.row = merged(kept.row, stored, this.#lastNumber);
           this.#lastNumber = Math.max(this.#lastNumber, highestOf(kept.row));
         }
         kept.revision = at.value?.revision ?? 0;

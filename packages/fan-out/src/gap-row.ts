@@ -84,16 +84,17 @@ export function withLoss(row: GapRow, loss: Loss, number: number, at: number): G
   );
   const rest = near === undefined ? row.notices : row.notices.filter((n) => n !== near);
   const added = near === undefined ? notice : joined(near, notice);
-  return { ...row, notices: bounded([...rest, added]) };
+  return { ...row, notices: bounded([...rest, added], number) };
 }
 
 /**
  * Two rows of one key that were written apart: every notice of both, and only what both confirm.
- * What the stored row does not say gets numbers above all of it: another writer counted on its own.
+ * What the stored row does not say gets numbers above all of it, for another writer counted on its own,
+ * and above `lastNumber`, the highest of all rows: members may have acknowledged every one up to that.
  */
-export function merged(mine: GapRow, stored: GapRow): GapRow {
+export function merged(mine: GapRow, stored: GapRow, lastNumber: number): GapRow {
   const notices = [...stored.notices];
-  let highest = highestOf(stored);
+  let highest = Math.max(highestOf(stored), lastNumber);
   for (const n of mine.notices) {
     const kept = stored.notices.some(
       (o) => o.number === n.number && sameKind(o, n) && contains(o, n),
@@ -105,23 +106,31 @@ export function merged(mine: GapRow, stored: GapRow): GapRow {
   const through = Math.min(a.through, b.through);
   const both = (n: number): boolean => n > through && isAcknowledged(a, n) && isAcknowledged(b, n);
   const also = notices.map((n) => n.number).filter(both);
-  return { notices: bounded(notices), acknowledged: { through, also } };
+  return { notices: bounded(notices, highest), acknowledged: { through, also } };
 }
 
-export const highestOf = (row: GapRow): number =>
-  Math.max(row.acknowledged.through, ...row.notices.map((n) => n.number), 0);
+/** Acknowledged numbers too: their notice may have been listed and never stored. */
+export const highestOf = ({ acknowledged: { through, also }, notices }: GapRow): number =>
+  Math.max(through, ...also, ...notices.map((n) => n.number));
 
 /**
  * The nearest of one kind become one, until the row is within its bound again. A member chooses how
  * many channels it is in, and a row that is too large to be stored stops fan-out for everybody.
  */
-function bounded(notices: readonly Notice[]): readonly Notice[] {
+function bounded(notices: readonly Notice[], lastNumber: number): readonly Notice[] {
   let out = [...notices];
+  let highest = lastNumber;
   while (out.length > NOTICES_PER_ROW_MAX) {
     const pair = nearest(out, sameKind) ?? nearest(out, (a, b) => a.incarnation === b.incarnation);
     if (pair === undefined) return out; // as many lives of the channel stream
     const [a, b] = pair;
-    out = [...out.filter((n) => n !== a && n !== b), joined(a, b)];
+    const both = joined(a, b);
+    // Who has acknowledged the later one has the earlier too, unless that ends behind it.
+    const endsBehind = (a.number < b.number ? b : a).to < both.to;
+    out = [
+      ...out.filter((n) => n !== a && n !== b),
+      endsBehind ? { ...both, number: ++highest } : both,
+    ];
     out.sort((x, y) => x.number - y.number);
   }
   return out;
@@ -145,15 +154,19 @@ function nearest(
   return best;
 }
 
-/** Acknowledges `numbers` of the notices in `concerned`, which are all that concern the member. */
+/**
+ * Acknowledges `numbers` of the notices in `concerned`, which are all that concern the member.
+ * `undefined`: it is not certain which those are, so no other number is passed.
+ */
 export function acknowledge(
   before: Acknowledged,
-  concerned: readonly Notice[],
+  concerned: readonly Notice[] | undefined,
   numbers: ReadonlySet<number>,
 ): Acknowledged {
   const done = (n: number): boolean => numbers.has(n) || isAcknowledged(before, n);
-  const open = concerned.map((n) => n.number).filter((n) => !done(n));
-  const highest = Math.max(before.through, ...concerned.map((n) => n.number), 0);
+  const all = concerned?.map((n) => n.number) ?? [];
+  const open = all.filter((n) => !done(n));
+  const highest = Math.max(before.through, ...all);
   const through = open.length === 0 ? highest : Math.max(before.through, Math.min(...open) - 1);
   const also = [...new Set([...before.also, ...numbers])].filter((n) => n > through).sort(byNumber);
   return { through, also };

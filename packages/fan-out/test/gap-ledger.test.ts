@@ -1,6 +1,7 @@
 import { type Concerned, GapLedger, type Loss } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
 import { describe, expect, test } from 'vitest';
+import { MERGE_WITHIN_MS, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
 import { key } from './world.ts';
 
 const BOB = key('bob');
@@ -129,6 +130,19 @@ describe('the book of lost posts', () => {
     expect(channels.filter((c, i) => !isTold(c, i))).toEqual([]);
     expect(await l.acknowledge(BOB, mine, 300)).toMatchObject({ kind: 'done' });
     expect((await ledgerOn(s)).l.gapsOf(BOB, mine)).toEqual([]);
+  });
+
+  test('a loss is still told when a full row makes it one with a later notice that was acknowledged', async () => {
+    const { l } = await ledgerOn();
+    const noteApart = (seq: number) => {
+      time.advance(MERGE_WITHIN_MS + 1);
+      return note(l, loss({ from: seq, to: seq }));
+    };
+    for (const seq of [12, 10]) await noteApart(seq);
+    l.gapsOf(BOB, [joined('team')]);
+    await l.acknowledge(BOB, [joined('team')], 10);
+    for (let n = 1; n < NOTICES_PER_ROW_MAX; n++) await noteApart(n * 100);
+    expect(l.gapsOf(BOB, [joined('team')])).toContainEqual(expect.objectContaining({ to: 12 }));
   });
 
   test('a loss is called noted only when its row is stored, whatever becomes of single answers', async () => {

@@ -122,7 +122,7 @@ describe('the row of lost posts', () => {
       fc.property(losses, losses, (first, second) => {
         const mine = rowOf([...first, ...second]);
         const stored = rowOf(first);
-        const both = merged(mine, stored);
+        const both = merged(mine, stored, 0);
         for (const n of [...mine.notices, ...stored.notices]) {
           const kept = both.notices.some(
             (b) => b.from <= n.from && b.to >= n.to && b.reason === n.reason,
