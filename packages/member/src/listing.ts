@@ -32,6 +32,12 @@ export class Listing {
     return this.ask();
   }
 
+  /** The answer to the last question if that came, however old; else a new one. */
+  latest(): Promise<CallResult<ListData>> {
+    const answer = this.#asking === undefined ? this.#last?.answer : undefined;
+    return answer?.ok === true ? Promise.resolve(answer) : this.ask();
+  }
+
   /** What was answered before a loss of the connection says nothing after it. */
   forget(): void {
     this.#last = undefined;

@@ -7,7 +7,7 @@ type ListedGap = ListData['gaps'][number];
 interface Known {
   readonly gap: ListedGap;
   confirmed: boolean;
-  /** The daemon was asked to count it no more, whether it answered or not. */
+  /** It was tried to have the daemon count it no more, whatever came of that. */
   acknowledged: boolean;
 }
 
@@ -15,6 +15,8 @@ const keyOf = (g: ListedGap): string => `${g.channel} ${g.from} ${g.to} ${g.reas
 
 export interface LossPorts {
   readonly tell: (notice: Notice) => void;
+  /** Done when the answer to the last question for the list is here; it may have to be asked anew. */
+  readonly hearList: () => Promise<Outcome<void>>;
   /** Acknowledges every listed loss that ends at or before that sequence. */
   readonly acknowledge: (upTo: number) => Promise<Outcome<void>>;
 }
@@ -59,10 +61,12 @@ export class Losses {
   }
 
   async #acknowledge(): Promise<Outcome<void>> {
+    // The daemon takes what it has listed for heard, also where its answer was lost.
+    const heard = await this.#p.hearList();
     const known = [...this.#known.values()];
     const upTo = coveredUpTo(known);
     if (upTo === undefined) return done(undefined);
-    const answer = await this.#p.acknowledge(upTo);
+    const answer = heard.kind === 'done' ? await this.#p.acknowledge(upTo) : heard;
     // Also unanswered: were it counted on, the same number would hide that it has grown or been replaced.
     for (const k of known) if (k.gap.to <= upTo) k.acknowledged = true;
     return answer;

@@ -142,7 +142,8 @@ export class Member {
         mailbox.notice(notice);
         this.#receiver.wake();
       },
-      acknowledge: (upTo) => this.#acknowledgeLosses(upTo),
+      hearList: () => this.#listing.latest().then(wasAnswered),
+      acknowledge: (upTo) => caller.call('ack-gaps', { upTo }).then(wasAnswered),
     });
     this.#listing = new Listing(caller, (data, askedAtMs) => {
       this.#losses.listed(data.gaps);
@@ -413,11 +414,6 @@ export class Member {
     this.#receiver.wake();
   }
 
-  async #acknowledgeLosses(upTo: number): Promise<Outcome<void>> {
-    const answer = await this.#caller.call('ack-gaps', { upTo });
-    return answer.ok ? done(undefined) : unknown(`${answer.code}: ${answer.message}`);
-  }
-
   /** Everything here heals by itself: it is counted, and shown by `state`. */
   #noticed(e: LinkEvent): void {
     if (e.kind === 'credential-unavailable' || e.kind === 'credential-refused')
@@ -438,3 +434,6 @@ export class Member {
 }
 
 export const openMember = (o: MemberOptions): Promise<Member> => Member.open(o);
+
+const wasAnswered = (answer: CallResult<unknown>): Outcome<void> =>
+  answer.ok ? done(undefined) : unknown(`${answer.code}: ${answer.message}`);

@@ -241,6 +241,7 @@ describe('losses', () => {
     const acked: number[] = [];
     const losses = new Losses({
       tell: (n) => void told.push(n as Lost),
+      hearList: async () => done(undefined),
       acknowledge: async (upTo) => {
         acked.push(upTo);
         return { kind: 'done', value: undefined };
@@ -283,6 +284,7 @@ describe('losses', () => {
     losses.listed([gap(5)]);
     await told[0]?.confirm();
     losses.listed([gap(5)]);
+    await expect.poll(() => acked).toHaveLength(2);
     losses.listed([]);
     losses.listed([gap(5)]);
     expect(acked).toEqual([5, 5]);
@@ -298,6 +300,7 @@ describe('losses', () => {
       const told: Lost[] = [];
       const losses = new Losses({
         tell: (n) => void told.push(n as Lost),
+        hearList: async () => done(undefined),
         acknowledge: async (upTo) => {
           if (fate !== 'request-lost') open = open.filter((g) => g.to > upTo);
           return fate === 'confirm' ? done(undefined) : unknown('timeout');
@@ -316,7 +319,7 @@ describe('losses', () => {
           for (const n of told.slice(confirmed)) await n.confirm();
           confirmed = told.length;
         }
-        await Promise.resolve();
+        await new Promise(setImmediate);
       }
       for (let seq = 1; seq <= lastSeq; seq++)
         expect(told.some((n) => n.from <= seq && seq <= n.to)).toBe(true);
