@@ -170,14 +170,13 @@ export class GapLedger implements LossNotes {
     if (numbers.size === 0) return done(0);
     // After a crash the stored row counts, where a notice may still have its earlier number.
     const shared = [SPACE_KEY, ...memberships.map((m) => channelKey(m.channel))];
-    const areStored = shared.every((k) => this.#rows.get(k)?.row === this.#rows.get(k)?.stored);
-    const after = acknowledge(before, areStored ? notices : undefined, numbers);
+    const unstored = shared.filter((k) => this.#rows.get(k)?.row !== this.#rows.get(k)?.stored);
+    // Who noted it may have given up, and until it is stored the numbers pile up one by one.
+    for (const k of unstored) if (this.#kept(k).writing === undefined) void this.#save(k);
+    const after = acknowledge(before, unstored.length === 0 ? notices : undefined, numbers);
     const kept = this.#kept(key);
     kept.row = { notices: kept.row.notices.filter(isOpen(after)), acknowledged: after };
-    const answer = await new Promise<Answer>((told) => {
-      kept.waiting.push(told);
-      this.#flush(key);
-    });
+    const answer = await this.#save(key);
     if (answer.kind === 'stored') return done(numbers.size);
     if (answer.kind === 'unknown') return unknown(answer.cause);
     return refused('rejected', `${answer.reason} ${answer.detail}`.trim());
@@ -263,6 +262,13 @@ export class GapLedger implements LossNotes {
     };
     this.#rows.set(key, fresh);
     return fresh;
+  }
+
+  #save(key: string): Promise<Answer> {
+    return new Promise((told) => {
+      this.#kept(key).waiting.push(told);
+      this.#flush(key);
+    });
   }
 
   /** One write of a row at a time; what is noted meanwhile goes with the next. */

@@ -1,7 +1,7 @@
 import { type Concerned, GapLedger, type Loss } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
 import { describe, expect, test } from 'vitest';
-import { MERGE_WITHIN_MS, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
+import { decodeGapRow, MERGE_WITHIN_MS, memberKey, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
 import { key } from './world.ts';
 
 const BOB = key('bob');
@@ -143,6 +143,21 @@ describe('the book of lost posts', () => {
     await l.acknowledge(BOB, [joined('team')], 10);
     for (let n = 1; n < NOTICES_PER_ROW_MAX; n++) await noteApart(n * 100);
     expect(l.gapsOf(BOB, [joined('team')])).toContainEqual(expect.objectContaining({ to: 12 }));
+  });
+
+  test('a note that failed and is never repeated does not make a member’s row grow', async () => {
+    const { s, l } = await ledgerOn();
+    const mine = [joined('team'), joined('ops')];
+    s.fault = () => 'not-done';
+    await note(l, loss({ channel: 'ops' }));
+    s.fault = () => 'none';
+    for (let seq = 20; seq < 30; seq++) {
+      await note(l, loss({ member: BOB, from: seq, to: seq }));
+      l.gapsOf(BOB, mine);
+      await l.acknowledge(BOB, mine, seq);
+    }
+    const row = decodeGapRow(s.rows.get(memberKey(BOB))?.value ?? new Uint8Array());
+    expect(row?.acknowledged.also).toEqual([]);
   });
 
   test('a loss is called noted only when its row is stored, whatever becomes of single answers', async () => {
