@@ -28,6 +28,8 @@ export interface LossPorts {
 export class Losses {
   readonly #p: LossPorts;
   #known = new Map<string, Known>();
+  /** Acknowledgements that wait for a list, and will cover what it brings. */
+  #hearing = 0;
 
   constructor(ports: LossPorts) {
     this.#p = ports;
@@ -50,7 +52,8 @@ export class Losses {
       this.#p.tell(lost({ channel, from, to, why, confirm: () => this.#confirm(key) }));
     }
     // An acknowledgement that a daemon took with it when it died.
-    if ([...this.#known.values()].some((k) => k.confirmed)) void this.#acknowledge();
+    const isDue = [...this.#known.values()].some((k) => k.confirmed);
+    if (isDue && this.#hearing === 0) void this.#acknowledge();
   }
 
   #confirm(key: string): Promise<Outcome<void>> {
@@ -62,7 +65,9 @@ export class Losses {
 
   async #acknowledge(): Promise<Outcome<void>> {
     // The daemon takes what it has listed for heard, also where its answer was lost.
+    this.#hearing++;
     const heard = await this.#p.hearList();
+    this.#hearing--;
     const known = [...this.#known.values()];
     const upTo = coveredUpTo(known);
     if (upTo === undefined) return done(undefined);

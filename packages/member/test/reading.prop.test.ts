@@ -291,6 +291,17 @@ describe('losses', () => {
     expect(told).toHaveLength(2);
   });
 
+  test('a confirmation that has to list first answers for the one acknowledgement that is sent', async () => {
+    const told: Lost[] = [];
+    const acknowledge = vi.fn(async () => unknown('timeout'));
+    const hearList = vi.fn(async () => done(undefined));
+    const losses = new Losses({ tell: (n) => void told.push(n as Lost), hearList, acknowledge });
+    losses.listed([gap(5)]);
+    hearList.mockImplementationOnce(async () => done(losses.listed([gap(5)]) as undefined));
+    expect(await told[0]?.confirm()).toEqual(unknown('timeout'));
+    expect(acknowledge).toHaveBeenCalledTimes(1);
+  });
+
   // Seed 100090215: a loss grew behind an unanswered acknowledgement, and the daemon's count stayed 1.
   test('are all told in the end to one who lists only when the count differs', async () => {
     const step = fc.constantFrom('new', 'grow', 'attach', 'confirm', 'request-lost', 'answer-lost');
