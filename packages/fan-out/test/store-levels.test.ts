@@ -48,7 +48,7 @@ describe('the level of a member’s part of the store', () => {
     l.admit(MEMBER, 1, 0);
     l.admit(MEMBER, 1, 0);
     l.measured(MEMBER, { entries: 1, bytes: 1 }, begun, 0);
-    expect(l.levelOf(MEMBER)).toMatchObject({ entries: 3, bytes: 3 });
+    expect(l.levelOf(MEMBER)).toEqual({ entries: 3, bytes: 3, leftBytes: 0 });
   });
 
   test('a full member that reads one gets one, and is not measured for it', () => {

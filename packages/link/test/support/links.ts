@@ -1,5 +1,5 @@
 import { type Link, type LinkEvent, type LinkOptions, openLink } from '@plane3/link';
-import { eventually, type NatsProc, startNats, startRelay } from '@plane3/testkit';
+import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { later } from './cleanup.ts';
 import { type Mesh, startMesh } from './operator.ts';
 
@@ -40,18 +40,24 @@ export const apiCall = async (l: Link, operation: string, payload: unknown): Pro
   return answer;
 };
 
-/** Asks again: the broker removes an account's folder a while after its last stream, also under a new one. */
-export const createStream = (l: Link, name: string, o: Record<string, unknown> = {}) =>
-  eventually(() =>
-    apiCall(l, `STREAM.CREATE.${name}`, {
-      name,
-      retention: 'limits',
-      storage: 'file',
-      num_replicas: 1,
-      allow_direct: true,
-      ...o,
-    }),
+/** The broker removes an account's folder a while after its last stream, also under a new one. */
+const STORE_NOT_MADE = '"err_code":10049';
+
+export function createStream(l: Link, name: string, o: Record<string, unknown> = {}) {
+  const config = {
+    name,
+    retention: 'limits',
+    storage: 'file',
+    num_replicas: 1,
+    allow_direct: true,
+    ...o,
+  };
+  const create = () => apiCall(l, `STREAM.CREATE.${name}`, config);
+  // The folder is removed once, so one more try is enough.
+  return create().catch((e: Error) =>
+    e.message.includes(STORE_NOT_MADE) ? create() : Promise.reject(e),
   );
+}
 
 export const createBucket = (l: Link, bucket: string, o: Record<string, unknown> = {}) =>
   createStream(l, `KV_${bucket}`, {
