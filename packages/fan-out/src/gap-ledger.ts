@@ -173,7 +173,7 @@ export class GapLedger implements LossNotes {
     const unstored = shared.filter((k) => this.#rows.get(k)?.row !== this.#rows.get(k)?.stored);
     // Who noted it may have given up, and until it is stored the numbers pile up one by one.
     for (const k of unstored) if (this.#kept(k).writing === undefined) void this.#save(k);
-    const after = acknowledge(before, unstored.length === 0 ? notices : undefined, numbers);
+    const after = acknowledge(before, unstored.length === 0 ? notices : [], numbers);
     const kept = this.#kept(key);
     kept.row = { notices: kept.row.notices.filter(isOpen(after)), acknowledged: after };
     const answer = await this.#save(key);

@@ -156,15 +156,15 @@ function nearest(
 
 /**
  * Acknowledges `numbers` of the notices in `concerned`, which are all that concern the member.
- * `undefined`: it is not certain which those are, so no other number is passed.
+ * Given none, as where it is not certain which those are, no other number is passed.
  */
 export function acknowledge(
   before: Acknowledged,
-  concerned: readonly Notice[] | undefined,
+  concerned: readonly Notice[],
   numbers: ReadonlySet<number>,
 ): Acknowledged {
   const done = (n: number): boolean => numbers.has(n) || isAcknowledged(before, n);
-  const all = concerned?.map((n) => n.number) ?? [];
+  const all = concerned.map((n) => n.number);
   const open = all.filter((n) => !done(n));
   const highest = Math.max(before.through, ...all);
   const through = open.length === 0 ? highest : Math.max(before.through, Math.min(...open) - 1);
