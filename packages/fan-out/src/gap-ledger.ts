@@ -9,6 +9,7 @@ import {
   type GapRow,
   highestOf,
   isAcknowledged,
+  isSameRow,
   keyOf,
   memberKey,
   merged,
@@ -67,6 +68,8 @@ interface Kept {
   row: GapRow;
   /** The row as it is known to be stored; another one than `row` is still to be written. */
   stored: GapRow;
+  /** The row of the last write, whatever came of it. */
+  tried: GapRow;
   /** `undefined`: to be read before the next write. */
   revision: number | undefined;
   readonly waiting: Told[];
@@ -85,6 +88,8 @@ export class GapLedger implements LossNotes {
   /** Highest number that a member was shown, of those with anything to acknowledge. */
   readonly #shown = new Map<LifecycleKey, number>();
   #lastNumber = 0;
+  /** Numbers above it were given by this process alone. */
+  #foreignNumber = 0;
 
   constructor(store: GapStore, clock: Clock) {
     this.#store = store;
@@ -95,11 +100,13 @@ export class GapLedger implements LossNotes {
   async load(): Promise<Outcome<void, ReadRefusal>> {
     const rows = await this.#store.load();
     if (rows.kind !== 'done') return rows;
+    // Beyond the numbers in a former daemon's writes that are still under way, unless it gave more than one a ms.
+    this.#lastNumber = Math.max(0, Math.floor(this.#clock.wallMs()));
     for (const { key, value, revision } of rows.value) {
       const row = decodeGapRow(value);
       if (row === undefined) return refused('rejected', `unreadable row ${key}`);
-      this.#rows.set(key, { row, stored: row, revision, waiting: [], writing: undefined });
-      this.#lastNumber = Math.max(this.#lastNumber, highestOf(row));
+      this.#rows.set(key, keptAt(row, revision));
+      this.#tookIn(row);
     }
     return done(undefined);
   }
@@ -109,7 +116,8 @@ export class GapLedger implements LossNotes {
     for (const loss of losses) {
       const key = keyOf(loss);
       const kept = this.#kept(key);
-      const row = withLoss(kept.row, loss, this.#lastNumber + 1, this.#clock.wallMs());
+      const at = this.#clock.wallMs();
+      const row = withLoss(kept.row, loss, this.#lastNumber + 1, at, this.#foreignNumber);
       if (row !== kept.row) {
         this.#lastNumber = highestOf(row);
         kept.row = row;
@@ -167,10 +175,10 @@ export class GapLedger implements LossNotes {
         .filter((n) => n.to <= upTo && n.number <= shown && !isAcknowledged(before, n.number))
         .map((n) => n.number),
     );
-    if (numbers.size === 0) return done(0);
+    if (numbers.size === 0 && this.#isStored(key)) return done(0);
     // After a crash the stored row counts, where a notice may still have its earlier number.
     const shared = [SPACE_KEY, ...memberships.map((m) => channelKey(m.channel))];
-    const unstored = shared.filter((k) => this.#rows.get(k)?.row !== this.#rows.get(k)?.stored);
+    const unstored = shared.filter((k) => !this.#isStored(k));
     // Who noted it may have given up, and until it is stored the numbers pile up one by one.
     for (const k of unstored) if (this.#kept(k).writing === undefined) void this.#save(k);
     const after = acknowledge(before, unstored.length === 0 ? notices : [], numbers);
@@ -251,17 +259,20 @@ export class GapLedger implements LossNotes {
   }
 
   #kept(key: string): Kept {
+    const kept = this.#rows.get(key) ?? keptAt(EMPTY_ROW, 0);
+    this.#rows.set(key, kept);
+    return kept;
+  }
+
+  #isStored(key: string): boolean {
     const kept = this.#rows.get(key);
-    if (kept !== undefined) return kept;
-    const fresh: Kept = {
-      row: EMPTY_ROW,
-      stored: EMPTY_ROW,
-      revision: 0,
-      waiting: [],
-      writing: undefined,
-    };
-    this.#rows.set(key, fresh);
-    return fresh;
+    return kept?.row === kept?.stored;
+  }
+
+  /** A row in which another process has written. */
+  #tookIn(row: GapRow): void {
+    this.#lastNumber = Math.max(this.#lastNumber, highestOf(row));
+    this.#foreignNumber = this.#lastNumber;
   }
 
   #save(key: string): Promise<Answer> {
@@ -295,13 +306,17 @@ export class GapLedger implements LossNotes {
         }
         const stored = at.value === undefined ? EMPTY_ROW : decodeGapRow(at.value.value);
         if (stored === undefined) return refusal('rejected', `unreadable row ${key}`);
-        if (at.value !== undefined) {
+        // Merging with a row of its own would undo acknowledgements and give notices new numbers.
+        const known = [kept.tried, kept.stored].find((row) => isSameRow(row, stored));
+        if (known === undefined && at.value !== undefined) {
           kept.row = merged(kept.row, stored, this.#lastNumber);
-          this.#lastNumber = Math.max(this.#lastNumber, highestOf(kept.row));
+          this.#tookIn(kept.row);
         }
+        kept.stored = known ?? stored;
         kept.revision = at.value?.revision ?? 0;
       }
       const { row } = kept;
+      kept.tried = row;
       const written = await this.#store.write(key, encodeGapRow(row), kept.revision);
       kept.revision = written.kind === 'done' ? written.value : undefined;
       if (written.kind === 'done') {
@@ -315,6 +330,15 @@ export class GapLedger implements LossNotes {
     return { kind: 'unknown', cause: `notice of a loss: ${cause}` };
   }
 }
+
+const keptAt = (row: GapRow, revision: number): Kept => ({
+  row,
+  stored: row,
+  tried: row,
+  revision,
+  waiting: [],
+  writing: undefined,
+});
 
 const NOTED: Answer = { kind: 'stored', storeSeq: 0, duplicate: false };
 

@@ -72,16 +72,26 @@ function joined(a: Notice, b: Notice): Notice {
   };
 }
 
-/** The row with the loss in it; the very row when it says so already. */
-export function withLoss(row: GapRow, loss: Loss, number: number, at: number): GapRow {
+/**
+ * The row with the loss in it; the very row when it says so already. Numbers up to `foreignNumber` may be
+ * in another writer's late write: a member's `through` can have passed them unseen, so those say nothing.
+ */
+export function withLoss(
+  row: GapRow,
+  loss: Loss,
+  number: number,
+  at: number,
+  foreignNumber = 0,
+): GapRow {
   const { incarnation, channel, from, to, reason } = loss;
   const own = loss.member !== undefined && channel !== undefined ? { channel } : {};
   const notice: Notice = { number, incarnation, ...own, from, to, reason, at };
-  const open = (n: Notice): boolean => !isAcknowledged(row.acknowledged, n.number);
-  if (row.notices.some((n) => open(n) && sameKind(n, notice) && contains(n, notice))) return row;
-  const near = row.notices.findLast(
-    (n) => open(n) && sameKind(n, notice) && at - n.at <= MERGE_WITHIN_MS,
+  const alike = row.notices.filter(
+    (n) => sameKind(n, notice) && !isAcknowledged(row.acknowledged, n.number),
   );
+  const saying = alike.findLast((n) => contains(n, notice));
+  if (saying !== undefined && saying.number > foreignNumber) return row;
+  const near = saying ?? alike.findLast((n) => at - n.at <= MERGE_WITHIN_MS);
   const rest = near === undefined ? row.notices : row.notices.filter((n) => n !== near);
   const added = near === undefined ? notice : joined(near, notice);
   return { ...row, notices: bounded([...rest, added], number) };
@@ -177,6 +187,8 @@ const encoder = new TextEncoder();
 
 export const encodeGapRow = (row: GapRow): Uint8Array =>
   encoder.encode(JSON.stringify({ v: VERSION, ...row }));
+
+export const isSameRow = (a: GapRow, b: GapRow): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /** `undefined` for whatever is no row of ours; never throws. */
 export function decodeGapRow(bytes: Uint8Array): GapRow | undefined {

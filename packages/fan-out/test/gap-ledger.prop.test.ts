@@ -1,8 +1,10 @@
+import { setImmediate } from 'node:timers/promises';
 import { type Gap, GapLedger } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
+import { refused } from '@plane3/protocol';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MERGE_WITHIN_MS, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
+import { MERGE_WITHIN_MS, memberKey, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
 import type { Answer } from '../src/model.ts';
 import { key } from './world.ts';
 
@@ -12,6 +14,7 @@ const BOB = key('bob');
 const CHANNELS = ['team', 'ops'];
 const JOINED = CHANNELS.map((channel) => ({ channel, incarnation: 'a1', joinCursor: 0 }));
 const APART_MS = MERGE_WITHIN_MS + 1;
+const RESTART_MS = 1_000;
 const FAR_SEQ = 1_000;
 
 const seq = fc.integer({ min: 1, max: 20 });
@@ -33,41 +36,111 @@ const step = fc.oneof(
   { weight: 3, arbitrary: fc.constant('restart' as const) },
   { weight: 1, arbitrary: fc.constant('fill a row' as const) },
 );
+const stepsMax = (maxLength: number) => fc.array(step, { maxLength, size: 'max' });
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 
-test('a loss that was noted is listed until the member has acknowledged it', async () => {
-  const steps = fc.array(step, { maxLength: 14, size: 'max' });
-  const property = fc.asyncProperty(steps, async (todo) => {
-    const [store, time] = [new MemoryGapStore(), new ManualTime()];
-    let ledger = new GapLedger(store, time);
-    const noted: { channel: string; at: number }[] = [];
-    const acknowledged: Gap[] = [];
-    const note = async (channel: string, at: number, afterMs: number, member?: string) => {
-      time.advance(afterMs);
-      const lost = { incarnation: 'a1', channel, member, from: at, to: at };
-      const answer = await new Promise<Answer>((told) =>
-        ledger.note([{ ...lost, reason: 'evicted' }], told),
-      );
-      if (answer.kind === 'stored') noted.push({ channel, at });
-    };
-    for (const s of todo) {
+/** Daemon after daemon on one store, and what Bob was told by them. */
+class Run {
+  readonly store = new MemoryGapStore();
+  readonly #time = new ManualTime();
+  ledger = new GapLedger(this.store, this.#time);
+  readonly #noted: { channel: string; at: number }[] = [];
+  readonly #acknowledged: Gap[] = [];
+
+  async play(steps: readonly Step[]): Promise<void> {
+    for (const s of steps) {
       const fates = typeof s === 'string' ? [] : [...s.faults];
-      store.fault = () => fates.shift() ?? 'none';
+      this.store.fault = () => fates.shift() ?? 'none';
       if (s === 'restart') {
-        ledger = new GapLedger(store, time);
-        await ledger.load();
+        this.#time.advance(RESTART_MS);
+        this.ledger = new GapLedger(this.store, this.#time);
+        await this.ledger.load();
       } else if (s === 'fill a row') {
-        for (let n = 1; n <= NOTICES_PER_ROW_MAX; n++) await note('team', n * FAR_SEQ, APART_MS);
-      } else if ('lose' in s) await note(s.channel, s.lose, s.afterMs, s.member);
-      else {
-        acknowledged.push(...ledger.gapsOf(BOB, JOINED).filter((g) => g.to <= s.upTo));
-        await ledger.acknowledge(BOB, JOINED, s.upTo);
-      }
+        for (let n = 1; n <= NOTICES_PER_ROW_MAX; n++)
+          await this.#note('team', n * FAR_SEQ, APART_MS);
+      } else if ('lose' in s) await this.#note(s.channel, s.lose, s.afterMs, s.member);
+      else await this.acknowledge(s.upTo);
     }
-    const told = [...acknowledged, ...ledger.gapsOf(BOB, JOINED)];
-    const silent = noted.filter(
+    this.store.fault = () => 'none';
+  }
+
+  acknowledge(upTo: number) {
+    this.#acknowledged.push(...this.listed().filter((g) => g.to <= upTo));
+    return this.ledger.acknowledge(BOB, JOINED, upTo);
+  }
+
+  listed = (): Gap[] => this.ledger.gapsOf(BOB, JOINED);
+
+  /** Noted, and neither listed now nor ever acknowledged. */
+  silent() {
+    const told = [...this.#acknowledged, ...this.listed()];
+    return this.#noted.filter(
       ({ channel, at }) => !told.some((g) => g.channel === channel && g.from <= at && at <= g.to),
     );
-    expect(silent).toEqual([]);
+  }
+
+  async #note(channel: string, at: number, afterMs: number, member?: string): Promise<void> {
+    this.#time.advance(afterMs);
+    const answer = await note(this.ledger, channel, at, member);
+    if (answer.kind === 'stored') this.#noted.push({ channel, at });
+  }
+}
+
+const note = (ledger: GapLedger, channel: string, at: number, member?: string) =>
+  new Promise<Answer>((told) =>
+    ledger.note(
+      [{ incarnation: 'a1', channel, member, from: at, to: at, reason: 'evicted' }],
+      told,
+    ),
+  );
+
+test('a loss that was noted is listed until the member has acknowledged it', async () => {
+  const property = fc.asyncProperty(stepsMax(14), async (steps) => {
+    const run = new Run();
+    await run.play(steps);
+    expect(run.silent()).toEqual([]);
   });
   await fc.assert(property, { numRuns: 3_000 });
+});
+
+test('so it is when a former daemon has stored the same loss late, under a number of its own', async () => {
+  const property = fc.asyncProperty(stepsMax(3), loss, stepsMax(6), async (before, late, after) => {
+    const run = new Run();
+    await run.play(before);
+    const former = run.ledger;
+    await run.play(['restart']);
+    await note(former, late.channel, late.lose, late.member);
+    await run.play([...after, late]);
+    expect(run.silent()).toEqual([]);
+  });
+  await fc.assert(property, { numRuns: 2_000 });
+});
+
+test('an acknowledgement that is answered holds, whatever became of the tries before it', async () => {
+  const property = fc.asyncProperty(stepsMax(8), seq, faults, async (steps, upTo, fates) => {
+    const run = new Run();
+    await run.play([...steps, 'restart']); // all that is listed is stored
+    const left = [...fates];
+    run.store.fault = () => left.shift() ?? 'none';
+    while ((await run.acknowledge(upTo)).kind !== 'done');
+    await run.play(['restart']);
+    expect(run.listed().filter((g) => g.to <= upTo)).toEqual([]);
+  });
+  await fc.assert(property, { numRuns: 1_000 });
+});
+
+test('losses in rows that cannot be written are not told again for being acknowledged', async () => {
+  const property = fc.asyncProperty(stepsMax(6), loss, async (steps, last) => {
+    const run = new Run();
+    await run.play(steps);
+    const { store } = run;
+    const write = store.write.bind(store);
+    store.write = async (key, ...rest) =>
+      key === memberKey(BOB) ? write(key, ...rest) : refused('store-full');
+    await run.play([last]);
+    await run.acknowledge(Number.MAX_SAFE_INTEGER);
+    await setImmediate(); // the writes that it set off
+    expect(run.listed()).toEqual([]);
+  });
+  await fc.assert(property, { numRuns: 1_000 });
 });
