@@ -214,9 +214,9 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
     truth,
   });
   return [
-    make('channels', bucket(buckets.channels)),
+    make('channels', unpurgeable(buckets.channels)),
     // What is left of ended memberships expires.
-    make('members', { ...bucket(buckets.members), allow_msg_ttl: true }, true),
+    make('members', { ...unpurgeable(buckets.members), allow_msg_ttl: true }, true),
     // No age: the broker would drop unread entries in silence, and with them the fence and the
     // cursor. Full means full: writing is refused, nothing unread is dropped.
     make(
@@ -232,7 +232,7 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
     ),
     // The rows of the retired expire. Made behind the other truths: somebody can add an agent as soon
     // as it is there, and what is missing beside it then counts as lost.
-    make('acl', { ...bucket(buckets.acl), allow_msg_ttl: true }, true),
+    make('acl', { ...unpurgeable(buckets.acl), allow_msg_ttl: true }, true),
     make('dead', {
       ...base(streams.dead, [`${P}.dead.>`]),
       discard: 'new',
@@ -244,9 +244,9 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       ...aged(leaseTtlMs),
       subject_delete_marker_ttl: 0,
     }),
-    make('records', bucket(buckets.records)),
+    make('records', unpurgeable(buckets.records)),
     // Receipts are kept for a day by a TTL of their own.
-    make('state', { ...bucket(buckets.state), allow_msg_ttl: true }),
+    make('state', { ...unpurgeable(buckets.state), allow_msg_ttl: true }),
   ];
 }
 
@@ -284,6 +284,9 @@ function bucket(name: string): StreamConfig {
     deny_delete: true,
   };
 }
+
+/** A purge leaves the age and the last sequence of a bucket, by which a loss would be noticed (ADR 49). */
+const unpurgeable = (name: string): StreamConfig => ({ ...bucket(name), deny_purge: true });
 
 /** The broker refuses a duplicate window longer than the age. */
 const aged = (ageMs: number): Pick<StreamConfig, 'max_age' | 'duplicate_window'> => ({

@@ -175,6 +175,18 @@ describe('a space that differs', () => {
     expect(seen).toMatchObject([[{ kind: 'repaired', lacks: [] }], [{ kind: 'same', lacks: [] }]]);
   });
 
+  test.each(['members', 'acl', 'channels', 'records', 'state'] as const)(
+    'not even an administrator can purge the bucket of %s, also one that an older version made',
+    async (role) => {
+      const spec = streamSpec(specs, role);
+      await remove(spec.config.name);
+      await change({ ...spec.config, deny_purge: false }, 'create');
+      expect(await provisionStreams(link, [spec])).toMatchObject({ value: [{ kind: 'repaired' }] });
+      const purged = await new JetStreamApi(link).call(`STREAM.PURGE.${spec.config.name}`);
+      expect(purged).toMatchObject({ kind: 'refused' });
+    },
+  );
+
   test('verification changes nothing and names what is missing', async () => {
     const before = await verifyStreams(link, vault);
     if (before.kind !== 'done') throw new Error('not answered');
