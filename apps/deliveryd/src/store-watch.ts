@@ -190,7 +190,11 @@ export class StoreWatch {
     const { vault, space, stream, bytesMax } = this.#p;
     const [end, returns] = [this.#end, this.#returns];
     const info = await vault.streamInfo(stream);
-    const isShorter = info.kind === 'done' && end > 0 && info.value.state.last_seq < end;
+    // A purge of everything keeps the last sequence. Else the fence lies before the end.
+    const isShorter =
+      info.kind === 'done' &&
+      end > 0 &&
+      (info.value.state.last_seq < end || info.value.state.first_seq > end);
     // Without a leader a replica that lags may have answered.
     if (isShorter && returns === this.#returns && !this.#isEndOpen) void this.#lookAtEnd();
     if (info.kind !== 'unknown')

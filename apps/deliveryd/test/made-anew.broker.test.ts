@@ -86,6 +86,20 @@ test('a daemon that starts on a membership bucket made anew says so instead of o
   await expect(world.daemon()).rejects.toThrow('members ends at 0');
 });
 
+test('a member store that is purged under an idle daemon is filled again without another post', async () => {
+  await world.daemon();
+  const mia = await world.agent('mia');
+  await world.joinAs(mia, 'team');
+  await poster.post('team', 'one');
+  const vault = new JetStreamApi(await world.links.get('delivery-vault'));
+  const cursor = () => vault.lastOf(NAMES.streams.inbox, inboxCursorSubject(NAMES.prefix, 0));
+  const passed = async () => JSON.parse(Buffer.from(must(await cursor())?.body ?? '{}').toString());
+  await expect.poll(passed).toMatchObject({ seq: 1 }); // nothing more is written that would meet the loss
+  must(await vault.purge(NAMES.streams.inbox, { subject: `${NAMES.prefix}.dinbox.>` }));
+  const got = await (await world.foreign(mia)).take(1, 25_000);
+  expect(got.map((f) => f.text)).toEqual(['one']);
+});
+
 test('a daemon that runs while the rights lose their end, as by a power loss, does not go on by older ones', async () => {
   const daemon = await world.daemon();
   const mia = await world.agent('mia');
