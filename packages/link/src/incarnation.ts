@@ -8,14 +8,14 @@ const EARLIER = /^([0-9a-z]{1,16})\.([0-9]{1,15})$/;
 /** Lives that are remembered: power may fail again before the memberships of the new one are on disk. */
 const EARLIER_MAX = 16;
 
-/** For the configuration of a stream that is put back from a copy: it goes on as the one it was. */
+/** For the configuration of a stream that is updated, or put back from a copy: it goes on as the one it was. */
 export const incarnationMark = (incarnation: string): Readonly<Record<string, string>> => ({
   [KEY]: incarnation,
 });
 
 /**
- * Which life of a stream its sequences count in. By its creation time; a stream that was put back from
- * a copy bears that of the copied one, because a broker gives it another time at its next start.
+ * Which life of a stream its sequences count in. By its creation time; a stream that was updated or put
+ * back from a copy bears the one of before, because a broker gives it another time at its next start.
  */
 export function incarnationOf(info: Pick<StreamInfo, 'created' | 'config'>): string {
   const marked = info.config.metadata?.[KEY];

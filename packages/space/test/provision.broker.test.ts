@@ -1,4 +1,4 @@
-import { Bucket, JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
+import { Bucket, incarnationOf, JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import {
   deliverySpecs,
@@ -17,7 +17,7 @@ import {
   verifyStreams,
   writeDefaults,
 } from '@plane3/space/nats';
-import { startNats } from '@plane3/testkit';
+import { eventually, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PLAIN, SpaceBroker } from './support/broker.ts';
 
@@ -117,8 +117,8 @@ describe('a space that differs', () => {
     await link.close();
     await nats.stop();
   });
-  const change = async (config: StreamConfig, verb: 'create' | 'update'): Promise<void> => {
-    const o = await new StreamApi(link)[verb](config);
+  const create = async (config: StreamConfig): Promise<void> => {
+    const o = await new StreamApi(link).create(config);
     if (o.kind !== 'done') throw new Error(JSON.stringify(o));
   };
   const remove = async (name: string): Promise<void> => {
@@ -135,8 +135,8 @@ describe('a space that differs', () => {
   test('what can be changed is repaired and read back, what cannot is named by field', async () => {
     const inbox = streamSpec(specs, 'inbox').config;
     const dead = streamSpec(specs, 'dead').config;
-    await change({ ...inbox, max_age: 0, discard: 'old' }, 'create');
-    await change({ ...dead, retention: 'workqueue' }, 'create');
+    await create({ ...inbox, max_age: 0, discard: 'old' });
+    await create({ ...dead, retention: 'workqueue' });
     const reports = await provision();
     expect(byRole(reports, 'inbox')).toMatchObject({ kind: 'repaired' });
     expect(byRole(reports, 'dead')).toMatchObject({
@@ -151,7 +151,7 @@ describe('a space that differs', () => {
     const chat = specs.filter((s) => s.role === 'chat');
     const [{ config }] = chat as [StreamSpec];
     const given = { max_msgs_per_subject: 5_000 };
-    await change({ ...config, ...given, max_consumers: 7 }, 'create');
+    await create({ ...config, ...given, max_consumers: 7 });
     const subject = `${names.prefix}.chat.local.bob.team`;
     const posts = 1_001;
     for (let i = 0; i < posts; i++) link.publish(subject, new Uint8Array([1]));
@@ -166,7 +166,7 @@ describe('a space that differs', () => {
   test('a stream that was made by an older broker gets what this one can do besides', async () => {
     const timers = specs.filter((s) => s.role === 'timers');
     const [{ allow_msg_schedules: _, ...older }] = timers.map((s) => s.config) as [StreamConfig];
-    await change(older, 'create');
+    await create(older);
     const seen: unknown[] = [];
     for (let i = 0; i < 2; i++) {
       const o = await provisionStreams(link, timers);
@@ -180,12 +180,30 @@ describe('a space that differs', () => {
     async (role) => {
       const spec = streamSpec(specs, role);
       await remove(spec.config.name);
-      await change({ ...spec.config, deny_purge: false }, 'create');
+      await create({ ...spec.config, deny_purge: false });
       expect(await provisionStreams(link, [spec])).toMatchObject({ value: [{ kind: 'repaired' }] });
       const purged = await new JetStreamApi(link).call(`STREAM.PURGE.${spec.config.name}`);
       expect(purged).toMatchObject({ kind: 'refused' });
     },
   );
+
+  // nats-server 2.14.0 stores the time of its last start as the time of creation with an update.
+  test('a stream that is repaired stays the one it was, over restarts of the broker', async () => {
+    const spec = streamSpec(specs, 'acl');
+    await remove(spec.config.name);
+    await create({ ...spec.config, max_consumers: 7 });
+    const afterRestart = async (): Promise<string> => {
+      await nats.kill('SIGTERM');
+      await nats.restart();
+      return eventually(async () => {
+        const info = await new JetStreamApi(link).streamInfo(spec.config.name);
+        return info.kind === 'done' ? incarnationOf(info.value) : undefined;
+      });
+    };
+    const before = await afterRestart();
+    expect(await provisionStreams(link, [spec])).toMatchObject({ value: [{ kind: 'repaired' }] });
+    expect(await afterRestart()).toBe(before);
+  });
 
   test('verification changes nothing and names what is missing', async () => {
     const before = await verifyStreams(link, vault);

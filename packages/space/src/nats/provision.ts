@@ -123,7 +123,7 @@ async function settle(
   const write =
     state === undefined
       ? await api.create(spec.config)
-      : await api.update(configBeside(spec, state.config), state.config);
+      : await api.update(configBeside(spec, state.config), state);
   if (write.kind === 'unknown') return write;
   const detail = write.kind === 'refused' ? write.detail : '';
   if (write.kind === 'refused' && (state === undefined || write.reason === 'permission-denied'))

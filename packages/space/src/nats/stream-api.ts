@@ -1,17 +1,18 @@
-import { type ApiRefusal, JetStreamApi, type Link } from '@plane3/link';
+import {
+  type ApiRefusal,
+  incarnationMark,
+  incarnationOf,
+  JetStreamApi,
+  type Link,
+  type StreamInfo,
+} from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { StreamConfig } from '../streams.ts';
 
 export interface StreamState {
-  readonly created: string;
+  readonly incarnation: string;
   readonly config: Readonly<Record<string, unknown>>;
   readonly messages: number;
-}
-
-interface StreamAnswer {
-  readonly created: string;
-  readonly config: Readonly<Record<string, unknown>>;
-  readonly state: { readonly messages: number };
 }
 
 /** Once on they stay on: a broker refuses the whole update otherwise. */
@@ -33,20 +34,27 @@ export class StreamApi {
     return this.#call(`STREAM.CREATE.${config.name}`, config);
   }
 
-  /** `have`: as it stands; an update takes away what it does not name. */
-  update(
-    config: StreamConfig,
-    have: StreamState['config'] = {},
-  ): Promise<Outcome<StreamState, ApiRefusal>> {
-    const lasting = Object.fromEntries(LASTING.map((flag) => [flag, have[flag] === true]));
-    const { metadata = {} } = have;
+  /**
+   * `have`: as it stands; an update takes away what it does not name. The stream keeps its incarnation,
+   * although a broker (2.14.0) gives an updated one another time of creation at its next start.
+   */
+  update(config: StreamConfig, have: StreamState): Promise<Outcome<StreamState, ApiRefusal>> {
+    const lasting = Object.fromEntries(LASTING.map((flag) => [flag, have.config[flag] === true]));
+    const metadata = {
+      ...(have.config['metadata'] as object),
+      ...incarnationMark(have.incarnation),
+    };
     return this.#call(`STREAM.UPDATE.${config.name}`, { ...lasting, ...config, metadata });
   }
 
   async #call(operation: string, config?: object): Promise<Outcome<StreamState, ApiRefusal>> {
-    const answer = await this.#api.call<StreamAnswer>(operation, config);
+    const answer = await this.#api.call<StreamInfo>(operation, config);
     if (answer.kind !== 'done') return answer;
-    const { created, config: have, state } = answer.value;
-    return done({ created, config: have, messages: state.messages });
+    const { config: have, state } = answer.value;
+    return done({
+      incarnation: incarnationOf(answer.value),
+      config: { ...have },
+      messages: state.messages,
+    });
   }
 }
