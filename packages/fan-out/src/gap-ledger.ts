@@ -168,24 +168,29 @@ export class GapLedger implements LossNotes {
   ): Promise<Outcome<number, GapWriteRefusal>> {
     const key = memberKey(member);
     const shown = this.#shown.get(member) ?? 0;
-    const notices = this.#concerning(member, memberships).map((c) => c.notice);
-    const before = this.#row(key).acknowledged;
-    const numbers = new Set(
-      notices
-        .filter((n) => n.to <= upTo && n.number <= shown && !isAcknowledged(before, n.number))
-        .map((n) => n.number),
-    );
+    const unacknowledged = (): number[] =>
+      this.#open(member, memberships)
+        .filter(({ notice }) => notice.to <= upTo && notice.number <= shown)
+        .map(({ notice }) => notice.number);
+    const numbers = new Set(unacknowledged());
     if (numbers.size === 0 && this.#isStored(key)) return done(0);
     // After a crash the stored row counts, where a notice may still have its earlier number.
     const shared = [SPACE_KEY, ...memberships.map((m) => channelKey(m.channel))];
     const unstored = shared.filter((k) => !this.#isStored(k));
     // Who noted it may have given up, and until it is stored the numbers pile up one by one.
     for (const k of unstored) if (this.#kept(k).writing === undefined) void this.#save(k);
-    const after = acknowledge(before, unstored.length === 0 ? notices : [], numbers);
+    const concerning = unstored.length === 0 ? this.#concerning(member, memberships) : [];
     const kept = this.#kept(key);
+    const after = acknowledge(
+      kept.row.acknowledged,
+      concerning.map((c) => c.notice),
+      numbers,
+    );
     kept.row = { notices: kept.row.notices.filter(isOpen(after)), acknowledged: after };
     const answer = await this.#save(key);
-    if (answer.kind === 'stored') return done(numbers.size);
+    // Merged with a write that landed late, a row says only what both did.
+    if (answer.kind === 'stored')
+      return unacknowledged().length === 0 ? done(numbers.size) : unknown('met another write');
     if (answer.kind === 'unknown') return unknown(answer.cause);
     return refused('rejected', `${answer.reason} ${answer.detail}`.trim());
   }

@@ -117,15 +117,25 @@ test('so it is when a former daemon has stored the same loss late, under a numbe
 });
 
 test('an acknowledgement that is answered holds, whatever became of the tries before it', async () => {
-  const property = fc.asyncProperty(stepsMax(8), seq, faults, async (steps, upTo, fates) => {
-    const run = new Run();
-    await run.play([...steps, 'restart']); // all that is listed is stored
-    const left = [...fates];
-    run.store.fault = () => left.shift() ?? 'none';
-    while ((await run.acknowledge(upTo)).kind !== 'done');
-    await run.play(['restart']);
-    expect(run.listed().filter((g) => g.to <= upTo)).toEqual([]);
-  });
+  const isLate = fc.boolean();
+  const property = fc.asyncProperty(
+    stepsMax(8),
+    seq,
+    faults,
+    isLate,
+    async (steps, upTo, fates, late) => {
+      const run = new Run();
+      await run.play([...steps, 'restart']); // all that is listed is stored
+      const former = run.ledger;
+      await run.play(['restart']);
+      if (late) await note(former, 'elsewhere', FAR_SEQ, BOB);
+      const left = [...fates];
+      run.store.fault = () => left.shift() ?? 'none';
+      while ((await run.acknowledge(upTo)).kind !== 'done');
+      await run.play(['restart']);
+      expect(run.listed().filter((g) => g.to <= upTo)).toEqual([]);
+    },
+  );
   await fc.assert(property, { numRuns: 1_000 });
 });
 
