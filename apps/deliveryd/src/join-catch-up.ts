@@ -41,10 +41,12 @@ export async function catchUpJoin(
   if (copied.kind !== 'done') return copied;
   const { copied: made = 0, present = 0, lost } = copied.value;
   if (made + present > 0) await p.keepReceipts();
+  if (lost !== undefined) {
+    const loss = { member, channel, incarnation, ...lost, reason: 'evicted' } as const;
+    const noted = await new Promise<Answer>((told) => p.gaps.note([loss], told));
+    if (noted.kind !== 'stored') return unknown('the loss was not noted');
+  }
+  // Last: a successor reads notices only when it starts.
   const held = await p.holdsFence();
-  if (held.kind !== 'done') return held;
-  if (lost === undefined) return done({});
-  const loss = { member, channel, incarnation, ...lost, reason: 'evicted' } as const;
-  const noted = await new Promise<Answer>((told) => p.gaps.note([loss], told));
-  return noted.kind === 'stored' ? done({ lost }) : unknown('the loss was not noted');
+  return held.kind === 'done' ? done(lost === undefined ? {} : { lost }) : held;
 }
