@@ -117,9 +117,11 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       const answer = await c.stepAside(left);
       if (!answer.ok) return fromFailure(answer);
       const { leaveCursor, alreadyLeft } = answer.data;
+      // What is decided may not be stored, as in a full store; the cursor has passed all that was disposed of.
+      const over = Math.min(decided, p.fanOut.cursor()?.seq ?? 0);
       return yes({
         ...answer.data,
-        leaveCursor: alreadyLeft ? Math.max(leaveCursor, decided) : leaveCursor,
+        leaveCursor: alreadyLeft ? Math.max(leaveCursor, over) : leaveCursor,
       });
     },
     list: async (c) => {

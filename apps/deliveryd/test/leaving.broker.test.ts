@@ -1,6 +1,6 @@
 import { Bucket, Publisher } from '@plane3/link';
 import { bucketSubject, HEADER, lifecycleKey } from '@plane3/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import { must, NAMES, World } from './world.ts';
 
@@ -25,6 +25,21 @@ test('who leaves a live channel gets no mention of before any more, and the next
   await poster.post('talk', 'after', { mentions });
   const got = await (await world.foreign(y)).take(1);
   expect(got.map((f) => f.text)).toEqual(['after']);
+});
+
+test('a leave does not call a mention over that a full store has not taken yet', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  await own.channel('team', 'live');
+  const y = await own.agent('y');
+  const sender = await own.foreign(await own.agent('poster'));
+  await own.daemon();
+  await own.limitInbox(0);
+  const seq = await sender.post('team', 'waits', { mentions: ['y'] });
+  await expect
+    .poll(async () => JSON.stringify(await own.ask('status', {})))
+    .toContain('store-full');
+  expect((await own.callAs(y, 'leave', { channel: 'team' })).leaveCursor).toBeLessThan(seq);
 });
 
 test('a leave takes the mentions of its channel along, which stood for the membership’s own copies', async () => {
