@@ -68,6 +68,7 @@ const fanOut = new FanOut(
     dead: new MemoryDeadPosts(),
     directory: {
       classOf: () => 'durable',
+      wasLive: () => false,
       membersOf: (channel, seq) => registry.membersOf(channel, seq),
       resolveMention: () => 'none',
       mayRead: () => false,

@@ -151,6 +151,7 @@ async function daemonRun(broker, keys, posts) {
       dead: new NatsDeadPosts({ ...vault, names }),
       directory: {
         classOf: () => 'durable',
+        wasLive: () => false,
         membersOf: () => rows,
         resolveMention: () => 'none',
         mayRead: () => true,

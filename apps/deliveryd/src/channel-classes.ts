@@ -1,4 +1,4 @@
-import type { PostClass } from '@plane3/fan-out';
+import type { PostClass, PostRange } from '@plane3/fan-out';
 import { Bucket, type Link, type Publisher, readBucket } from '@plane3/link';
 import {
   CHANNEL_DEFAULTS_KEY,
@@ -17,6 +17,7 @@ import {
   decodeClassRow,
   encodeClassRow,
   followed,
+  isLiveThroughout,
   lastSeen,
   type Place,
 } from './class-history.ts';
@@ -109,6 +110,11 @@ export class ChannelClasses {
 
   classOf(channel: string, at: Place): PostClass {
     return classAt(this.#rows.get(channel)?.row, this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row, at);
+  }
+
+  wasLive(channel: string, range: PostRange): boolean {
+    const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
+    return isLiveThroughout(this.#rows.get(channel)?.row, defaults, range);
   }
 
   #keys(): Set<string> {

@@ -1,4 +1,4 @@
-import type { PostClass } from '@plane3/fan-out';
+import type { PostClass, PostRange } from '@plane3/fan-out';
 import {
   type ChannelConfig,
   type DeliveryClass,
@@ -76,8 +76,23 @@ export function classAt(
 ): PostClass {
   const own = valueAt(channel, at);
   const known = effectiveClass(configOf(own), configOf(valueAt(defaults, at)));
-  if (known === 'durable') return known;
   return isInDoubt(channel, at) || (own === null && isInDoubt(defaults, at)) ? 'either' : known;
+}
+
+/** Of every post that can lie in the range: a class holds from one change to the next. */
+export function isLiveThroughout(
+  channel: ClassRow | undefined,
+  defaults: ClassRow | undefined,
+  { from, to, sinceMs }: PostRange,
+): boolean {
+  const changes = [...(channel?.changes ?? []), ...(defaults?.changes ?? [])];
+  const seqs = changes.map((c) => (c.throughSeq ?? 0) + 1).filter((s) => s > from && s <= to);
+  const times = changes.map((c) => c.beforeMs ?? 0).filter((ms) => ms > sinceMs);
+  return [from, ...seqs].every((seq) =>
+    [sinceMs, ...times].every(
+      (storedAtMs) => classAt(channel, defaults, { seq, storedAtMs }) === 'live',
+    ),
+  );
 }
 
 const configOf = (v: ClassValue): ChannelConfig | undefined =>

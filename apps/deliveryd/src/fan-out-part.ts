@@ -79,6 +79,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
       dead: new NatsDeadPosts({ link, api: n.inbox, publisher, names }),
       directory: {
         classOf: (channel, at) => n.classes.classOf(channel, at),
+        wasLive: (channel, range) => n.classes.wasLive(channel, range),
         membersOf: (channel, seq) => n.registry.membersOf(channel, seq),
         resolveMention: (name) => mentionOfShard(shard, n.rights.resolveMention(name)),
         mayRead: (member, channel) => n.rights.mayRead(member, channel),

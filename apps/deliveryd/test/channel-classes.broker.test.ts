@@ -1,9 +1,10 @@
-import { Publisher } from '@plane3/link';
+import { Bucket, Publisher } from '@plane3/link';
 import { CHANNEL_DEFAULTS_KEY, done } from '@plane3/protocol';
 import { setChannel } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ChannelClasses, type ClassParts } from '../src/channel-classes.ts';
 import { ChannelDirectory } from '../src/channels.ts';
+import { decodeClassRow } from '../src/class-history.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
@@ -99,6 +100,52 @@ test('a channel that was live by default keeps its mentions when it is made dura
   await expect.poll(() => own.pending(ned)).toBe(1);
 });
 
+test('so does one that was made live then, and whose record was written once more', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const ned = await own.agent('ned');
+  const poster = await own.foreign(await own.agent('poster'));
+  await own.channel('team', 'live');
+  await poster.post('team', 'a mention', { mentions: ['ned'] });
+  const postedMs = Date.now();
+  await expect.poll(Date.now).toBeGreaterThan(postedMs);
+  must(await setChannel(own.links, 'team', { description: 'edited' }));
+  await own.daemon();
+  await expect.poll(() => own.pending(ned)).toBe(1);
+});
+
+test('posts of a durable spell between live ones are told as lost when all of them are pushed out', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const mia = await own.agent('mia');
+  await (await own.foreign(await own.agent('ned'))).post('team', 'an old post that stays');
+  const poster = await own.foreign(await own.agent('poster'));
+  await own.daemon();
+  await own.joinAs(mia, 'team');
+  const link = await own.links.get('delivery-vault');
+  const state = new Bucket(link, new Publisher(link), NAMES.buckets.state);
+  const noted = async () =>
+    decodeClassRow(must(await state.get('class.team'))?.value ?? new Uint8Array());
+  const make = async (now: 'live' | 'durable') => {
+    await own.channel('team', now);
+    await expect.poll(noted).toMatchObject({ now });
+  };
+  await make('live');
+  await own.limitInbox(0); // fan-out stands at the mention
+  await poster.post('team', 'live', { mentions: ['ned'] });
+  await expect
+    .poll(async () => JSON.stringify(await own.ask('status', {})))
+    .toContain('store-full');
+  await make('durable');
+  const owed = await poster.post('team', 'owed to mia');
+  await make('live');
+  await Promise.all(Array.from({ length: 1_005 }, (_, i) => poster.post('team', `chatter ${i}`)));
+  await own.limitInbox(undefined);
+  const isTold = async () =>
+    (await own.callAs(mia, 'list', {})).gaps.some((g) => g.from <= owed && owed <= g.to);
+  await expect.poll(isTold, { timeout: 30_000 }).toBe(true);
+});
+
 test('a change is not written down by a cursor that still counts in the stream of before', async () => {
   await world.channel('anew', 'durable');
   const { classesOf } = await viewed();
@@ -112,14 +159,14 @@ test('a change is not written down by a cursor that still counts in the stream o
   expect(at(7)).toBe('durable');
 });
 
-test('a post from before the first word on its channel, which no daemon heard, is durable', async () => {
+test('a post from before the first word on its channel, which no daemon heard, gets the copies of both classes', async () => {
   const beforeMs = Date.now() - 60_000;
   await world.channel('fresh', 'live');
   const { channels, classesOf } = await viewed();
   const decided = (): undefined => undefined;
   const classes = classesOf(decided);
   must(await classes.start('a1'));
-  expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('durable');
+  expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('either');
   expect(classes.classOf('fresh', { seq: 8, storedAtMs: Date.now() + 60_000 })).toBe('live');
   classes.stop();
   // And the other way round it keeps its mentions.

@@ -8,6 +8,7 @@ import {
   classAt,
   decodeClassRow,
   encodeClassRow,
+  isLiveThroughout,
   valueAt,
 } from '../src/class-history.ts';
 
@@ -93,4 +94,32 @@ test('no post that was durable is live, however many changes came behind it', ()
       expect(classAt(undefined, row, aPost(1))).not.toBe('live');
     }),
   );
+});
+
+test('a range is live only if every post that can lie in it is', () => {
+  const END = 8;
+  const place = fc.integer({ min: 1, max: END });
+  const until = fc.oneof(
+    fc.record({ throughSeq: place }),
+    fc.record({ beforeMs: place }),
+    fc.record({ throughSeq: place, beforeMs: place }),
+  );
+  const mostlyLive = fc.oneof(fc.constant<ClassValue>('live'), value);
+  const change = fc.tuple(mostlyLive, until).map(([was, where]) => ({ was, ...where }));
+  const row = fc.record({
+    incarnation: fc.constant('a1'),
+    now: mostlyLive,
+    changes: fc.array(change, { maxLength: 3 }),
+  });
+  const upTo = (from: number, to: number) =>
+    Array.from({ length: to - from + 1 }, (_, i) => from + i);
+  const property = fc.property(row, row, place, place, place, (own, defaults, a, b, sinceMs) => {
+    const [from, to] = [Math.min(a, b), Math.max(a, b)];
+    const classes = upTo(from, to).flatMap((seq) =>
+      upTo(sinceMs, END).map((storedAtMs) => classAt(own, defaults, { seq, storedAtMs })),
+    );
+    const isLive = classes.every((c) => c === 'live');
+    expect(isLiveThroughout(own, defaults, { from, to, sinceMs })).toBe(isLive);
+  });
+  fc.assert(property, { numRuns: 2_000 });
 });

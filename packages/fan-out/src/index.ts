@@ -66,6 +66,7 @@ export type {
   LossNotes,
   OwedMember,
   PostClass,
+  PostRange,
   PostRun,
   PostSink,
   PostSource,

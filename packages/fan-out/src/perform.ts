@@ -238,7 +238,7 @@ export class Performer {
     term: Term,
   ): Promise<void> {
     const { from, to, incarnation } = hole;
-    const { source, losses } = this.ports;
+    const { source, losses, directory } = this.ports;
     const suspects = await source.suspects(from, to);
     this.unascribed = suspects.kind === 'unknown' ? this.unascribed + 1 : 0;
     // With millions of subjects the broker never says it in time, and nobody would get anything.
@@ -247,25 +247,13 @@ export class Performer {
       return;
     }
     const known = suspects.kind === 'done' && suspects.value.complete;
-    const channels = known
-      ? suspects.value.channels.filter((c) => this.wasDurable(c, hole))
-      : [undefined];
+    // Nobody is owed the posts of a channel that was live. In doubt it was durable.
+    const wasOwed = (c: string): boolean => !directory.isCurrent() || !directory.wasLive(c, hole);
+    const channels = known ? suspects.value.channels.filter(wasOwed) : [undefined];
     const range = { incarnation, member: undefined, from, to, reason: 'evicted' } as const;
     losses.note(
       channels.map((channel) => ({ ...range, channel })),
       (answer) => answerTo(term)({ kind: 'hole-noted', answer }),
-    );
-  }
-
-  /** Nobody is owed the posts of a channel that was live. In doubt it was durable. */
-  private wasDurable(channel: string, hole: Extract<Decision, { kind: 'note-hole' }>): boolean {
-    const { directory } = this.ports;
-    const first = { seq: hole.from, storedAtMs: hole.sinceMs };
-    const last = { seq: hole.to, storedAtMs: Number.POSITIVE_INFINITY };
-    return (
-      !directory.isCurrent() ||
-      directory.classOf(channel, first) !== 'live' ||
-      directory.classOf(channel, last) !== 'live'
     );
   }
 

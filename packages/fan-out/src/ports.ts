@@ -222,6 +222,13 @@ export interface OwedMember {
 /** `either`: nobody can tell any more. Members get their copies, and so do others whom it mentions. */
 export type PostClass = DeliveryClass | 'either';
 
+/** Posts with sequences in [from, to], stored at `sinceMs` (the broker's wall clock) or later. */
+export interface PostRange {
+  readonly from: number;
+  readonly to: number;
+  readonly sinceMs: number;
+}
+
 /**
  * Who belongs where and who may read what; composed from registry and rights. All of it in
  * memory, so that a decision waits for nothing. Answers hold only while `isCurrent()`.
@@ -232,6 +239,8 @@ export interface Directory {
    * or `either`, whatever was configured since.
    */
   classOf(channel: string, at: { readonly seq: number; readonly storedAtMs: number }): PostClass;
+  /** Whether the channel was live at every post of the range: only then is nobody told that they are lost. */
+  wasLive(channel: string, range: PostRange): boolean;
   /** Members whose interval contains `seq`: joined before it, not left, in state joining or active. */
   membersOf(channel: string, seq: number): Iterable<OwedMember>;
   /** A lowercased name among the rights rows of those not retired; never presence. */

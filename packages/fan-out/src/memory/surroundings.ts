@@ -75,6 +75,10 @@ export class MemoryDirectory implements Directory {
     return this.classes.get(channel) ?? 'durable';
   }
 
+  wasLive(channel: string): boolean {
+    return this.classOf(channel) === 'live';
+  }
+
   membersOf(channel: string, seq: number): OwedMember[] {
     return this.rows.filter(
       (r) =>
