@@ -76,6 +76,7 @@ export function classAt(
 ): PostClass {
   const own = valueAt(channel, at);
   const known = effectiveClass(configOf(own), configOf(valueAt(defaults, at)));
+  if (known === 'durable') return known; // or a mention would reach who has left it (ADR 42)
   return isInDoubt(channel, at) || (own === null && isInDoubt(defaults, at)) ? 'either' : known;
 }
 

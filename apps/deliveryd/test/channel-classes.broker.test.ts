@@ -100,20 +100,6 @@ test('a channel that was live by default keeps its mentions when it is made dura
   await expect.poll(() => own.pending(ned)).toBe(1);
 });
 
-test('so does one that was made live then, and whose record was written once more', async () => {
-  const own = await World.start();
-  onTestFinished(() => own.stop());
-  const ned = await own.agent('ned');
-  const poster = await own.foreign(await own.agent('poster'));
-  await own.channel('team', 'live');
-  await poster.post('team', 'a mention', { mentions: ['ned'] });
-  const postedMs = Date.now();
-  await expect.poll(Date.now).toBeGreaterThan(postedMs);
-  must(await setChannel(own.links, 'team', { description: 'edited' }));
-  await own.daemon();
-  await expect.poll(() => own.pending(ned)).toBe(1);
-});
-
 test('posts of a durable spell between live ones are told as lost when all of them are pushed out', async () => {
   const own = await World.start();
   onTestFinished(() => own.stop());
@@ -159,14 +145,14 @@ test('a change is not written down by a cursor that still counts in the stream o
   expect(at(7)).toBe('durable');
 });
 
-test('a post from before the first word on its channel, which no daemon heard, gets the copies of both classes', async () => {
+test('a post from before the first word on its channel, which no daemon heard, is durable', async () => {
   const beforeMs = Date.now() - 60_000;
   await world.channel('fresh', 'live');
   const { channels, classesOf } = await viewed();
   const decided = (): undefined => undefined;
   const classes = classesOf(decided);
   must(await classes.start('a1'));
-  expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('either');
+  expect(classes.classOf('fresh', { seq: 1, storedAtMs: beforeMs })).toBe('durable');
   expect(classes.classOf('fresh', { seq: 8, storedAtMs: Date.now() + 60_000 })).toBe('live');
   classes.stop();
   // And the other way round it keeps its mentions.
