@@ -91,10 +91,8 @@ test('a member store that is purged under an idle daemon is filled again without
   const mia = await world.agent('mia');
   await world.joinAs(mia, 'team');
   await poster.post('team', 'one');
+  await expect.poll(storedCursor).toMatchObject({ seq: 1 }); // nothing more is written that would meet the loss
   const vault = new JetStreamApi(await world.links.get('delivery-vault'));
-  const cursor = () => vault.lastOf(NAMES.streams.inbox, inboxCursorSubject(NAMES.prefix, 0));
-  const passed = async () => JSON.parse(Buffer.from(must(await cursor())?.body ?? '{}').toString());
-  await expect.poll(passed).toMatchObject({ seq: 1 }); // nothing more is written that would meet the loss
   must(await vault.purge(NAMES.streams.inbox, { subject: `${NAMES.prefix}.dinbox.>` }));
   const got = await (await world.foreign(mia)).take(1, 25_000);
   expect(got.map((f) => f.text)).toEqual(['one']);
@@ -159,14 +157,14 @@ test('memberships that lost their end are gone on with: who is missing joins aga
 async function loseEnd(role: 'acl' | 'members', change: () => Promise<number>): Promise<void> {
   const cutPower = world.synced(bucketStream(NAMES.buckets[role]));
   const revision = await change();
-  const vault = new JetStreamApi(await world.links.get('delivery-vault'));
-  const subject = inboxCursorSubject(NAMES.prefix, 0);
-  const noted = async (): Promise<number> => {
-    const cursor = must(await vault.lastOf(NAMES.streams.inbox, subject));
-    return JSON.parse(Buffer.from(cursor?.body ?? '{}').toString()).revisions[role];
-  };
-  await expect.poll(noted).toBe(revision);
+  await expect.poll(async () => (await storedCursor()).revisions[role]).toBe(revision);
   await cutPower();
+}
+
+async function storedCursor() {
+  const vault = new JetStreamApi(await world.links.get('delivery-vault'));
+  const cursor = must(await vault.lastOf(NAMES.streams.inbox, inboxCursorSubject(NAMES.prefix, 0)));
+  return JSON.parse(Buffer.from(cursor?.body ?? '{}').toString());
 }
 
 // Seed 100031217: copies from a connection that had broken landed behind a leave, under the fence of then.

@@ -121,8 +121,8 @@ export class GapLedger implements LossNotes {
       if (row !== kept.row) {
         this.#lastNumber = highestOf(row);
         kept.row = row;
-        keys.add(key);
-      } else if (kept.row !== kept.stored) keys.add(key);
+      }
+      if (!this.#isStored(key)) keys.add(key);
     }
     let open = keys.size;
     let bad: Answer | undefined;

@@ -15,6 +15,8 @@ const CHANNELS = ['team', 'ops'];
 const JOINED = CHANNELS.map((channel) => ({ channel, incarnation: 'a1', joinCursor: 0 }));
 const APART_MS = MERGE_WITHIN_MS + 1;
 const RESTART_MS = 1_000;
+/** More than the faults of a step can use up. */
+const ACKNOWLEDGE_TRIES_MAX = 10;
 const FAR_SEQ = 1_000;
 
 const seq = fc.integer({ min: 1, max: 20 });
@@ -131,7 +133,8 @@ test('an acknowledgement that is answered holds, whatever became of the tries be
       if (late) await note(former, 'elsewhere', FAR_SEQ, BOB);
       const left = [...fates];
       run.store.fault = () => left.shift() ?? 'none';
-      while ((await run.acknowledge(upTo)).kind !== 'done');
+      for (let tries = 1; (await run.acknowledge(upTo)).kind !== 'done'; tries++)
+        expect(tries).toBeLessThan(ACKNOWLEDGE_TRIES_MAX);
       await run.play(['restart']);
       expect(run.listed().filter((g) => g.to <= upTo)).toEqual([]);
     },
