@@ -236,20 +236,24 @@ describe('records that are not what they say', () => {
 });
 
 it('a broker that serves has time to write its store down, one that only reads it has less', async () => {
-  const bin = script(temp.dir, 'trap "sleep 3; exit" TERM; while :; do sleep 0.1; done');
-  const nowMs = performance.now.bind(performance);
-  const hurried = vi.spyOn(performance, 'now').mockImplementation(() => 3 * nowMs());
-  for (const [ready, how] of [
-    [true, 'stopped'],
-    [false, 'killed'],
-  ] as const) {
-    const child = spawn(bin, { stdio: 'ignore' });
-    const self = await identify(child.pid);
-    const record = { ...self, ready } as BrokerRecord;
+  const bin = script(temp.dir, 'trap "" TERM; echo deaf; read never');
+  /** Until it is killed, by a clock that goes on with each look at it and then stands. */
+  const graceMs = async (ready: boolean): Promise<number> => {
+    const child = spawn(bin);
+    await once(child.stdout, 'data'); // before that a SIGTERM would end it
+    const record = { ...(await identify(child.pid)), ready } as BrokerRecord;
     await writePidRecord(at('broker.pid'), record);
-    expect(await stopBroker(at('broker.pid'))).toBe(how);
-  }
-  hurried.mockRestore();
+    let nowMs = 0;
+    using kill = vi.spyOn(process, 'kill');
+    using _clock = vi.spyOn(performance, 'now').mockImplementation(() => {
+      if (!kill.mock.calls.some(([, signal]) => signal === 'SIGKILL')) nowMs += 500;
+      return nowMs;
+    });
+    expect(await stopBroker(at('broker.pid'))).toBe('killed');
+    return nowMs;
+  };
+  expect(await graceMs(true)).toBeGreaterThan(30_000);
+  expect(await graceMs(false)).toBeLessThan(10_000);
 });
 
 it('stop is idempotent and leaves no record', async () => {
