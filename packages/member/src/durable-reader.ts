@@ -12,6 +12,11 @@ export const PULL_WAIT_MAX_MS = 30_000;
 export const PULL_BYTES_MAX = 2 << 20;
 /** Subject and headers count as well; one message always fits. */
 const HEAD_BYTES_MAX = 64 << 10;
+/**
+ * The broker answers a pull that does not wait from a count, which lags behind what it has stored and
+ * acknowledged (ADR 50). One that waits has it look into the store; so long is the time it gets for that.
+ */
+const LAST_LOOK_MS = 10;
 
 export interface DurableReaderPorts {
   readonly link: Link;
@@ -50,11 +55,14 @@ export class DurableReader {
   }
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
-  async now(room: number): Promise<Asked> {
+  now(room: number): Promise<Asked> {
     const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
-    this.#last = await this.#pull({ batch: room, waitMs: 0, bytesMax }).answer;
-    if (this.#last.kind === 'done' && this.#last.value === 0) this.#behind = 0;
-    return { answered: this.#last.kind === 'done', reason: this.reason };
+    return this.#ask({ batch: room, waitMs: 0, bytesMax });
+  }
+
+  /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */
+  lastLook(): Promise<Asked> {
+    return this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
   }
 
   /** A pull of one message stands from now on, unless the last one failed. Whether it does. */
@@ -73,6 +81,12 @@ export class DurableReader {
 
   cancel(): void {
     this.#standing?.cancel();
+  }
+
+  async #ask(o: PullOptions): Promise<Asked> {
+    this.#last = await this.#pull(o).answer;
+    if (this.#last.kind === 'done' && this.#last.value === 0) this.#behind = 0;
+    return { answered: this.#last.kind === 'done', reason: this.reason };
   }
 
   #pull(o: PullOptions): Pull {

@@ -193,6 +193,8 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
+      const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
+      if (saysNoMail) asked = await this.#lastLook();
       if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
       // It has skipped the question that a read without mail ends with.
@@ -245,6 +247,13 @@ export class Receiver {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     return this.#direct.now(room);
+  }
+
+  async #lastLook(): Promise<Asked> {
+    const direct = this.#direct.lastLook();
+    const pulled = this.#onlyDirect ? ANSWERED : await this.#handOver.lastLook();
+    this.#asked = both(pulled, await direct);
+    return this.#asked;
   }
 
   /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */

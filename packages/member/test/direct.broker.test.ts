@@ -348,7 +348,7 @@ test.each([
       },
     });
     const alice = await open();
-    await handOver(publisher, messageOf({ text: 'by the durable' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'by the durable' }), { seq: 1 });
     expect(texts(await alice.receive({ waitMs: 20_000 }))).toEqual(['by the durable']);
     expect(alice.state().handOver).toMatchObject({ mode: 'dlv', epoch: '7' });
     expect(alice.state().handOver.reason).toContain(code);
@@ -486,7 +486,7 @@ test('one post is one item, by whichever of live, durable and direct copies it c
   await postAs(publisher, m);
   await eventually(() => alice.state().waiting.live === 1 || undefined);
   daemon.hand(m, { seq: 1 });
-  await handOver(publisher, m, { seq: 1 });
+  await handOver(link, m, { seq: 1 });
   await eventually(() => alice.state().counts.merged === 1 || undefined);
   const got = await alice.receive();
   expect(got.items).toMatchObject([{ text: 'once', kind: 'durable' }]);

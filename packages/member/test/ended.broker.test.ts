@@ -45,7 +45,7 @@ describe('a member that is closed', () => {
     const text = 'x'.repeat(1_000);
     await alice.join('talk');
     await postAs(publisher, messageOf({ channel: 'talk', text }));
-    await handOver(publisher, messageOf({ text }), { seq: 1 });
+    await handOver(link, messageOf({ text }), { seq: 1 });
     await alice.receive({ maxBytes: 256 }); // a first slice takes nothing
     await expect.poll(() => alice.state().waiting).toMatchObject({ durable: 1, live: 1 });
   }
@@ -107,7 +107,7 @@ describe('a read that is aborted', () => {
   });
 
   test('gives what is there, and is no fault of the hand-over', async () => {
-    await handOver(publisher, messageOf({}), { seq: 1 });
+    await handOver(link, messageOf({}), { seq: 1 });
     const signal = AbortSignal.abort();
     expect((await alice.receive({ signal })).items).toHaveLength(1);
     await alice.receive({ signal });

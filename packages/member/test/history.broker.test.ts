@@ -96,7 +96,7 @@ test('a join may bring history, marked so; it confirms nothing and is not the en
   );
   const message = messageOf({ text: 'owed' });
   const seq = await postAs(publisher, message);
-  await handOver(publisher, message, { seq });
+  await handOver(link, message, { seq });
   const next = await alice.receive({ waitMs: 20_000 });
   expect(next.items).toMatchObject([{ text: 'owed' }]);
   await next.items[0]?.confirm();
@@ -109,7 +109,7 @@ test('a durable copy of a post that waits as history takes its place', async () 
   const message = messageOf({ channel: 'owed', text: 'both' });
   const seq = await postAs(publisher, message);
   await alice.join('owed', { history: 5 });
-  await handOver(publisher, message, { seq });
+  await handOver(link, message, { seq });
   const got = await alice.receive();
   expect(got.items).toMatchObject([{ kind: 'durable', text: 'both', seq }]);
   await got.items[0]?.confirm();

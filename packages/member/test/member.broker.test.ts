@@ -127,7 +127,7 @@ describe('joining', () => {
       value: { leaveCursor: 40, disposed: 2 },
     });
     expect(daemon.leaves).toEqual([{ channel: 'team', generation: 3 }]);
-    await handOver(publisher, messageOf({ text: 'a copy that was under way' }), { seq: 9 });
+    await handOver(link, messageOf({ text: 'a copy that was under way' }), { seq: 9 });
     await postAs(publisher, messageOf({ text: 'after' }));
     expect(await alice.receive()).toMatchObject({ items: [] });
     expect(alice.state().counts.afterLeave).toBe(2);
@@ -261,7 +261,7 @@ describe('receiving', () => {
   test('nothing is confirmed by reading; confirm is answered by the broker', async () => {
     await startDaemon(link);
     alice = await open();
-    for (const i of [1, 2, 3]) await handOver(publisher, messageOf({ text: `n${i}` }), { seq: i });
+    for (const i of [1, 2, 3]) await handOver(link, messageOf({ text: `n${i}` }), { seq: i });
     const got = await alice.receive({ maxEntries: 2 });
     expect(got).toMatchObject({
       mail: 'answered',
@@ -279,7 +279,7 @@ describe('receiving', () => {
   test('a member that ends without confirming gets the same entries again', async () => {
     await startDaemon(link);
     const first = await openAlice(link);
-    await handOver(publisher, messageOf({ text: 'owed' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'owed' }), { seq: 1 });
     const read = await first.receive();
     expect(read.items).toHaveLength(1);
     await first.close();
@@ -294,7 +294,7 @@ describe('receiving', () => {
   test('peeking takes nothing', async () => {
     await startDaemon(link);
     alice = await open();
-    await handOver(publisher, messageOf({ text: 'look' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'look' }), { seq: 1 });
     expect((await alice.receive({ peek: true })).items).toMatchObject([{ text: 'look' }]);
     const taken = await alice.receive({ waitMs: 20_000 });
     expect(taken.items).toMatchObject([{ text: 'look' }]);
@@ -305,7 +305,7 @@ describe('receiving', () => {
   test('a confirm of what was only looked at says that it comes again, and it is then confirmed unseen', async () => {
     await startDaemon(link);
     alice = await open();
-    await handOver(publisher, messageOf({ text: 'look' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'look' }), { seq: 1 });
     const { items } = await alice.receive({ peek: true });
     expect(await items[0]?.confirm()).toMatchObject({ kind: 'unknown' });
     await eventually(async () => {
@@ -390,7 +390,7 @@ describe('receiving', () => {
       return true;
     });
     const begin = performance.now();
-    await handOver(publisher, messageOf({ text: 'woken' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'woken' }), { seq: 1 });
     expect((await waiting).items).toMatchObject([{ text: 'woken' }]);
     expect(performance.now() - begin).toBeLessThan(10_000);
   });
@@ -403,13 +403,13 @@ describe('receiving', () => {
     const seq = await postAs(publisher, message);
     const live = await alice.receive({ waitMs: 20_000 });
     expect(live.items).toMatchObject([{ kind: 'live', text: 'twice' }]);
-    await handOver(publisher, message, { seq });
+    await handOver(link, message, { seq });
     expect((await alice.receive()).items).toEqual([]);
     expect(await outstanding(link)).toEqual({ unacked: 1, waiting: 0 });
     await live.items[0]?.confirm();
     expect(await outstanding(link)).toEqual({ unacked: 0, waiting: 0 });
     // A copy that comes after the confirm is acknowledged unseen.
-    await handOver(publisher, message, { seq });
+    await handOver(link, message, { seq });
     expect((await alice.receive()).items).toEqual([]);
     await expect.poll(async () => (await outstanding(link)).unacked).toBe(0);
   });
@@ -420,7 +420,7 @@ describe('receiving', () => {
     await alice.join('team');
     const message = messageOf({ id: '', text: 'anonymous' });
     const seqs = [await postAs(publisher, message), await postAs(publisher, message)];
-    for (const seq of seqs) await handOver(publisher, message, { seq });
+    for (const seq of seqs) await handOver(link, message, { seq });
     const items: unknown[] = [];
     await eventually(async () => {
       items.push(...(await alice.receive()).items);
@@ -446,10 +446,10 @@ describe('receiving', () => {
     await raw('{"stream":"CHAT_main","seq":7}', []);
     await raw('{"version":1,"channel":"team","msg":{}}', [frame]);
     await raw('['.repeat(10_000), [frame]);
-    await handOver(publisher, messageOf({}), { headers: [['Nats-Subject', 'cotal.main.x']] });
+    await handOver(link, messageOf({}), { headers: [['Nats-Subject', 'cotal.main.x']] });
     const forged = { ...messageOf({}), from: { id: 'UAQG.alice', name: 'x' } };
-    await handOver(publisher, forged);
-    await handOver(publisher, messageOf({ text: 'good' }), { seq: 6 });
+    await handOver(link, forged);
+    await handOver(link, messageOf({ text: 'good' }), { seq: 6 });
     const got = await alice.receive({ waitMs: 20_000 });
     expect(got.items).toMatchObject([{ text: 'good' }]);
     expect(alice.state().counts.framesTerminated).toBe(5);
@@ -488,7 +488,7 @@ describe('receiving', () => {
     });
     const waiting = alice.receive({ waitMs: 20_000 });
     await makeDurable(link, ALICE);
-    for (let i = 1; i <= 7; i++) await handOver(publisher, messageOf({}), { seq: i });
+    for (let i = 1; i <= 7; i++) await handOver(link, messageOf({}), { seq: i });
     const got = [...(await waiting).items];
     got.push(...(await alice.receive()).items);
     expect(got).toHaveLength(7);
@@ -540,7 +540,7 @@ describe('receiving', () => {
     await startDaemon(link);
     alice = await open();
     await alice.join('talk');
-    await handOver(publisher, messageOf({ text: 'owed' }), { seq: 1 });
+    await handOver(link, messageOf({ text: 'owed' }), { seq: 1 });
     await Promise.all(
       Array.from({ length: 1_200 }, () => postAs(publisher, messageOf({ channel: 'talk' }))),
     );

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { DeliveryHandlers, JoinArgs, LeaveArgs } from '@plane3/endpoint';
 import { type EndpointServer, serve } from '@plane3/endpoint/nats';
-import { JetStreamApi, type Link, openLink, type Publisher } from '@plane3/link';
+import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import { type Member, type MemberOptions, openMember } from '@plane3/member';
 import {
   chatSubject,
@@ -14,7 +14,7 @@ import {
   principalId,
   spaceNames,
 } from '@plane3/protocol';
-import type { NatsProc } from '@plane3/testkit';
+import { eventually, type NatsProc } from '@plane3/testkit';
 
 export const NAMES = spaceNames('main');
 export const ALICE: Lifecycle = { owner: 'local', actor: 'alice', uid: 'a1'.repeat(13) };
@@ -169,19 +169,25 @@ export function messageOf(p: PostLike): Record<string, unknown> {
 }
 const bytes = (x: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(x));
 
-/** Hands a copy to alice as the daemon does. */
+/** Hands a copy to alice as the daemon does; once it answers, a pull that does not wait finds it. */
 export async function handOver(
-  publisher: Publisher,
+  link: Link,
   message: Record<string, unknown>,
   o: { readonly seq?: number; readonly headers?: readonly (readonly [string, string])[] } = {},
 ): Promise<void> {
   const body = encodeFrame(message['channel'] as string, bytes(message));
+  const publisher = new Publisher(link);
   const stored = await publisher.publish(handOverSubject(prefix, ALICE), body, [
     [HEADER.frame, '1'],
     ...(o.seq === undefined ? [] : ([[HEADER.seq, String(o.seq)]] as const)),
     ...(o.headers ?? []),
   ]);
+  publisher.close();
   if (stored.kind !== 'done') throw new Error('not stored');
+  await eventually(async () => {
+    const { delivered, num_pending } = await durableOfAlice(link);
+    return delivered.stream_seq + num_pending >= stored.value.seq;
+  });
 }
 
 /** Stores a post as any sender does; gives its sequence. */
@@ -203,7 +209,12 @@ export const openAlice = (link: Link, over: Partial<MemberOptions> = {}): Promis
 
 /** Copies handed over and not acknowledged, and those not handed over yet. */
 export async function outstanding(link: Link): Promise<{ unacked: number; waiting: number }> {
+  const info = await durableOfAlice(link);
+  return { unacked: info.num_ack_pending, waiting: info.num_pending };
+}
+
+async function durableOfAlice(link: Link) {
   const info = await new JetStreamApi(link).consumerInfo(streams.dlv, handOverDurable(ALICE));
   if (info.kind !== 'done') throw new Error('no durable');
-  return { unacked: info.value.num_ack_pending, waiting: info.value.num_pending };
+  return info.value;
 }
