@@ -67,7 +67,9 @@ export class ExpiryProof {
     if (wrote.kind === 'done' && old.kind === 'done' && old.value !== undefined) {
       const mine = await this.#read();
       const nowMs = (mine.kind === 'done' && mine.value?.storedMs) || 0;
-      if (nowMs - old.value.storedMs >= this.#outlivedMs) return this.#judge('broken');
+      // A key of before the clock was set back is not due yet, and keeps all behind it.
+      const sinceMs = Math.max(old.value.storedMs, old.value.firstStoredMs);
+      if (nowMs - sinceMs >= this.#outlivedMs) return this.#judge('broken');
     }
     this.#later(() => this.#round(wrote.kind === 'done'));
     return this.#verdict;

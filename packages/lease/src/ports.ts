@@ -66,6 +66,8 @@ export interface ExpiryProbePort {
 export interface ProbeSeen {
   readonly revision: number;
   readonly storedMs: number;
+  /** Of the bucket's first key by revision. None ends before that one, whatever its own age. */
+  readonly firstStoredMs: number;
 }
 
 /**

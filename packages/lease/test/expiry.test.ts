@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ExpiryProof, type ExpiryVerdict } from '../src/expiry.ts';
 import { Rig } from './rig.ts';
 
 test('the proof that rows end does not delay the start, and is told when it is there', async () => {
@@ -20,6 +21,22 @@ test('a broker whose clock is set back has kept no key for too long', async () =
   expect(d.lease.status().expiry).toBe('pending');
   await rig.time.pass(33_000);
   expect(d.lease.status().expiry).toBe('proved');
+});
+
+test('nor has one that keeps it behind a row of before its clock was set back', async () => {
+  const rig = new Rig({ ttlMs: 30_000 });
+  rig.bucket.force(undefined);
+  rig.brokerBehindMs = 600_000;
+  const verdicts: ExpiryVerdict[] = [];
+  const ports = { probe: rig.bucket.open().probe, timers: rig.time };
+  const proof = new ExpiryProof(ports, { ttlMs: 30_000, callTimeoutMs: 1_000 }, (v) =>
+    verdicts.push(v),
+  );
+  await proof.start();
+  await rig.time.pass(600_000);
+  expect(verdicts).toEqual([]);
+  await rig.time.pass(100_000);
+  expect(verdicts).toEqual(['proved']);
 });
 
 test('S97: a bucket that only says that it expires rows is told as broken', async () => {

@@ -137,4 +137,11 @@ export const rowContract: readonly RowCase[] = [
     assert.equal(value(await b.read()), undefined);
     await ended(h, () => b.probe.read());
   }),
+  given('the probe tells when the first key was stored', async (a) => {
+    value(await a.probe.write());
+    value(await a.write(sampleRow('a'), 0));
+    const seen = value(await a.probe.read());
+    assert.ok(seen !== undefined);
+    assert.equal(seen.firstStoredMs, seen.storedMs);
+  }),
 ];

@@ -66,12 +66,13 @@ export class MemoryLeaseBucket {
     };
   }
 
+  /** As on a broker, keys end in the order of their writes: none before the first. */
   #get(key: 'row' | 'probe'): Stored | undefined {
-    const s = this.#keys.get(key);
-    if (s === undefined || !this.expires) return s;
-    if (this.#clock.monotonicMs() - s.storedMs < this.#settings.ttlMs) return s;
-    this.#keys.delete(key);
-    return undefined;
+    for (const [other, { storedMs }] of this.#keys) {
+      if (!this.expires || this.#clock.monotonicMs() - storedMs < this.#settings.ttlMs) break;
+      this.#keys.delete(other);
+    }
+    return this.#keys.get(key);
   }
 
   #seen(): RowSeen | undefined {
@@ -82,7 +83,9 @@ export class MemoryLeaseBucket {
 
   #probe(): ProbeSeen | undefined {
     const s = this.#get('probe');
-    return s === undefined ? undefined : { revision: s.revision, storedMs: s.storedMs };
+    const [first] = this.#keys.values();
+    if (s === undefined || first === undefined) return undefined;
+    return { revision: s.revision, storedMs: s.storedMs, firstStoredMs: first.storedMs };
   }
 
   #write(row: StoredRow, expected: number): Outcome<number, RowRefusal> {
@@ -100,6 +103,7 @@ export class MemoryLeaseBucket {
 
   #put(key: 'row' | 'probe', row: StoredRow | undefined, marker: boolean): number {
     const revision = ++this.#revision;
+    this.#keys.delete(key);
     this.#keys.set(key, { row, marker, revision, storedMs: this.#clock.monotonicMs() });
     if (key === 'row')
       for (const f of this.#watchers)

@@ -121,8 +121,13 @@ export class NatsLeaseRow implements LeaseRowPort {
   async #readProbe(): Promise<Outcome<ProbeSeen | undefined, RowRefusal>> {
     const entry = await this.#bucket.get(this.#probeKey);
     if (entry.kind !== 'done') return fromApi(entry);
-    const e = entry.value;
-    return done(e === undefined ? undefined : { revision: e.revision, storedMs: msOf(e.time) });
+    if (entry.value === undefined) return done(undefined);
+    const { revision, time } = entry.value;
+    const info = await this.#api.streamInfo(this.#bucket.stream);
+    if (info.kind !== 'done') return fromApi(info);
+    const { messages, first_ts } = info.value.state;
+    if (messages === 0) return done(undefined); // it has ended since
+    return done({ revision, storedMs: msOf(time), firstStoredMs: msOf(first_ts) });
   }
 }
 
