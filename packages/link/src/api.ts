@@ -104,6 +104,21 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /**
+   * A consumer counts and reads what its own broker has, which may lag. Whether the leader has more of
+   * `subject` behind `readSeq`, up to `endSeq`.
+   */
+  async hasUnread(
+    stream: string,
+    subject: string,
+    readSeq: number,
+    endSeq: number,
+  ): Promise<Outcome<boolean, ApiRefusal>> {
+    if (readSeq >= endSeq) return done(false);
+    const next = await this.nextOf(stream, subject, readSeq + 1);
+    return next.kind === 'done' ? done(next.value !== undefined && next.value.seq <= endSeq) : next;
+  }
+
+  /**
    * Up to `batchMax` messages of `subject` from `fromSeq` on, in one request (the stream needs
    * `allow_direct`). `complete`: the broker said that no further one exists. An answer that is
    * cut short or has a hole is `unknown`, never a shorter list. On a cluster any

@@ -1,7 +1,7 @@
 import { JetStreamApi, type Link, type Msg } from '@plane3/link';
 import { done } from '@plane3/protocol';
-import type { NatsProc } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually, type NatsProc } from '@plane3/testkit';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Tap } from '../src/nats/tap.ts';
 import { must, Space, startBroker } from './broker.ts';
 
@@ -19,15 +19,21 @@ class OneVanishes extends JetStreamApi {
     return done({ ...made.value, num_pending: made.value.num_pending + 1 });
   }
 }
-function withOneMore({ nc, inboxPrefix }: Link): Link {
-  const tellOneMore = (m: Msg): Msg => {
+
+/** Each copy says how many wait behind it by `waitingOf`; `pass` says when it arrives. */
+function retold(
+  { nc, inboxPrefix }: Link,
+  waitingOf: (waiting: number) => number,
+  pass = (arrive: () => void): void => arrive(),
+): Link {
+  const retell = (m: Msg): Msg => {
     if (m.reply?.startsWith('$JS.ACK.') !== true) return m;
     const place = m.reply.split('.');
-    place.push(String(Number(place.pop()) + 1));
+    place.push(String(waitingOf(Number(place.pop()))));
     return Object.defineProperty(m, 'reply', { value: place.join('.') });
   };
   const subscribe: typeof nc.subscribe = (subject, o) =>
-    nc.subscribe(subject, { callback: (err, m) => o?.callback?.(err, tellOneMore(m)) });
+    nc.subscribe(subject, { callback: (err, m) => pass(() => o?.callback?.(err, retell(m))) });
   const publishes = nc.publish.bind(nc);
   return { connected: true, inboxPrefix, nc: { subscribe, publish: publishes } } as unknown as Link;
 }
@@ -38,10 +44,47 @@ test.each([0, 2])(
     const s = await Space.make(nats, `vanishing${count}`);
     const subject = `${s.names.prefix}.dlv.local.bob.${'b'.repeat(26)}`;
     for (let n = 0; n < count; n++) must(await s.publisher.publish(subject, new Uint8Array(1), []));
-    const tap = new Tap(withOneMore(s.link), new OneVanishes(s.link), s.names);
+    const tap = new Tap(
+      retold(s.link, (n) => n + 1),
+      new OneVanishes(s.link),
+      s.names,
+    );
     const copies: number[] = [];
     expect(await tap.open((_, at) => copies.push(at.seq))).toEqual(done(undefined));
     expect(copies).toHaveLength(count);
+    tap.close();
+    await s.close();
+  },
+);
+
+test.each([0, 2])(
+  'a consumer on a replica that lags is waited for, if it has %i of 3 copies',
+  async (count) => {
+    const s = await Space.make(nats, `lagging${count}`);
+    const subject = `${s.names.prefix}.dlv.local.bob.${'b'.repeat(26)}`;
+    for (let n = 0; n < 3; n++) must(await s.publisher.publish(subject, new Uint8Array(1), []));
+    const api = new JetStreamApi(s.link);
+    const create = api.consumerCreate.bind(api);
+    vi.spyOn(api, 'consumerCreate').mockImplementation(async (...a) => {
+      const made = must(await create(...a));
+      return done({
+        ...made,
+        num_pending: count,
+        delivered: { ...made.delivered, consumer_seq: 0 },
+      });
+    });
+    const asked = vi.spyOn(api, 'nextOf');
+    const caughtUp = eventually(() => asked.mock.settledResults[0]?.type === 'fulfilled');
+    let came = 0;
+    const link = retold(
+      s.link,
+      (waiting) => Math.max(0, waiting - (3 - count)),
+      (arrive) => (came++ < count ? arrive() : void caughtUp.then(arrive)),
+    );
+    const tap = new Tap(link, api, s.names);
+    const copies: number[] = [];
+    expect(await tap.open((_, at) => copies.push(at.seq))).toEqual(done(undefined));
+    expect(copies).toEqual([1, 2, 3]);
     tap.close();
     await s.close();
   },

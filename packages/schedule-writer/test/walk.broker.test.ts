@@ -43,6 +43,28 @@ it('a broker that was held up for as long as a pull lives has not said that noth
   expect(subjects).toHaveLength(3);
 });
 
+it.each([
+  ['row.none', {}],
+  ['row.0', {}],
+  ['row.0', { sinceMs: 1 }],
+  ['row.0', { upToSeq: 2 }],
+])('a replica that has only %s has not said that nothing is left, %o', async (has, order) => {
+  const create = api.consumerCreate.bind(api);
+  vi.spyOn(api, 'consumerCreate').mockImplementationOnce((stream, config) =>
+    create(stream, { ...config, filter_subject: has }),
+  );
+  const walked = await walk(link, api, { stream: STREAM, filter: 'row.*', ...order }, () => {});
+  expect(walked).toMatchObject({ kind: 'unknown' });
+});
+
+it.each([{ upToSeq: 1 }, { sinceMs: Date.now() + 3_600_000 }])(
+  'what was not asked for is not missed, %o',
+  async (order) => {
+    const walked = await walk(link, api, { stream: STREAM, filter: 'row.*', ...order }, () => {});
+    expect(walked).toMatchObject({ kind: 'done' });
+  },
+);
+
 it('what went meanwhile is not waited for', async () => {
   const publish = link.publish.bind(link);
   vi.spyOn(link, 'publish').mockImplementationOnce((subject, body, o) => {

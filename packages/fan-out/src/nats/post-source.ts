@@ -134,12 +134,10 @@ export class NatsPostSource implements PostSource {
     const page = await this.readFiltered(filter, range);
     if (page.kind !== 'done') return page;
     if (page.value.nextSeq === undefined) {
-      // The consumer counts what its own broker has. The leader says whether that one lags behind.
       const last = page.value.posts.at(-1)?.seq ?? range.fromSeq - 1;
-      const rest = await this.api.nextOf(this.stream, filter, last + 1);
-      if (rest.kind !== 'done') return toRead(rest);
-      if (rest.value !== undefined && rest.value.seq <= range.toSeq)
-        return unknown(`a replica lags: ${rest.value.seq} was not read`);
+      const unread = await this.api.hasUnread(this.stream, filter, last, range.toSeq);
+      if (unread.kind !== 'done') return toRead(unread);
+      if (unread.value) return unknown(`a replica lags: it ends at ${last}`);
     }
     // Asked after the posts were read: what was evicted meanwhile shows, too.
     const evicted = await this.evictedThrough(filter, range);

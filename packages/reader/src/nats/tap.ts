@@ -47,6 +47,7 @@ export class Tap {
     this.close();
     if (!this.#link.connected) return unknown('disconnected');
     const { prefix, streams } = this.#names;
+    const filter = `${prefix}.dlv.*.*.*`;
     const name = `tap_${crypto.randomUUID().replaceAll('-', '')}`;
     const inbox = `${this.#link.inboxPrefix}.${name}`;
     let loading = true;
@@ -55,6 +56,20 @@ export class Tap {
       loaded = ok;
     });
     let next = 1;
+    let readSeq = 0;
+    /** Where the stream ended, by its leader, before the consumer was made. */
+    let endSeq = Number.POSITIVE_INFINITY;
+    let isAsking = false;
+    /** The consumer has no more. If its replica lags the rest comes later, and a heartbeat after it. */
+    const atRest = async (): Promise<void> => {
+      if (readSeq >= endSeq) return loaded(done(undefined));
+      if (isAsking || !loading) return;
+      isAsking = true;
+      const unread = await this.#api.hasUnread(streams.dlv, filter, readSeq, endSeq);
+      isAsking = false;
+      if (unread.kind !== 'done') loaded(inOurWords(unread));
+      else if (!unread.value) loaded(done(undefined));
+    };
     const sub = this.#link.nc.subscribe(inbox, {
       callback: (err, m) => {
         if (err !== null) return;
@@ -64,14 +79,16 @@ export class Tap {
           this.#answerFlow(m);
           const sent = sentAtRest(m);
           if (sent === undefined) return;
-          loaded(sent === next - 1 ? done(undefined) : unknown('a gap in the first pass'));
+          if (sent === next - 1) void atRest();
+          else loaded(unknown('a gap in the first pass'));
           return;
         }
         this.#times.note(at.seq, at.storedNs);
         if (!loading) return;
         if (at.consumerSeq !== next++) loaded(unknown('a gap in the first pass'));
         onCopy(m, at);
-        if (at.waiting === 0) loaded(done(undefined));
+        readSeq = at.seq;
+        if (at.waiting === 0) void atRest();
       },
     });
     const end = (): void => {
@@ -83,11 +100,17 @@ export class Tap {
       }
     };
     this.#end = end;
+    const info = await this.#api.streamInfo(streams.dlv);
+    if (info.kind !== 'done') {
+      end();
+      return inOurWords(info);
+    }
+    endSeq = info.value.state.last_seq;
     const made = await this.#api.consumerCreate(streams.dlv, {
       name,
       deliver_subject: inbox,
       deliver_policy: 'all',
-      filter_subject: `${prefix}.dlv.*.*.*`,
+      filter_subject: filter,
       ack_policy: 'none',
       replay_policy: 'instant',
       headers_only: true,
@@ -103,7 +126,7 @@ export class Tap {
       return inOurWords(made);
     }
     const nothing = made.value.num_pending === 0 && made.value.delivered.consumer_seq === 0;
-    if (nothing) loaded(done(undefined));
+    if (nothing) void atRest();
     const timer = setTimeout(() => loaded(unknown('the first pass took too long')), LOAD_MS_MAX);
     const answer = await load;
     loading = false;

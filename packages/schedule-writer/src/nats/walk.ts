@@ -68,7 +68,7 @@ export async function walk(
   const upToSeq = order.upToSeq ?? Number.POSITIVE_INFINITY;
   try {
     let left = made.value.num_pending;
-    let seq = 0;
+    let seq = Math.min(made.value.delivered.stream_seq, end.seq);
     while (left > 0 && seq < upToSeq) {
       const beganMs = performance.now();
       const pulled = await puller.value.pull(Math.min(left, PAGE), PAGE_WAIT_MS, (m, from) => {
@@ -88,6 +88,9 @@ export async function walk(
       left -= pulled.value;
       await new Promise((ok) => setTimeout(ok, performance.now() - beganMs));
     }
+    const unread = await api.hasUnread(stream, order.filter, seq, Math.min(end.seq, upToSeq));
+    if (unread.kind !== 'done') return translated(unread);
+    if (unread.value) return unknown(`a replica of ${stream} lags: it ends at ${seq}`);
     return done({ created: end.created, seq: Math.max(end.seq, seq) });
   } finally {
     puller.value.close();
