@@ -61,6 +61,11 @@ export class Acknowledger {
     );
   }
 
+  /** As {@link giveBack}, and answered once the next pull finds them. */
+  async putBack(tokens: readonly string[]): Promise<void> {
+    await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
+  }
+
   /** Never to be handed over again. */
   terminate(token: string): void {
     this.#send([token], TERM);

@@ -199,7 +199,7 @@ export class Receiver {
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
       // It has skipped the question that a read without mail ends with.
       if (mailbox.size === 0 && isEnded()) asked = both(asked, ABORTED);
-      return this.#give(o, max, asked, by);
+      return await this.#give(o, max, asked, by);
     } finally {
       end();
       o.signal?.removeEventListener('abort', wake);
@@ -298,7 +298,12 @@ export class Receiver {
     if (copy.kind === 'post') this.#backlog.came();
   }
 
-  #give(o: ReceiveOptions, max: number, asked: Asked, by: 'surfaced' | 'handling'): Received {
+  async #give(
+    o: ReceiveOptions,
+    max: number,
+    asked: Asked,
+    by: 'surfaced' | 'handling',
+  ): Promise<Received> {
     const { mailbox } = this.#p;
     const bytes = Math.max(RECEIVE_BYTES_MIN, o.maxBytes ?? Number.MAX_SAFE_INTEGER);
     const peek = o.peek === true;
@@ -310,8 +315,9 @@ export class Receiver {
     const items = taken.map((w) => this.items.of(w));
     const more = mailbox.size + this.behind;
     if (peek) {
-      this.#acks.giveBack(mailbox.putBack(taken, notices, isHandToken));
+      const tokens = mailbox.putBack(taken, notices, isHandToken);
       for (const { seen } of taken) if (seen.tokens.length === 0) this.#held.drop(seen);
+      await this.#acks.putBack(tokens);
     }
     return {
       items,

@@ -2,7 +2,7 @@ import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
 import { HEADER, handOverDurable, handOverSubject } from '@plane3/protocol';
 import { eventually, type NatsProc, startNats, startRelay } from '@plane3/testkit';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   ALICE,
   BOB,
@@ -300,6 +300,20 @@ describe('receiving', () => {
     expect(taken.items).toMatchObject([{ text: 'look' }]);
     await taken.items[0]?.confirm();
     expect((await alice.receive()).items).toEqual([]);
+  });
+
+  test('a read right after a peek has all of it again, in order', async () => {
+    await startDaemon(link);
+    alice = await open();
+    for (let seq = 1; seq <= 5; seq++) await handOver(link, messageOf({}), { seq });
+    // The broker works on answers and on pulls apart: here the answers are far behind.
+    const publish = link.publish.bind(link);
+    vi.spyOn(link, 'publish').mockImplementation((subject, ...rest) => {
+      if (subject.startsWith('$JS.ACK.')) setTimeout(() => publish(subject, ...rest), 100);
+      else publish(subject, ...rest);
+    });
+    for (const peek of [true, true, false])
+      expect((await alice.receive({ peek })).items.map((i) => i.seq)).toEqual([1, 2, 3, 4, 5]);
   });
 
   test('a confirm of what was only looked at says that it comes again, and it is then confirmed unseen', async () => {
