@@ -58,10 +58,12 @@ export async function daemonProcess({ paths }: Pick<Context, 'paths'>): Promise<
  * holder of the lease. Otherwise throws with that daemon's own reason.
  */
 export async function ensureDaemon(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
-  const untilMs = performance.now() + (o.wait ? mesh.record.leaseTtlMs + LEASE_SLACK_MS : 0);
+  const waitMs = o.wait ? mesh.record.leaseTtlMs + LEASE_SLACK_MS : 0;
+  const untilMs = performance.now() + waitMs;
   for (;;) {
     try {
-      return await startOrFind(mesh, o);
+      // A lease that the broker does not end in time is waited out by the daemon itself.
+      return await startOrFind(mesh, { ...o, serveTimeoutMs: o.serveTimeoutMs + waitMs });
     } catch (e) {
       const retry = e instanceof Plane3Error && e.code === 'lease-not-expired';
       if (!retry || performance.now() > untilMs) throw e;

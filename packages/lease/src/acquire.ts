@@ -109,7 +109,9 @@ function onRival(s0: Acquiring, seen: RowSeen, verdict: HostVerdict, nowMs: numb
     return nowMs >= s.giveBackUntilMs
       ? refuse(s, held('held-and-alive', seen, ageMs, timing.ttlMs))
       : wait(s, Math.min(nowMs + timing.retryMs, s.giveBackUntilMs));
-  if (nowMs - s.startedMs >= timing.observeMs && nowMs >= s.waitUntilMs)
+  // Overdue, or stored in the future: the broker's clock has jumped, and coming back later is no use.
+  const endsSoon = seen.ageMs > 0 && seen.ageMs < timing.ttlMs;
+  if (endsSoon && nowMs - s.startedMs >= timing.observeMs && nowMs >= s.waitUntilMs)
     return refuse(s, held('held-and-not-answering', seen, ageMs, timing.ttlMs));
   return wait(s, nowMs + timing.retryMs);
 }

@@ -30,6 +30,8 @@ export class ExpiryProof {
   readonly #onVerdict: (v: ExpiryVerdict) => void;
   #cancel: () => void = () => {};
   #stopped = false;
+  /** The key was written behind one of before the clock was set back: it may end as late as that one. */
+  #isHeldBack = false;
   #verdict: ExpiryVerdict = 'pending';
 
   constructor(
@@ -64,12 +66,16 @@ export class ExpiryProof {
     const old = await this.#read();
     if (isMine && old.kind === 'done' && old.value === undefined) return this.#judge('proved');
     const wrote = await this.#write();
-    if (wrote.kind === 'done' && old.kind === 'done' && old.value !== undefined) {
-      const mine = await this.#read();
-      const nowMs = (mine.kind === 'done' && mine.value?.storedMs) || 0;
-      // A key of before the clock was set back is not due yet, and keeps all behind it.
-      const sinceMs = Math.max(old.value.storedMs, old.value.firstStoredMs);
-      if (nowMs - sinceMs >= this.#outlivedMs) return this.#judge('broken');
+    const mine = wrote.kind === 'done' ? await this.#read() : undefined;
+    if (mine?.kind === 'done' && mine.value !== undefined) {
+      const nowMs = mine.value.storedMs;
+      const was = old.kind === 'done' && !this.#isHeldBack ? old.value : undefined;
+      if (
+        was !== undefined &&
+        nowMs - Math.max(was.storedMs, was.firstStoredMs) >= this.#outlivedMs
+      )
+        return this.#judge('broken');
+      this.#isHeldBack = mine.value.firstStoredMs > nowMs;
     }
     this.#later(() => this.#round(wrote.kind === 'done'));
     return this.#verdict;

@@ -50,7 +50,7 @@ export interface Identity {
 export interface RowSeen {
   readonly row: StoredRow | undefined;
   readonly revision: number;
-  /** How long ago it was stored, by wall clocks: for reports only, nothing safe depends on it. */
+  /** How long ago it was stored, by wall clocks; 0 if that lies ahead. Nothing safe depends on it. */
   readonly ageMs: number;
 }
 

@@ -2,6 +2,15 @@ import { expect, test } from 'vitest';
 import { ExpiryProof, type ExpiryVerdict } from '../src/expiry.ts';
 import { Rig } from './rig.ts';
 
+function proofOn(rig: Rig) {
+  const verdicts: ExpiryVerdict[] = [];
+  const ports = { probe: rig.bucket.open().probe, timers: rig.time };
+  const proof = new ExpiryProof(ports, { ttlMs: 30_000, callTimeoutMs: 1_000 }, (v) =>
+    verdicts.push(v),
+  );
+  return { proof, verdicts };
+}
+
 test('the proof that rows end does not delay the start, and is told when it is there', async () => {
   const rig = new Rig({ ttlMs: 30_000 });
   const d = rig.daemon('d');
@@ -27,16 +36,27 @@ test('nor has one that keeps it behind a row of before its clock was set back', 
   const rig = new Rig({ ttlMs: 30_000 });
   rig.bucket.force(undefined);
   rig.brokerBehindMs = 600_000;
-  const verdicts: ExpiryVerdict[] = [];
-  const ports = { probe: rig.bucket.open().probe, timers: rig.time };
-  const proof = new ExpiryProof(ports, { ttlMs: 30_000, callTimeoutMs: 1_000 }, (v) =>
-    verdicts.push(v),
-  );
+  const { proof, verdicts } = proofOn(rig);
   await proof.start();
   await rig.time.pass(600_000);
   expect(verdicts).toEqual([]);
   await rig.time.pass(100_000);
   expect(verdicts).toEqual(['proved']);
+});
+
+test('nor when that row has just been written anew: the broker looks again only later', async () => {
+  const rig = new Rig({ ttlMs: 30_000 });
+  rig.bucket.force(undefined);
+  rig.brokerBehindMs = 600_000;
+  const { proof, verdicts } = proofOn(rig);
+  await proof.start();
+  await rig.time.pass(20_000);
+  rig.bucket.force(undefined);
+  rig.bucket.expires = false;
+  await rig.time.pass(20_000);
+  expect(verdicts).toEqual([]);
+  await rig.time.pass(33_000); // and this one never does
+  expect(verdicts).toEqual(['broken']);
 });
 
 test('S97: a bucket that only says that it expires rows is told as broken', async () => {

@@ -27,6 +27,23 @@ describe('taking the lease', () => {
     expect(await d.lease.release()).toEqual({ rowLeft: false });
   });
 
+  test.each([
+    ['before its clock was set back', 0, 600_000],
+    ['long ago', 600_000, 0],
+  ])(
+    'a row that the broker keeps beyond its time is superseded: written %s',
+    async (_, agoMs, behindMs) => {
+      const rig = new Rig({ ttlMs: 30_000 });
+      rig.bucket.expires = false;
+      rig.bucket.force(rig.foreignRow('elsewhere'));
+      await rig.time.pass(agoMs);
+      rig.brokerBehindMs = behindMs;
+      const askedMs = rig.time.monotonicMs();
+      expect(await rig.daemon('d').acquire()).toMatchObject({ kind: 'held', how: 'superseded' });
+      expect(rig.time.monotonicMs() - askedMs).toBeGreaterThanOrEqual(30_000);
+    },
+  );
+
   test('S45: every reason not to have it is told apart', async () => {
     const held = new Rig();
     const first = held.daemon('first');

@@ -25,6 +25,7 @@ export class SimBroker {
   readonly #hooks: SimBrokerHooks;
   readonly #ttlMs: number;
   #revision = 0;
+  #storedMs = 0;
   #streamSeq = 0;
   #row: { row: StoredRow | undefined; revision: number; endsAtMs: number } | undefined;
 
@@ -42,7 +43,8 @@ export class SimBroker {
 
   read(): RowSeen | undefined {
     const s = this.#live();
-    return s?.row === undefined ? undefined : { row: s.row, revision: s.revision, ageMs: 0 };
+    if (s?.row === undefined) return undefined;
+    return { row: s.row, revision: s.revision, ageMs: this.#hooks.nowMs() - this.#storedMs };
   }
 
   write(row: StoredRow, expected: number): Outcome<number, RowRefusal> {
@@ -83,7 +85,8 @@ export class SimBroker {
 
   #put(row: StoredRow | undefined): number {
     const revision = ++this.#revision;
-    const endsAtMs = this.#hooks.nowMs() + this.#ttlMs + this.#hooks.lateMs();
+    this.#storedMs = this.#hooks.nowMs();
+    const endsAtMs = this.#storedMs + this.#ttlMs + this.#hooks.lateMs();
     this.#row = { row, revision, endsAtMs };
     this.#hooks.changed(row, revision);
     return revision;
