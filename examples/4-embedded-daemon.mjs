@@ -65,9 +65,9 @@ const delivery = await startDelivery({
     where: (name) => secrets.where(name === 'vault' ? 'delivery-vault' : name),
   },
 });
+const stopped = new Promise((ok) => process.once('SIGINT', ok).once('SIGTERM', ok));
 console.log(`serving as ${delivery.incarnation}: ${delivery.status().state}`);
 
-const stopped = new Promise((ok) => process.once('SIGINT', ok).once('SIGTERM', ok));
 const why = await Promise.race([delivery.ended, delivery.drained, stopped]);
 const { leaseReleased } = await delivery.close(); // takes back what is unconfirmed
 if (why instanceof Error) console.log(`ended: ${why.code}`);

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { spaceNames } from '@plane3/protocol';
 import { mint, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Mesh } from './cli.ts';
+import { killRecorded, Mesh } from './cli.ts';
 
 interface Creds {
   readonly credentials: { readonly name: string; readonly expires_at: string }[];
@@ -31,8 +31,7 @@ afterAll(() => mesh.end());
 
 /** Both processes die and are started again. */
 async function restart(): Promise<void> {
-  for (const file of [paths().managerPid, paths().deliveryPid])
-    process.kill((JSON.parse(readFileSync(file, 'utf8')) as { pid: number }).pid, 'SIGKILL');
+  for (const file of [paths().managerPid, paths().deliveryPid]) await killRecorded(file);
   await mesh.ok('up');
 }
 
@@ -53,15 +52,14 @@ test('S66 S176 credentials are renewed and adopted before they end, however ofte
 });
 
 test('a manager whose own credential was lost goes on with the new one; a dead one owns nothing', async () => {
-  const pidOf = (file: string) => (JSON.parse(readFileSync(file, 'utf8')) as { pid: number }).pid;
   const renewals = () => logOf(paths().managerLog).split('"event":"manager.adopted"').length;
   rmSync(paths().credential('manager-vault'));
   await mesh.ok('up');
-  process.kill(pidOf(paths().brokerPid), 'SIGKILL'); // everybody dials anew
+  await killRecorded(paths().brokerPid); // everybody dials anew
   await mesh.ok('up');
   const before = renewals();
   await expect.poll(renewals, { timeout: 90_000 }).toBeGreaterThan(before);
-  process.kill(pidOf(paths().managerPid), 'SIGKILL');
+  await killRecorded(paths().managerPid);
   const list = await mesh.run('creds', 'list', '--json');
   expect([list.code, list.json<Creds>().renewal.state]).toEqual([3, 'unknown']);
   await mesh.ok('up');

@@ -59,6 +59,8 @@ describe('a mesh that loses its streams and durables', () => {
   /** Known to nobody but the holder of the space's keys. */
   let head: string;
   const statusNow = async () => (await mesh.run('status', '--json')).json<Status>();
+  /** A post is answered before it is copied, and a read does not wait for that. */
+  const copied = () => expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
   beforeAll(async () => {
     await mesh.ok('up', '--lease-ttl', '20s');
     for (const name of ['alice', 'bob', 'mallory'])
@@ -83,6 +85,7 @@ describe('a mesh that loses its streams and durables', () => {
       for (const verb of ['DELETE', 'PURGE'])
         await aim(mallory.link, mallory.uid, `$JS.API.STREAM.${verb}.${stream}`);
     await aim(mallory.link, mallory.uid, `$JS.API.CONSUMER.DELETE.${dlv}.${durable}`);
+    await copied();
     expect((await mesh.mail('bob')).map((m) => m.text)).toEqual(['zero']);
     expect(await mesh.ok<{ daemon: { state: string } }>('up')).toMatchObject({
       daemon: { state: 'serving' },
@@ -93,6 +96,7 @@ describe('a mesh that loses its streams and durables', () => {
     await mesh.ok('post', 'team', 'one', '--as', 'alice');
     const durable = handOverDurable({ owner: 'local', actor: 'bob', uid: bobUid });
     await aim(mallory.link, mallory.uid, `${head}.CONSUMER.DELETE.${names.streams.dlv}.${durable}`);
+    await copied();
     expect((await mesh.mail('bob')).map((m) => m.text)).toEqual(['one']);
   });
 
@@ -111,6 +115,7 @@ describe('a mesh that loses its streams and durables', () => {
   it('delivers without the timer stream, and timers fire once it is made anew', async () => {
     await aim(mallory.link, mallory.uid, `${head}.STREAM.DELETE.${names.streams.timers}`);
     await mesh.ok('post', 'team', 'timeless', '--as', 'alice');
+    await copied();
     expect((await mesh.mail('bob')).map((m) => m.text)).toEqual(['timeless']);
     const up = await mesh.ok<{ daemon: { state: string; started: boolean } }>('up');
     expect(up.daemon).toMatchObject({ state: 'serving', started: false });
@@ -156,6 +161,7 @@ describe('a mesh that loses its streams and durables', () => {
     );
     expect(log() - before).toBeLessThan(20);
     await mesh.ok('post', 'team', 'five', '--as', 'alice');
+    await copied();
     expect((await mesh.mail('bob')).map((m) => m.text)).toEqual(['five']);
   });
 

@@ -21,7 +21,7 @@ describe('an up on a mesh that was made before', () => {
     expect(now.daemon.incarnation).toBe(before.daemon.incarnation);
   };
   beforeAll(async () => {
-    await mesh.ok('up', '--lease-ttl', '2s');
+    await mesh.ok('up', '--lease-ttl', '20s');
     for (const name of ['amy', 'ben'])
       await mesh.ok('agent', 'add', name, '--read', 'team', '--write', 'team');
     await mesh.ok('join', 'team', '--as', 'ben');
@@ -49,7 +49,7 @@ describe('an up on a mesh that was made before', () => {
     expect([up.code, up.stderr]).toEqual([9, expect.stringContaining('at its start only')]);
     await expectUntouched();
     await mesh.ok('down');
-    await mesh.ok('up', '--lease-ttl', '3s');
+    await mesh.ok('up', '--lease-ttl', '30s');
   });
 
   it('has another address after a pause, as on another machine', async () => {

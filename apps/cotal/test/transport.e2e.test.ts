@@ -20,7 +20,7 @@ import {
 } from '@plane3/space';
 import { makeCertificates, startNats, startRelay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Mesh } from './cli.ts';
+import { killRecorded, Mesh } from './cli.ts';
 import { type Listener, listen } from './listener.ts';
 
 /** A refusal comes within 5 s of the dial; the rest is the start of a program on a busy machine. */
@@ -75,8 +75,8 @@ describe('a mesh that demands TLS', () => {
   afterAll(() => mesh.end());
 
   it('S90: a bare up starts a killed daemon over TLS again', async () => {
-    const { daemon } = await mesh.ok<{ daemon: { pid: number } }>('status');
-    process.kill(daemon.pid, 'SIGKILL');
+    await mesh.ok('status');
+    await killRecorded(spacePaths(mesh.root, 'main').deliveryPid);
     await mesh.ok('up');
     const relay = await startRelay(recordOf(mesh).ports.client);
     const before = recordOf(mesh);

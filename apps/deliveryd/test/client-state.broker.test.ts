@@ -161,8 +161,9 @@ test('S22 a member that nobody reads is not ready, says which leg stands still, 
   expect(member.state().receiving).toMatchObject({ state: 'ready', pending: 0 });
   await post(96);
   await expect.poll(() => world.pending(bob)).toBe(96);
-  await expect.poll(() => member.state().receiving.state).toBe('stuck');
-  expect(member.state().receiving).toMatchObject({ leg: 'host', unconfirmed: 64 });
+  await expect
+    .poll(() => member.state().receiving)
+    .toMatchObject({ state: 'stuck', leg: 'host', unconfirmed: 64 });
   await link.nc.reconnect();
   await eventually(() => link.connected && member.state().handOver.mode === 'direct');
   // Connected again and still not read: the reconnect alone heals nothing, and is not said to.

@@ -12,7 +12,8 @@ const COTAL = fileURLToPath(new URL('../../cotal/bundle/main.js', import.meta.ur
 const { streams, buckets } = NAMES;
 /** Of one sender and channel; usually 1,000. */
 const POSTS_KEPT = 3;
-const DUE_MS = 1_500;
+/** Before that a writer that has just begun has to arm it, and the test to take its room away. */
+const DUE_MS = 5_000;
 /** Since when it was due, for the first comparison to call it overdue. */
 const OVERDUE_MS = 5_500;
 

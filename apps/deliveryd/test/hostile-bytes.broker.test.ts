@@ -124,7 +124,10 @@ async function move(stream: string, consumer: string, seq: number): Promise<void
   const reply = `$JS.API.CONSUMER.RESET.${stream}.${consumer}`;
   evil.publish(`$JS.API.CONSUMER.MSG.NEXT.${streams.dm}.${own}`, Buffer.from('1'), { reply });
   const api = new JetStreamApi(evil);
-  await eventually(async () => must(await api.consumerInfo(streams.dm, own)).num_pending === 0);
+  // Not by what is pending: that is none, too, before the broker has counted the message.
+  await eventually(
+    async () => must(await api.consumerInfo(streams.dm, own)).delivered.consumer_seq > 0,
+  );
 }
 
 test.each([

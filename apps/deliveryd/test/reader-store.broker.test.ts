@@ -89,6 +89,7 @@ describe.each(MODES)('by %s', (mode) => {
     const m1 = await seat(channel, mode);
     const m2 = await seat(channel, mode);
     const expected = await post(channel, 40);
+    for (const { agent } of [m1, m2]) await expect.poll(() => entriesOf(world, agent)).toBe(40);
     const taker = await takerOf(world, m1.agent, mode);
     const [first] = await taker.take(1);
     expect(first?.text).toBe('0');

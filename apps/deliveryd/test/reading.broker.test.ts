@@ -93,9 +93,10 @@ test('S15 a flood of mentions does not displace a direct message, and is bounded
   expect(got.items).toHaveLength(200);
   expect(got.items[0]).toMatchObject({ kind: 'direct', text: 'the one that matters' });
   expect(got.more).toBeGreaterThanOrEqual(101);
-  const { parts } = await world.ask('status', {});
-  expect(parts['fan_out']?.counters).toMatchObject({ 'mentions.over-budget': 240 });
-  expect(await world.pending(bob)).toBe(60);
+  // The live copies do not show that fan-out is through.
+  const counters = async () => (await world.ask('status', {})).parts['fan_out']?.counters;
+  await expect.poll(counters).toMatchObject({ 'mentions.over-budget': 240 });
+  await pendingIs(bob, 60);
 });
 
 test('S25 a bounded read gives the direct message first, and confirms exactly what the host saw of it', async () => {

@@ -44,8 +44,10 @@ test('a bucket that is deleted and recreated is another one, told from one that 
   await eventually(() => w.view.reason === 'missing');
   expect(w.view).toMatchObject({ created, incarnation: 1, revision: 10 });
 
+  w.relay.hold(); // or it may load the new bucket while that is empty
   await createBucket(w.admin, 'b');
   await put(w.b, 'k0', 'new'); // fewer rows, and a sequence that the old bucket had too
+  w.relay.release();
   await eventually(() => w.view.state === 'current');
   expect(w.contents()).toEqual({ k0: 'new' });
   expect(w.view).toMatchObject({ revision: 1, incarnation: 2 });
@@ -64,10 +66,12 @@ test('a bucket recreated at once with the very same keys and revisions tells eve
   await w.view.start();
   const told: unknown[] = [];
   w.view.onChange((key, value) => told.push([key, value]));
+  w.relay.hold(); // at once: no check sees a step in between
   await deleteBucket(w);
   await createBucket(w.admin, 'b');
   await put(w.b, 'a', 'new');
   await put(w.b, 'b', 'new');
+  w.relay.release();
   await eventually(() => w.view.incarnation === 2 && w.view.state === 'current');
   expect(w.contents()).toEqual({ a: 'new', b: 'new' });
   expect(told).toEqual([

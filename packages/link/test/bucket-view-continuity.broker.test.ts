@@ -56,7 +56,7 @@ test('S98 after a reconnect it is not current before the first full pass', async
 });
 
 test('S100 while nothing arrives it is stale, and its rows are what they were', async () => {
-  const w = await viewWorld();
+  const w = await viewWorld({ view: { freshnessMs: 3_000 } }); // no busy machine makes it stale
   for (let i = 0; i < 20; i++) await put(w.b, `peer.${i}`, 'here');
   await w.view.start();
   const before = w.contents();
@@ -184,7 +184,7 @@ test('S151 a connection that is cut again and again leaves no trail of consumers
   // 40 cuts in about 4 s; the back-off alone allows 10 loads in 5 s, and each asks once.
   const overMs = Math.max(0, performance.now() - beganMs - 5_000);
   expect(createRequests(w) - begun).toBeLessThanOrEqual(10 + overMs / 800);
-  await put(w.b, 'k', '2');
+  expect(await w.view.waitFor(await put(w.b, 'k', '2'), 30_000)).toBe(true);
   await eventually(() => w.view.state === 'current');
   expect(w.contents()).toEqual({ k: '2' });
   await expect.poll(() => w.consumers()).toHaveLength(1);

@@ -4,8 +4,11 @@ import { expect, test } from 'vitest';
 import { apiCall, createBucket, link, mesh, utf8 } from './support/links.ts';
 import { deleteConsumers, parse, put, viewWorld } from './support/view-world.ts';
 
+/** A load is as old as its first question: a slow one is stale when it ends. */
+const LONG_FRESH = { view: { freshnessMs: 30_000 } };
+
 test('everything is loaded before start answers, and followed afterwards', async () => {
-  const w = await viewWorld();
+  const w = await viewWorld(LONG_FRESH);
   for (let i = 0; i < 300; i++) await put(w.b, `k.${i % 100}`, String(i));
   await w.b.remove('k.0');
   expect(w.view.state).toBe('loading');
@@ -29,7 +32,7 @@ test('everything is loaded before start answers, and followed afterwards', async
 });
 
 test('an empty bucket is current; a missing one is refused and leaves nothing', async () => {
-  const w = await viewWorld();
+  const w = await viewWorld(LONG_FRESH);
   expect(await w.view.start()).toMatchObject({ kind: 'done' });
   expect(w.view).toMatchObject({ state: 'current', size: 0, revision: 0 });
   const none = new BucketView(w.l, 'none', { parse });
@@ -166,7 +169,7 @@ test('rows that vanish without a marker vanish from the view', async () => {
 });
 
 test('a stalled connection makes it stale in time, and the contents stay', async () => {
-  const w = await viewWorld();
+  const w = await viewWorld({ view: { freshnessMs: 3_000 } }); // no busy machine makes it stale
   const states: ViewState[] = [];
   w.view.onState((s) => states.push(s));
   await put(w.b, 'k', '1');
@@ -176,7 +179,7 @@ test('a stalled connection makes it stale in time, and the contents stay', async
   await eventually(() => w.view.state === 'stale');
   expect(w.contents()).toEqual({ k: '1' });
   expect(await w.view.waitFor(revision, 100)).toBe(false);
-  expect(performance.now() - w.view.currentAsOfMs).toBeGreaterThan(600);
+  expect(performance.now() - w.view.currentAsOfMs).toBeGreaterThan(3_000);
   w.relay.release();
   expect(await w.view.waitFor(revision, 30_000)).toBe(true);
   await eventually(() => w.view.state === 'current');

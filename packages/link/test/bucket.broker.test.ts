@@ -98,8 +98,7 @@ test('a row that the broker made is no value: absent, and free to be created', a
   const { b, l } = await withBucket();
   // The trick: a publish whose acknowledgement is stored as the row.
   await apiCall(l, 'STREAM.CREATE.T', { name: 'T', subjects: ['t'], allow_direct: true });
-  l.publish('t', utf8('evil'));
-  await l.flush();
+  await l.nc.request('t', utf8('evil'), { timeout: 30_000 }); // stored, not merely heard
   l.publish('$JS.API.DIRECT.GET.T', utf8('{"seq":1}'), { reply: '$KV.b.k' });
   await eventually(async () => {
     const last = await b.lastRevision('k');

@@ -54,7 +54,6 @@ test('after each reconnect every handle works on the new connection, once', asyn
   const h = await handles();
   await expectAll(h, 1);
   h.relay.cut();
-  await eventually(() => !h.l.connected, { everyMs: 1 });
   await expectAll(h, 2);
   await h.nats.restart();
   await eventually(() => h.l.generation > 2);

@@ -1,6 +1,6 @@
 import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { HEADER, handOverDurable, handOverSubject } from '@plane3/protocol';
+import { directDurable, HEADER, handOverDurable, handOverSubject } from '@plane3/protocol';
 import { eventually, type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
@@ -530,6 +530,9 @@ describe('receiving', () => {
     for (let n = 0; n < 5; n++) await publisher.publish(toAlice, new Uint8Array(1), []);
     const bob = await open({ lifecycle: BOB });
     await bob.direct(ALICE, 'behind them');
+    await expect
+      .poll(() => new JetStreamApi(link).consumerInfo(NAMES.streams.dm, directDurable(ALICE)))
+      .toMatchObject({ value: { num_pending: 6 } }); // the broker counts them after it has answered
     expect(await alice.receive({ maxEntries: 2 })).toMatchObject({ items: [], mail: 'unknown' });
     const got = await alice.receive({ waitMs: 20_000 });
     expect(got.items).toMatchObject([{ text: 'behind them' }]);

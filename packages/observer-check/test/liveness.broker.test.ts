@@ -67,8 +67,8 @@ test('S159 of 1,100 connections one goes with each page: X is never called gone 
     .toMatchObject({ kind: 'live', connections: [{ userKey: x.userKey }] });
   expect((await ask(restless)).kind).not.toBe('gone');
   await x.close();
-  expect(await ask(restless)).toMatchObject({ kind: 'unknown' });
   await expect.poll(() => ask(listing)).toEqual({ kind: 'gone' });
+  expect(await ask(restless)).toMatchObject({ kind: 'unknown' });
 });
 
 test('a kick ends a connection and keeps nobody out', async () => {

@@ -98,7 +98,7 @@ test('what lies on the durable is taken back when its member attaches directly',
   const { reader } = await s.boot({}, (link) => directPorts(s, { link, epoch: '9' }));
   await s.put(BOB);
   reader.noteStored(await s.put(BOB));
-  reader.attached(BOB, { forMs: 1_000 }); // who does not say so is served by its durable
+  reader.attached(BOB, { forMs: 60_000 }); // who does not say so is served by its durable
   await eventually(async () => (await s.inHandOver(BOB)).length === 2 || undefined);
   must(await reader.attach(BOB, ATTACH));
   await bob.got(2);

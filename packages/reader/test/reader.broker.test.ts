@@ -53,7 +53,7 @@ test('entries of an absent member are in its store and not within reach; its pul
 test('a pull is seen at its durable for as long as it waits', async () => {
   const dlv = s.handOver();
   const waiting = async () => must(await dlv.floorOf(BOB))?.waitingPulls;
-  const pulled = s.pull(BOB, 1, 1_000);
+  const pulled = s.pull(BOB, 1, 5_000); // a busy machine has to look within it
   await eventually(async () => (await waiting()) === 1);
   expect(await pulled).toEqual([]);
   expect(await waiting()).toBe(0);

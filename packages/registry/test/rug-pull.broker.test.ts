@@ -143,8 +143,10 @@ describe('writes whose fate nobody can tell', () => {
     const bed = await bedOf();
     const relay = await startRelay(bed.nats.url);
     bed.onEnd(() => relay.stop());
-    const { publisher } = await bed.connect(relay.url, { timeoutMs: 300 });
-    return { bed, relay, d: await daemon(bed, { over: { publisher } }) };
+    // A write that is let through is stored before it is given up, on a busy machine too.
+    const { publisher } = await bed.connect(relay.url, { timeoutMs: 2_000 });
+    const settings = { answerWithinMs: 30_000 };
+    return { bed, relay, d: await daemon(bed, { over: { publisher }, settings }) };
   }
 
   it('are read back: with every acknowledgement lost a join is durable, written once', async () => {

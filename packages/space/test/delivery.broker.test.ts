@@ -212,16 +212,19 @@ test('timers: a request is taken from the own durable and fires where it was arm
   const request = await pullOne(space, next);
   expect(request.subject).toBe(timer('schedule'));
   const arming = new Publisher(space);
-  done(
-    await arming.publish(timer('armed'), body, [
-      ['Nats-Schedule', `@at ${new Date(Date.now() + 300).toISOString()}`],
-      ['Nats-Schedule-Target', timer('fire')],
-      ['Nats-Expected-Last-Subject-Sequence', '0'],
-    ]),
-  );
-  arming.close();
+  const arm = async (inMs: number, over: number) =>
+    done(
+      await arming.publish(timer('armed'), body, [
+        ['Nats-Schedule', `@at ${new Date(Date.now() + inMs).toISOString()}`],
+        ['Nats-Schedule-Target', timer('fire')],
+        ['Nats-Expected-Last-Subject-Sequence', String(over)],
+      ]),
+    );
+  const { seq } = await arm(3_600_000, 0); // one that has fired cannot be read any more
   request.respond('+ACK');
   expect(done(await api.lastOf(streams.timers, timer('armed')))).toBeDefined();
+  await arm(300, seq);
+  arming.close();
   const fire = await pullOne(author, `$JS.API.CONSUMER.MSG.NEXT.${streams.timers}.${fires}`);
   expect(fire.subject).toBe(timer('fire'));
   expect(fire.headers?.get('Nats-Scheduler')).toBe(timer('armed'));
