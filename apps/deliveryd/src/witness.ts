@@ -211,15 +211,16 @@ export async function areRightsMissed(
   link: Link,
   names: SpaceNames,
   revision: number,
-): Promise<boolean> {
+): Promise<Outcome<boolean, string>> {
   const parse = (bytes: Uint8Array) => parseRecord(seenSchema, bytes);
   for (const keyFilter of [KEY, `*.${KEY}`]) {
     const rows = await readBucket(link, names.buckets.state, { parse, keyFilter });
-    if (rows.kind !== 'done') return false; // lost with the rest
+    if (rows.kind === 'refused' && rows.reason === 'not-found') break; // lost with the rest
+    if (rows.kind !== 'done') return rows;
     for (const [, { value }] of rows.value)
-      if (value.lost !== undefined || value.revision > revision) return true;
+      if (value.lost !== undefined || value.revision > revision) return done(true);
   }
-  return false;
+  return done(false);
 }
 
 const isNoted = (seen: Seen, noted: Seen | undefined): boolean =>

@@ -120,7 +120,8 @@ async function bringBack(
   const coming = [...keep, ...replace.map((s) => told(s, 'would-restore'))];
   // Now: the note that a daemon would refuse by may be replaced.
   const rights = coming.find((s) => s.name === bucketStream(ctx.names.buckets.acl));
-  if (await areRightsMissed(await links.get('operator-vault'), ctx.names, rights?.last_seq ?? 0))
+  const vault = await links.get('operator-vault');
+  if (proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
@@ -179,8 +180,8 @@ async function requireFree(links: AdminLinks): Promise<void> {
   const rows = await readBucket(link, lease, {
     parse: (bytes) => parseRecord(leaseRowSchema, bytes),
   });
-  if (rows.kind !== 'done') return; // the bucket is lost with the rest
-  for (const [key, { value }] of rows.value) {
+  if (rows.kind === 'refused' && rows.reason === 'not-found') return; // lost with the rest
+  for (const [key, { value }] of proved(rows)) {
     const standing = key.startsWith('lease.') ? await stillRunning(value.host) : 'gone';
     if (standing === 'gone' || standing === 'other-process') continue;
     throw new Plane3Error('lease-held', {

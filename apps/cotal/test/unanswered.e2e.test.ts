@@ -1,0 +1,38 @@
+// What could not be read, as during an election, is not taken for absent.
+import path from 'node:path';
+import { BucketView } from '@plane3/link';
+import { unknown } from '@plane3/protocol';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { restore } from '../src/backup/restore.ts';
+import { openContext } from '../src/context.ts';
+import { Output } from '../src/output.ts';
+import { Mesh } from './cli.ts';
+
+const mesh = new Mesh();
+const folder = path.join(mesh.root, 'copy');
+beforeAll(async () => {
+  await mesh.ok('up');
+  await mesh.ok('backup', folder);
+  await mesh.ok('agent', 'add', 'bob', '--read', 'team');
+  await mesh.ok('down', '--keep-broker');
+});
+afterEach(() => vi.restoreAllMocks());
+afterAll(() => mesh.end());
+
+test.each([
+  ['whether a daemon serves elsewhere', 1],
+  ['whether rights are lost', 2],
+])('a restore does not go on while nobody says %s', async (_, unansweredRead) => {
+  const { start } = BucketView.prototype;
+  let reads = 0;
+  vi.spyOn(BucketView.prototype, 'start').mockImplementation(async function (
+    this: BucketView<unknown>,
+  ) {
+    return ++reads === unansweredRead ? unknown('incomplete') : start.call(this);
+  });
+  const ctx = openContext({ root: mesh.root }, new Output({ json: true, quiet: true }));
+  await expect(restore(ctx, folder, { older: true, dryRun: false })).rejects.toMatchObject({
+    code: 'broker-unreachable',
+    message: expect.stringContaining('incomplete'),
+  });
+});
