@@ -195,7 +195,7 @@ export class StoreWatch {
       info.kind === 'done' &&
       end > 0 &&
       (info.value.state.last_seq < end || info.value.state.first_seq > end);
-    // Without a leader a replica that lags may have answered.
+    // A leader that was cut off, and does not know yet, may have answered.
     if (isShorter && returns === this.#returns && !this.#isEndOpen) void this.#lookAtEnd();
     if (info.kind !== 'unknown')
       this.isMissing = info.kind === 'refused' && info.reason === 'not-found';

@@ -56,17 +56,16 @@ export class JetStreamApi implements ReplySink<Settle> {
     return this.#ask(operation, payload, outcomeOf<T>);
   }
 
-  /** With `subjectsFilter` the state counts every stored subject that matches, all pages. */
+  /** The leader's answer. With `subjectsFilter` the state counts every stored subject that matches, all pages. */
   async streamInfo(
     stream: string,
     o: { readonly subjectsFilter?: string } = {},
   ): Promise<Outcome<StreamInfo, ApiRefusal>> {
-    const operation = `STREAM.INFO.${stream}`;
-    if (o.subjectsFilter === undefined) return this.call(operation);
+    if (o.subjectsFilter === undefined) return this.#streamInfo(stream);
     const subjects: Record<string, number> = {};
     let offset = 0;
     for (let page = 0; page < SUBJECT_PAGES_MAX; page++) {
-      const answer = await this.call<StreamInfo>(operation, {
+      const answer = await this.#streamInfo(stream, {
         subjects_filter: o.subjectsFilter,
         offset,
       });
@@ -80,6 +79,14 @@ export class JetStreamApi implements ReplySink<Settle> {
       }
     }
     return unknown('too many subjects');
+  }
+
+  async #streamInfo(stream: string, payload?: object): Promise<Outcome<StreamInfo, ApiRefusal>> {
+    const info = await this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload);
+    // While there is no leader a follower answers from its own store, even one that is cut off.
+    const isLeaderless =
+      info.kind === 'done' && info.value.config.num_replicas > 1 && !info.value.cluster?.leader;
+    return isLeaderless ? unknown(`${stream} has no leader`) : info;
   }
 
   /** `undefined` = proved absent. */

@@ -1,5 +1,6 @@
-import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream';
+import { AckPolicy, DeliverPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
+import { done } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, test, vi } from 'vitest';
 import { broker, createStream, link, mesh, relayTo, text, utf8 } from './support/links.ts';
@@ -319,3 +320,20 @@ test('an end that was asked for before a consumer was seen does not bring it bac
   const answers = await Promise.all([early, late].map((info) => api.consumerBringBack(info)));
   expect(answers.map(found)).toEqual([false, false]);
 });
+
+test.each([{}, { subjectsFilter: 's.>' }])(
+  'what a follower says of a stream that has no leader is no answer, %o',
+  async (o) => {
+    const { api } = await withMessages(['s.a']);
+    const info = found<StreamInfo>(await api.streamInfo('S', o));
+    const config = { ...info.config, num_replicas: 3 };
+    const answers = (cluster: object | undefined) =>
+      vi.spyOn(api, 'call').mockResolvedValueOnce(done({ ...info, config, cluster }));
+    for (const cluster of [undefined, { name: 'c' }]) {
+      answers(cluster);
+      expect(await api.streamInfo('S', o)).toMatchObject({ kind: 'unknown' });
+    }
+    answers({ name: 'c', leader: 'n1' });
+    expect(await api.streamInfo('S', o)).toMatchObject({ kind: 'done' });
+  },
+);

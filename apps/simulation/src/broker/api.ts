@@ -148,7 +148,7 @@ function streamInfo(js: JetStream, { stream, consumers }: Kept, q: Query): strin
   return (
     `{"config":${stream.configText},"type":"io.nats.jetstream.api.v1.stream_info_response",` +
     `${page},"created":"${rfc3339(stream.created)}","state":{${state}},` +
-    `"ts":"${isoTime(js.clock.wallMs())}"}`
+    `"cluster":{"leader":"simulated"},"ts":"${isoTime(js.clock.wallMs())}"}`
   );
 }
 
