@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readPidFile, removePidRecord } from '@plane3/broker';
+import { identify, readPidFile, removePidRecord, stopProcess } from '@plane3/broker';
 import { asWanted } from '@plane3/deliveryd';
 import type { StatusData } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
@@ -133,8 +133,21 @@ async function awaitServing(
   } finally {
     await holder?.close();
   }
+  if (child !== undefined) await requireRecorded(mesh, pid, timeoutMs);
   throw new Plane3Error('not-serving', {
     detail: `alive, not serving: process ${pid} did not answer as holder of the lease within ${timeoutMs} ms`,
     help: `it may still read its store, and goes on by itself; what it does: cotal doctor (log ${mesh.paths.deliveryLog})`,
+  });
+}
+
+/** A daemon has a record once it has the lease. Left without one it would serve after a `down`. */
+async function requireRecorded(mesh: MeshContext, pid: number, waitedMs: number): Promise<void> {
+  const own = await daemonProcess(mesh);
+  if (own.kind === 'running' && own.pid === pid) return;
+  const started = await identify(pid);
+  if (started !== undefined) await stopProcess(started);
+  throw new Plane3Error('not-serving', {
+    detail: `process ${pid} did not have the lease within ${waitedMs} ms, and was stopped`,
+    help: `give it longer: cotal up --wait (log ${mesh.paths.deliveryLog})`,
   });
 }
