@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Bucket } from '@plane3/link';
-import { type ErrorCode, isPlane3Error, leaseKey, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
 import { ANSWER_SLACK_MS } from './handler-results.ts';
@@ -18,6 +17,7 @@ import {
   stoppable,
 } from './shard-daemon.ts';
 import { reportOfAll } from './shard-report.ts';
+import { Vacancies } from './vacancies.ts';
 
 /** From one look at the connections, and at the leases of shards that this process waits for, to the next. */
 const LOOK_MS = 500;
@@ -49,7 +49,7 @@ export class ShardSet {
   readonly #p: ShardSetParts;
   readonly #serve: readonly number[];
   readonly #standby: readonly number[];
-  readonly #row: Bucket;
+  readonly #vacancies: Vacancies;
   readonly #daemons = new Map<number, ShardDaemon>();
   /** Shards that are being started. */
   readonly #starting = new Map<number, Promise<void>>();
@@ -81,7 +81,7 @@ export class ShardSet {
       });
     this.#identity = new Identity(async (incarnation) => p.onHeld?.(incarnation));
     this.#brokerWatch = new BrokerWatch({ everyMs: LOOK_MS, goneMs: settings.brokerGoneMs });
-    this.#row = new Bucket(connections.lease, undefined, names.buckets.lease);
+    this.#vacancies = new Vacancies(connections.lease, names.buckets.lease);
     this.ended = new Promise((ok) => {
       this.#end = ok;
     });
@@ -252,9 +252,9 @@ export class ShardSet {
   async #lookAtShards(): Promise<void> {
     for (const index of new Set([...this.#serve, ...this.#standby])) {
       if (this.#daemons.has(index) || this.#starting.has(index)) continue;
-      const row = await this.#row.get(leaseKey(index));
+      const isVacant = await this.#vacancies.isVacant(index);
       if (this.#closing !== undefined || this.#isDraining) return;
-      if (row.kind !== 'done' || row.value !== undefined) {
+      if (!isVacant) {
         this.#freeSinceMs.delete(index);
         continue;
       }
