@@ -55,6 +55,8 @@ const CHECK_AGAIN_MS = 600;
 const HURRY_EVERY_MS = 50;
 /** A load that lasted this long starts the back-off over. */
 const STEADY_AFTER_MS = 5_000;
+/** With one of three brokers dead a try in three fails, and one start in 729 then. */
+const FIRST_LOADS_MAX = 6;
 /** While disconnected it is looked this often, should the news of a connection get lost. */
 const CONNECTION_LOOK_EVERY_MS = 5_000;
 
@@ -136,7 +138,7 @@ export class BucketView<T> {
       this.#link.onLost(() => this.#lose('disconnected')),
       this.#link.onRestored(() => this.#lose('reconnected')),
     ];
-    this.#starting = this.#load();
+    this.#starting = this.#loadFirst();
     const loaded = await this.#starting;
     if ('answer' in loaded) {
       this.#unlistenAll();
@@ -298,6 +300,14 @@ export class BucketView<T> {
       await this.#sleep(leftMs);
     }
     if (this.#lost !== 'rows-vanished') this.#backOff.begin(performance.now());
+  }
+
+  async #loadFirst(): Promise<Loaded | LoadFailure> {
+    for (let tries = 1; ; tries++) {
+      const loaded = await this.#load();
+      if (tries === FIRST_LOADS_MAX || this.#stopped || !this.#feed.leaveUnanswered())
+        return loaded;
+    }
   }
 
   /** The full contents, beside the old ones until they are complete. */

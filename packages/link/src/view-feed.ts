@@ -55,6 +55,7 @@ export interface Progress {
 export class ViewFeed {
   #name = newName();
   #deletionsUnanswered = 0;
+  #isCreationUnanswered = false;
   readonly #link: Link;
   readonly #api: JetStreamApi;
   readonly #stream: string;
@@ -126,10 +127,22 @@ export class ViewFeed {
       num_replicas: replicas,
       inactive_threshold: nanos(ABANDONED_AFTER_MS),
     });
+    this.#isCreationUnanswered = created.kind === 'unknown' && created.cause === 'timeout';
     // Some may have been delivered before the answer; together they are the first part.
     return created.kind === 'done'
       ? done(created.value.num_pending + created.value.delivered.consumer_seq)
       : created;
+  }
+
+  /**
+   * For a minute or so a cluster still gives new consumers to a broker that was killed. If the last one
+   * may have met that fate it is left behind; answers whether, and so whether another try is worth it.
+   */
+  leaveUnanswered(): boolean {
+    if (!this.#isCreationUnanswered || !this.#link.isClustered) return false;
+    this.#isCreationUnanswered = false;
+    this.#name = newName();
+    return true;
   }
 
   /** How far the consumer is; `not-found`: it is gone. */

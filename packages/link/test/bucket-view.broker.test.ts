@@ -1,6 +1,7 @@
-import { BucketView, type ViewState } from '@plane3/link';
+import { BucketView, JetStreamApi, type ViewState } from '@plane3/link';
+import { unknown } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { apiCall, createBucket, link, mesh, utf8 } from './support/links.ts';
 import { deleteConsumers, parse, put, viewWorld } from './support/view-world.ts';
 
@@ -249,3 +250,28 @@ test('a quiet view is proved by one question at a time, its consumer asked after
   expect(asked('CONSUMER') - before).toBeLessThanOrEqual(lastedMs / 3_000);
   expect(asked('STREAM')).toBeGreaterThan(2);
 });
+
+test.each([
+  { isClustered: true, lost: 3, loads: 4, kind: 'done' },
+  { isClustered: true, lost: 99, loads: 6, kind: 'unknown' },
+  { isClustered: false, lost: 3, loads: 1, kind: 'unknown' },
+])(
+  'a consumer that a cluster gave to a dead broker is made anew under another name: %o',
+  async (c) => {
+    const w = await viewWorld(LONG_FRESH);
+    await put(w.b, 'k', '1');
+    vi.spyOn(w.l, 'isClustered', 'get').mockReturnValue(c.isClustered);
+    const { consumerCreate } = JetStreamApi.prototype;
+    const dead = new Set<string | undefined>();
+    using _ = vi.spyOn(JetStreamApi.prototype, 'consumerCreate').mockImplementation(async function (
+      this: JetStreamApi,
+      stream,
+      config,
+    ) {
+      if (dead.size < c.lost) dead.add(config.name);
+      return dead.has(config.name) ? unknown('timeout') : consumerCreate.call(this, stream, config);
+    });
+    expect(await w.view.start()).toMatchObject({ kind: c.kind });
+    expect([w.view.loads, w.view.size]).toEqual([c.loads, c.kind === 'done' ? 1 : 0]);
+  },
+);
