@@ -7,6 +7,7 @@ import { restore } from '../src/backup/restore.ts';
 import { openContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
 import { Mesh } from './cli.ts';
+import { leaveForeignLease } from './foreign-lease.ts';
 
 const mesh = new Mesh();
 const folder = path.join(mesh.root, 'copy');
@@ -19,6 +20,8 @@ beforeAll(async () => {
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => mesh.end());
 
+const context = () => openContext({ root: mesh.root }, new Output({ json: true, quiet: true }));
+
 test.each([
   ['whether a daemon serves elsewhere', 1],
   ['whether rights are lost', 2],
@@ -30,9 +33,13 @@ test.each([
   ) {
     return ++reads === unansweredRead ? unknown('incomplete') : start.call(this);
   });
-  const ctx = openContext({ root: mesh.root }, new Output({ json: true, quiet: true }));
-  await expect(restore(ctx, folder, { older: true, dryRun: false })).rejects.toMatchObject({
+  await expect(restore(context(), folder, { older: true, dryRun: false })).rejects.toMatchObject({
     code: 'broker-unreachable',
     message: expect.stringContaining('incomplete'),
   });
+});
+
+test('nor beside a lease that it cannot read', async () => {
+  await leaveForeignLease(mesh);
+  expect((await mesh.run('restore', folder, '--older')).stderr).toContain('[lease-held]');
 });

@@ -38,6 +38,7 @@ function viewsPart(views: StatusFacts['views'], since: number): StatusPart {
     if (v.proofAgeMs !== undefined) counters[`${name}.proof_age_ms`] = Math.round(v.proofAgeMs);
     if (v.lastEventAt !== undefined) counters[`${name}.last_event_at`] = v.lastEventAt;
     counters[`${name}.rows`] = v.size;
+    if (v.foreign > 0) counters[`${name}.unreadable`] = v.foreign;
     counters[`${name}.rebuilds`] = v.rebuilds;
     facts[name] = v.reason === undefined ? v.state : `${v.state}: ${v.reason}`;
   }

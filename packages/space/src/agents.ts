@@ -22,7 +22,7 @@ export const agentRowSchema = rightsRowSchema.extend({
   /** When the lifecycle was minted: the newest answers to a name. */
   mintedAt: z.number().default(0),
   /** Keys of credentials that may still be valid, the current one last. */
-  keys: z.array(z.strictObject({ key: z.string(), expiresAt: z.number() })).default([]),
+  keys: z.array(z.looseObject({ key: z.string(), expiresAt: z.number() })).default([]),
   /** When the broker removes the row of a retired lifecycle. */
   goesAt: z.number().optional(),
 });

@@ -363,8 +363,9 @@ export class Trust {
   /** What an own broker knows already: the keys, and with them older revocations, may be of a backup. */
   #toldBroker(account: Account): Record<string, number> {
     const file = join(this.#paths.resolverFolder, `${this.accountKey(account)}.jwt`);
+    const told = readFileIfPresent(file) ?? '';
     try {
-      const { revocations = {} } = decode<JwtAccount>(readFileIfPresent(file) ?? '').nats;
+      const { revocations = {} } = decode<JwtAccount>(told).nats;
       const all = Object.entries(revocations);
       return Object.fromEntries(all.filter(([, untilS]) => untilS >= Date.now() / 1000));
     } catch {

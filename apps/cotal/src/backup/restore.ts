@@ -173,19 +173,23 @@ async function requireStill(ctx: Context): Promise<void> {
   });
 }
 
+const DAEMON_LEASE = /^lease\.\d+$/;
+
 /** Nor may one on another host: the leases say whether there is one. */
 async function requireFree(links: AdminLinks): Promise<void> {
   const { lease } = links.names.buckets;
   const link = await links.get('operator-vault');
   const rows = await readBucket(link, lease, {
-    parse: (bytes) => parseRecord(leaseRowSchema, bytes),
+    parse: (bytes) => ({ row: parseRecord(leaseRowSchema, bytes) }),
   });
   if (rows.kind === 'refused' && rows.reason === 'not-found') return; // lost with the rest
   for (const [key, { value }] of proved(rows)) {
-    const standing = key.startsWith('lease.') ? await stillRunning(value.host) : 'gone';
+    if (!DAEMON_LEASE.test(key)) continue;
+    const { row } = value;
+    const standing = row === undefined ? 'unprovable' : await stillRunning(row.host);
     if (standing === 'gone' || standing === 'other-process') continue;
     throw new Plane3Error('lease-held', {
-      detail: `${key} is held since ${new Date(value.since).toISOString()}`,
+      detail: `${key} is held ${row === undefined ? 'by a row that cannot be read' : `since ${new Date(row.since).toISOString()}`}`,
       help: 'stop that daemon where it runs; the lease of a dead one ends by itself, then try again',
     });
   }

@@ -68,7 +68,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
 
 /** Of several daemons that share the shards one that has nothing to do with the first is not to blame. */
 const isOfSeat = (
-  { incarnation }: { readonly incarnation: string },
+  { incarnation }: { readonly incarnation: string | undefined },
   answer: Awaited<ReturnType<typeof daemonAnswer>> | undefined,
 ): boolean =>
   answer === undefined ||
@@ -131,7 +131,7 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
     return {
       version: space.serverVersion,
       streams: reports,
-      ...(isWhole ? { durables: await wrongDurables(mesh, links) } : {}),
+      ...(isWhole ? await wrongDurables(mesh, links) : {}),
       rooms: await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault)),
     };
   } catch (e) {
@@ -141,16 +141,17 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
 }
 
 /** Hand-over durables of living agents, as far as the broker's settings of them cannot be changed. */
-async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<WrongDurable[]> {
+async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   const agents = await new Agents(links).list();
-  if (agents.kind !== 'done') return [];
+  if (agents.kind !== 'done')
+    return { unread: agents.kind === 'unknown' ? agents.cause : agents.detail };
   const living = agents.value.filter((a) => a.row.retiredAt === undefined).slice(0, AGENTS_MAX);
   const api = new JetStreamApi(await links.get('deprovisioner'));
   const wrong: WrongDurable[] = [];
   for (const { lifecycle } of living) {
     const { actor: agent } = lifecycle;
     const found = await api.consumerInfo(mesh.names.streams.dlv, handOverDurable(lifecycle));
-    if (found.kind === 'unknown') return wrong;
+    if (found.kind === 'unknown') return { durables: wrong, unread: found.cause };
     if (found.kind === 'refused') {
       wrong.push({ agent, detail: 'it is missing' });
       continue;
@@ -159,7 +160,7 @@ async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Wron
     const detail = fixedDifferences(wanted, found.value.config);
     if (detail !== undefined) wrong.push({ agent, detail });
   }
-  return wrong;
+  return { durables: wrong };
 }
 
 async function brokerRooms(
