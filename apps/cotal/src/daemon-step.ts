@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identify, readPidFile, removePidRecord, stopProcess } from '@plane3/broker';
+import { identify, readPidFile, removePidRecord, runningOf, writePidRecord } from '@plane3/broker';
 import { asWanted } from '@plane3/deliveryd';
 import type { StatusData } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
@@ -39,18 +39,24 @@ export interface DaemonWishes {
 }
 
 export type DaemonProcess =
-  | { readonly kind: 'running'; readonly pid: number; readonly incarnation: string }
+  /** Without an incarnation it has not had the lease yet. */
+  | { readonly kind: 'running'; readonly pid: number; readonly incarnation: string | undefined }
   | { readonly kind: 'none' }
   | { readonly kind: 'unprovable'; readonly detail: string };
 
 export async function daemonProcess({ paths }: Pick<Context, 'paths'>): Promise<DaemonProcess> {
   const file = await readPidFile<DaemonPid>(paths.deliveryPid);
-  if (file.kind === 'absent') return { kind: 'none' };
+  if (file.kind === 'absent') return startingDaemon(paths);
   if (file.kind === 'unreadable') return { kind: 'unprovable', detail: file.detail };
   if (file.standing === 'unprovable')
     return { kind: 'unprovable', detail: `process ${file.record.pid} cannot be proved from here` };
-  if (file.standing !== 'proved-ours') return { kind: 'none' };
+  if (file.standing !== 'proved-ours') return startingDaemon(paths);
   return { kind: 'running', pid: file.record.pid, incarnation: file.record.incarnation };
+}
+
+async function startingDaemon(paths: Context['paths']): Promise<DaemonProcess> {
+  const pid = (await runningOf(paths.deliveryStartingPid))?.pid;
+  return pid === undefined ? { kind: 'none' } : { kind: 'running', pid, incarnation: undefined };
 }
 
 /**
@@ -93,8 +99,14 @@ async function startOrFind(mesh: MeshContext, o: DaemonWishes): Promise<Serving>
   if (o.acceptRecreated) args.push('--on-recreated', 'restart');
   if (o.shards !== undefined) args.push('--shards', String(o.shards));
   const child = spawnSelf(args, { stderrFile: mesh.paths.deliveryLog });
+  const pid = child.pid ?? -1;
+  // It writes its own record once it has the lease, and may wait for that longer than we do.
+  const starting = await identify(pid);
+  if (starting !== undefined) await writePidRecord(mesh.paths.deliveryStartingPid, starting);
   // Of one that was started here an end is thrown, with its reason.
-  return (await awaitServing(mesh, child.pid ?? -1, child, o)) as Serving;
+  const serving = (await awaitServing(mesh, pid, child, o)) as Serving;
+  if (starting !== undefined) await removePidRecord(mesh.paths.deliveryStartingPid, starting);
+  return serving;
 }
 
 /** `child`: it was started just now. Without, it was found running; `undefined`: it has ended since. */
@@ -112,7 +124,7 @@ async function awaitServing(
       if (child !== undefined && (child.exitCode !== null || child.signalCode !== null))
         throw exitReason('daemon', mesh.paths.deliveryLog, child);
       const own = await daemonProcess(mesh);
-      if (own.kind === 'running' && own.pid === pid) {
+      if (own.kind === 'running' && own.pid === pid && own.incarnation !== undefined) {
         if (own.incarnation === '')
           throw new Plane3Error('lease-held', {
             detail: `process ${pid} stands by, and takes over what nobody serves`,
@@ -133,21 +145,8 @@ async function awaitServing(
   } finally {
     await holder?.close();
   }
-  if (child !== undefined) await requireRecorded(mesh, pid, timeoutMs);
   throw new Plane3Error('not-serving', {
     detail: `alive, not serving: process ${pid} did not answer as holder of the lease within ${timeoutMs} ms`,
-    help: `it may still read its store, and goes on by itself; what it does: cotal doctor (log ${mesh.paths.deliveryLog})`,
-  });
-}
-
-/** A daemon has a record once it has the lease. Left without one it would serve after a `down`. */
-async function requireRecorded(mesh: MeshContext, pid: number, waitedMs: number): Promise<void> {
-  const own = await daemonProcess(mesh);
-  if (own.kind === 'running' && own.pid === pid) return;
-  const started = await identify(pid);
-  if (started !== undefined) await stopProcess(started);
-  throw new Plane3Error('not-serving', {
-    detail: `process ${pid} did not have the lease within ${waitedMs} ms, and was stopped`,
-    help: `give it longer: cotal up --wait (log ${mesh.paths.deliveryLog})`,
+    help: `it may still wait for the lease or read its store, and goes on by itself; what it does: cotal doctor (log ${mesh.paths.deliveryLog})`,
   });
 }

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import {
   findBroker,
   readPidFile,
@@ -74,7 +75,9 @@ export async function stopAll(
   o: { readonly keepBroker: boolean },
 ): Promise<Stopped> {
   out.step('the daemon takes back what is unconfirmed, then the rest stops');
-  const daemon = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
+  const starting = await stopStartingDaemon(paths.deliveryStartingPid);
+  const recorded = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
+  const daemon = recorded === 'was-gone' ? starting : recorded;
   const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';
@@ -92,6 +95,14 @@ async function stopSupervisor(ctx: Context, o: { readonly keepBroker: boolean })
       help: 'stop all of it: cotal down',
     });
   return stopRecorded(file, SUPERVISOR_GRACE_MS);
+}
+
+/** Only a hint of an `up`: one that proves nothing is in nobody's way. */
+async function stopStartingDaemon(file: string): Promise<Part> {
+  const running = await runningOf(file);
+  const stopped = running && (await stopProcess(running, { graceMs: DAEMON_GRACE_MS }));
+  await rm(file, { force: true });
+  return stopped ?? 'was-gone';
 }
 
 async function stopRecorded(file: string, graceMs: number): Promise<Part> {

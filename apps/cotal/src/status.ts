@@ -128,7 +128,7 @@ function daemonPart(
     const end = isAlive
       ? { since: null, reason: `alive, not serving (${seatText(seat)})` }
       : notHere(seat, howItEnded('delivery', mesh));
-    const incarnation = isAlive ? process.incarnation : null;
+    const incarnation = isAlive ? (process.incarnation ?? null) : null;
     return {
       // Who cannot ask does not know; without a broker nobody serves.
       state: seat.kind === 'unreadable' && brokerState !== 'down' ? 'unknown' : 'down',

@@ -1,25 +1,22 @@
-import { readFileSync, renameSync } from 'node:fs';
 import { identify } from '@plane3/broker';
-import { spacePaths } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
+import { leaveForeignLease } from './foreign-lease.ts';
 
-it('an up that gives up leaves no daemon that waits for the lease: down would not find it', async () => {
+it('a daemon that still waits for the lease is found by the next up, and ended by down', async () => {
   const mesh = new Mesh();
   onTestFinished(() => mesh.end());
-  await mesh.ok('up');
-  // The holder is silent, and has no record here.
-  const { deliveryPid } = spacePaths(mesh.root, 'main');
-  const row = JSON.parse(readFileSync(deliveryPid, 'utf8')) as { pid: number };
-  process.kill(row.pid, 'SIGSTOP');
-  renameSync(deliveryPid, `${deliveryPid}.away`);
-  try {
+  await mesh.ok('up', '--lease-ttl', '300s');
+  await mesh.ok('down', '--keep-broker');
+  await leaveForeignLease(mesh);
+  const waiting = async (): Promise<number> => {
     const up = await mesh.run('up', '--timeout', '200ms');
-    const pid = Number(/process (\d+)/.exec(up.stderr)?.[1]);
-    expect([up.code, pid > 0, await identify(pid)]).toEqual([3, true, undefined]);
-    expect(up.stderr).toContain('cotal up --wait');
-  } finally {
-    renameSync(`${deliveryPid}.away`, deliveryPid);
-    process.kill(row.pid, 'SIGCONT');
-  }
+    expect(up.code).toBe(3);
+    return Number(/process (\d+)/.exec(up.stderr)?.[1]);
+  };
+  const pid = await waiting();
+  expect(await identify(pid)).toBeDefined();
+  expect(await waiting()).toBe(pid);
+  expect(await mesh.ok('down', '--keep-broker')).toMatchObject({ daemon: 'stopped' });
+  expect(await identify(pid)).toBeUndefined();
 });

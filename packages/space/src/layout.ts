@@ -40,6 +40,8 @@ export interface SpacePaths {
   readonly credentialsFolder: string;
   readonly agentsFolder: string;
   readonly deliveryPid: string;
+  /** Of a daemon that `up` has started, which writes {@link deliveryPid} only once it has the lease. */
+  readonly deliveryStartingPid: string;
   readonly deliveryLog: string;
   /** Address and token of the daemon's HTTP surface while it has one. */
   readonly deliveryHttp: string;
@@ -81,6 +83,7 @@ export function spacePaths(root: string, space: string): SpacePaths {
     credentialsFolder: credentials,
     agentsFolder: agents,
     deliveryPid: join(cotal, `delivery.${key}.pid`),
+    deliveryStartingPid: join(cotal, `delivery.${key}.starting.pid`),
     deliveryLog: join(cotal, `delivery.${key}.log`),
     deliveryHttp: join(credentials, 'http.json'),
     managerPid: join(cotal, `manager.${key}.pid`),
