@@ -166,7 +166,7 @@ export class BucketView<T> {
   get size(): number {
     return this.#rows.size;
   }
-  /** Rows seen that are none: unreadable, or made by the broker. They count as absent. */
+  /** Rows that are none: unreadable, or made by the broker. They count as absent. */
   get foreign(): number {
     return this.#rows.foreign;
   }

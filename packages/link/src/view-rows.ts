@@ -12,6 +12,8 @@ class Contents<T> {
   readonly rows = new Map<string, ViewRow<T>>();
   /** Deleted, forged or unreadable: known to the stream, without a value for us. */
   readonly blanks = new Map<string, number>();
+  /** The blanks that are not deleted. */
+  readonly foreign = new Set<string>();
   revision = 0;
 
   get known(): number {
@@ -41,7 +43,6 @@ export class ViewRows<T> {
   readonly #listeners = new Set<ChangeListener<T>>();
   #current = new Contents<T>();
   #highest = 0;
-  foreign = 0;
 
   readonly #call: <A>(fn: (x: A) => void, x: A) => void;
 
@@ -62,6 +63,9 @@ export class ViewRows<T> {
   }
   get size(): number {
     return this.#current.rows.size;
+  }
+  get foreign(): number {
+    return this.#current.foreign.size;
   }
   get revision(): number {
     return this.#current.revision;
@@ -118,8 +122,9 @@ export class ViewRows<T> {
   #apply(contents: Contents<T>, row: Row): void {
     const usable = row.value !== undefined && !row.forged;
     const value = usable ? this.#read(row.value as Uint8Array, row.key) : undefined;
+    contents.foreign.delete(row.key);
     if (value === undefined) {
-      if (row.value !== undefined) this.foreign++;
+      if (row.value !== undefined) contents.foreign.add(row.key);
       contents.rows.delete(row.key);
       contents.blanks.set(row.key, row.revision);
     } else {

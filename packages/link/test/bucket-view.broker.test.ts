@@ -93,6 +93,9 @@ test('an unreadable row and one that the broker made are absent, and counted', a
   expect(await w.view.waitFor(4, 30_000)).toBe(true);
   expect(w.contents()).toEqual({});
   expect(w.view.foreign).toBe(2);
+  await put(w.b, 'k', 'bad');
+  expect(await w.view.waitFor(await put(w.b, 'l', 'mended'), 30_000)).toBe(true);
+  expect(w.view.foreign).toBe(1);
   await eventually(() => w.view.state === 'current');
 });
 

@@ -66,15 +66,16 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     };
   });
 
-/** Of several daemons that share the shards one that has nothing to do with the first is not to blame. */
+/** Not to blame: a daemon that has had no lease yet, and one that has nothing to do with the first shard. */
 const isOfSeat = (
   { incarnation }: { readonly incarnation: string | undefined },
   answer: Awaited<ReturnType<typeof daemonAnswer>> | undefined,
 ): boolean =>
-  answer === undefined ||
-  ('incarnation' in answer.seat
-    ? answer.seat.incarnation === incarnation
-    : incarnation !== '' && !answer.shards.some((s) => s.incarnation === incarnation));
+  incarnation !== undefined &&
+  (answer === undefined ||
+    ('incarnation' in answer.seat
+      ? answer.seat.incarnation === incarnation
+      : incarnation !== '' && !answer.shards.some((s) => s.incarnation === incarnation)));
 
 const getsAnswers = ({ unread }: Asked, status: Facts['status']): boolean =>
   unread === undefined && status !== undefined && staleViews(status).length === 0;
