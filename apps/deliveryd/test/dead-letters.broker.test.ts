@@ -21,8 +21,11 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
-const lettersOf = async (agent: IssuedAgent): Promise<readonly DeadLetterFacts[]> =>
-  (await world.ask('dead-letters', { member: `local.${agent.lifecycle.actor}` })).letters;
+/** By post: what is refused at about the same time becomes a letter in any order. */
+async function lettersOf(agent: IssuedAgent): Promise<readonly DeadLetterFacts[]> {
+  const { letters } = await world.ask('dead-letters', { member: `local.${agent.lifecycle.actor}` });
+  return [...letters].sort((a, b) => (a.seq ?? 0) - (b.seq ?? 0));
+}
 
 const idsOf = async (agent: IssuedAgent): Promise<number[]> =>
   (await lettersOf(agent)).map((l) => l.id);

@@ -308,7 +308,7 @@ describe('receiving', () => {
     for (let seq = 1; seq <= 5; seq++) await handOver(link, messageOf({}), { seq });
     // The broker works on answers and on pulls apart: here the answers are far behind.
     const publish = link.publish.bind(link);
-    vi.spyOn(link, 'publish').mockImplementation((subject, ...rest) => {
+    using _ = vi.spyOn(link, 'publish').mockImplementation((subject, ...rest) => {
       if (subject.startsWith('$JS.ACK.')) setTimeout(() => publish(subject, ...rest), 100);
       else publish(subject, ...rest);
     });
