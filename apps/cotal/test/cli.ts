@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readPidFile, stillRunning } from '@plane3/broker';
-import { eventually, runProgram } from '@plane3/testkit';
+import { runningOf, stopProcess } from '@plane3/broker';
+import { runProgram } from '@plane3/testkit';
 
 const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
 const BROKER = process.env['PLANE3_TEST_NATS_BIN'] ?? '';
@@ -22,10 +22,9 @@ export interface Answer {
 
 /** SIGKILL to the process of a record; answers when it is dead, which takes it a while. */
 export async function killRecorded(file: string): Promise<void> {
-  const before = await readPidFile(file);
-  if (before.kind !== 'record') throw new Error(`no record in ${file}`);
-  process.kill(before.record.pid, 'SIGKILL');
-  await eventually(async () => (await stillRunning(before.record)) !== 'proved-ours');
+  const running = await runningOf(file);
+  if (running === undefined) throw new Error(`nothing runs by ${file}`);
+  await stopProcess(running, { signal: 'SIGKILL', graceMs: 30_000 });
 }
 
 /** A root of its own, with the built command line in front of it. */

@@ -253,7 +253,7 @@ it('a broker that serves has time to write its store down, one that only reads i
     return nowMs;
   };
   expect(await graceMs(true)).toBeGreaterThan(30_000);
-  expect(await graceMs(false)).toBeLessThan(10_000);
+  expect(await graceMs(false)).toBeLessThan(9_000);
 });
 
 it('stop is idempotent and leaves no record', async () => {

@@ -55,7 +55,7 @@ const CHECK_AGAIN_MS = 600;
 const HURRY_EVERY_MS = 50;
 /** A load that lasted this long starts the back-off over. */
 const STEADY_AFTER_MS = 5_000;
-/** With one of three brokers dead a try in three fails, and one start in 729 then. */
+/** With one of three brokers dead about every third try fails, and a daemon's start needs several views. */
 const FIRST_LOADS_MAX = 6;
 /** While disconnected it is looked this often, should the news of a connection get lost. */
 const CONNECTION_LOOK_EVERY_MS = 5_000;

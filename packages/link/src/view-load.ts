@@ -33,7 +33,7 @@ export interface LoadFailure {
 }
 
 export interface LoadPorts {
-  readonly api: Pick<JetStreamApi, 'streamInfo' | 'nextOf'>;
+  readonly api: Pick<JetStreamApi, 'streamInfo' | 'hasUnread'>;
   readonly feed: Pick<ViewFeed, 'open' | 'lastEventMs'>;
   readonly stream: string;
   /** Of the rows that are followed. */
@@ -117,9 +117,9 @@ async function untilReached(
     const silentMs = performance.now() - Math.max(beganMs, p.feed.lastEventMs);
     if (silentMs > LOAD_SILENCE_MAX_MS) return failure('incomplete');
     if (at.end || silentMs > LOAD_ASK_AFTER_MS) {
-      const next = await p.api.nextOf(p.stream, p.subjects, filling.revision + 1);
-      if (next.kind === 'refused') return failed(next);
-      missing = next.kind !== 'done' || (next.value?.seq ?? Number.POSITIVE_INFINITY) <= end;
+      const unread = await p.api.hasUnread(p.stream, p.subjects, filling.revision, end);
+      if (unread.kind === 'refused') return failed(unread);
+      missing = unread.kind !== 'done' || unread.value;
     }
     if (missing && filling.revision < end) await p.change(LOAD_LOOK_EVERY_MS);
   }

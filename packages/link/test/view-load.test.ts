@@ -1,5 +1,6 @@
 import { done } from '@plane3/protocol';
 import { expect, test } from 'vitest';
+import { JetStreamApi } from '../src/api.ts';
 import type { StoredMessage } from '../src/stored-message.ts';
 import type { Delivery } from '../src/view-feed.ts';
 import { type LoadPorts, loadAll } from '../src/view-load.ts';
@@ -33,6 +34,7 @@ async function load(o: {
         const config = { num_replicas: 3, subjects: ['b.>'] };
         return done({ created: 'then', config, state });
       },
+      hasUnread: JetStreamApi.prototype.hasUnread,
       nextOf: async (_stream: string, _subject: string, fromSeq: number) => {
         asked++;
         const seq = coming.find((d) => d.row.revision >= fromSeq)?.row.revision;
