@@ -1,4 +1,4 @@
-import { Bucket, BucketView, type Link, type ViewOptions } from '@plane3/link';
+import { Bucket, BucketView, JetStreamApi, type Link, type ViewOptions } from '@plane3/link';
 import type { NatsProc, Relay } from '@plane3/testkit';
 import { later } from './cleanup.ts';
 import { apiCall, broker, createBucket, link, mesh, relayTo, text, utf8 } from './links.ts';
@@ -82,9 +82,13 @@ export async function remove(b: Bucket, key: string): Promise<number> {
   return o.value;
 }
 
+/** A view that loads anew may delete its own between the listing and this. */
 export const deleteConsumers = async (w: ViewWorld): Promise<void> => {
-  for (const name of await w.consumers())
-    await apiCall(w.admin, `CONSUMER.DELETE.KV_b.${name}`, {});
+  const api = new JetStreamApi(w.admin);
+  for (const name of await w.consumers()) {
+    const o = await api.consumerDelete('KV_b', name);
+    if (o.kind !== 'done') throw new Error(JSON.stringify(o));
+  }
 };
 
 /** How often the view has asked for a consumer, by the bytes that went to the broker. */
