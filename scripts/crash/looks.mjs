@@ -1,7 +1,12 @@
 // What the auditor looks at once all is quiet: the posts that are stored, what is left behind, the log.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { JetStreamApi } from '../../packages/link/dist/index.js';
-import { inboxCursorSubject, parseChat, principalId } from '../../packages/protocol/dist/index.js';
+import {
+  handOverBarrierSubject,
+  inboxCursorSubject,
+  parseChat,
+  principalId,
+} from '../../packages/protocol/dist/index.js';
 import { markerOf } from './people.mjs';
 
 const STORE_READS_AT_ONCE = 64;
@@ -84,6 +89,7 @@ export async function leftBehind(world, shards = 1) {
   };
   const inbox = await count(vault.link, streams.inbox, `${prefix}.dinbox.*.*.*`);
   const dlv = await count(space.link, streams.dlv, `${prefix}.dlv.*.*.*`);
+  delete dlv[handOverBarrierSubject(prefix)]; // of a daemon that was killed at it: no copy, and it expires
   const dead = await count(vault.link, streams.dead, '>');
   const unread = {};
   const posts = must(streams.chat, await new JetStreamApi(space.link).streamInfo(streams.chat));

@@ -7,13 +7,17 @@ import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import {
   directDurable,
   HEADER,
+  handOverBlankSubject,
+  handOverDurable,
   handOverFenceSubject,
   handOverSubject,
   type Lifecycle,
+  lifecycleKey,
   requestSubject,
   spaceNames,
 } from '@plane3/protocol';
-import { serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
+import { NatsHandOver } from '@plane3/reader/nats';
+import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
 import {
   AdminLinks,
   Agents,
@@ -24,7 +28,7 @@ import {
 import { eventually, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
-import { ForeignAgent } from './foreign-agent.ts';
+import { ForeignAgent, type Frame } from './foreign-agent.ts';
 import { leaveOf, writeRaw } from './forging.ts';
 import { unansweredWhileAllowed } from './unanswered.ts';
 import { must, writeRoot } from './world.ts';
@@ -35,6 +39,8 @@ const NODES = 3;
 const PATIENT = { timeoutMs: 30_000 };
 /** Longer than an election among brokers, which takes up to nine seconds. */
 const LEASE_TTL_MS = 20_000;
+const LASTING = { ackWaitMs: 60_000, copyTtlMs: 60_000 };
+const ROUNDS = 10;
 const names = spaceNames('main');
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const nodes: NatsProc[] = [];
@@ -59,6 +65,12 @@ async function node(name: string, routes: string): Promise<NatsProc> {
   const started = await startNats({ config, jetstream: false });
   nodes.push(started);
   return started;
+}
+
+function nodeOf(name: string | undefined): NatsProc {
+  const found = nodes[['hub', 'n0', 'n1', 'n2'].indexOf(name ?? '')];
+  if (found === undefined) throw new Error(`no broker is called ${name}`);
+  return found;
 }
 
 beforeAll(async () => {
@@ -225,6 +237,66 @@ test('a blank uses up the id of a copy on a replicated stream too', async () => 
   expect(must(copy)).toBeUndefined();
 });
 
+test('a copy that was taken back is given to no later pull by a follower that lagged', async () => {
+  const { dlv } = names.streams;
+  const link = await links.get('delivery');
+  const api = new JetStreamApi(link, PATIENT);
+  const leader = must(await api.streamInfo(dlv)).cluster?.leader;
+  let served: { at: ForeignAgent; by: string } | undefined;
+  for (let n = 0; served === undefined; n++) {
+    const { link, at } = await present(`erin${n}`);
+    onTestFinished(() => link.close());
+    const by = must(await api.consumerInfo(dlv, handOverDurable(at.lifecycle))).cluster?.leader;
+    if (by !== undefined && by !== leader) served = { at, by };
+  }
+  const follower = nodeOf(served.by);
+  onTestFinished(() => follower.resume());
+  const { creds } = await mint({ trust, names, profile: 'delivery', args: {} });
+  const credentials = () => bytes(creds);
+  const atLeader = await openLink({
+    name: 'daemon',
+    servers: [nodeOf(leader).url],
+    transport: PLAIN,
+    credentials,
+  });
+  onTestFinished(() => atLeader.close());
+  const publisher = new Publisher(atLeader, PATIENT);
+  const handOver = new NatsHandOver({ link: atLeader, publisher, names, ...LASTING });
+  onTestFinished(() => handOver.close());
+  const store = async (subject: string, body: Uint8Array): Promise<number> =>
+    must(await publisher.publish(subject, body, [[HEADER.frame, '1']])).seq;
+  const { lifecycle } = served.at;
+  const frame = bytes(
+    '{"version":1,"channel":"team","msg":{"id":"a","parts":[{"text":"secret"}]}}',
+  );
+  const ballast = () => store(handOverBlankSubject(names.prefix), new Uint8Array(64 * 1024));
+  const released: Frame[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    const copySeq = await store(handOverSubject(names.prefix, lifecycle), frame);
+    await eventually(
+      async () => (await handOver.followed(lifecycleKey(lifecycle))).kind === 'done',
+    );
+    follower.pause();
+    await Promise.all(Array.from({ length: 50 }, ballast)); // what it has to apply first
+    must(await handOver.removeCopy(copySeq));
+    const followed = eventually(
+      async () => (await handOver.followed(lifecycleKey(lifecycle))).kind === 'done',
+    );
+    await atLeader.flush();
+    follower.resume();
+    await followed;
+    released.push(...(await served.at.pull(1, 50)));
+  }
+  expect(released).toEqual([]);
+
+  await handOver.close();
+  const sentinels = async (): Promise<string[]> => {
+    const all = must(await api.call<{ consumers: { name: string }[] }>(`CONSUMER.LIST.${dlv}`));
+    return all.consumers.map((c) => c.name).filter((name) => name.startsWith('sentinel_'));
+  };
+  await expect.poll(sentinels).toEqual([]);
+});
+
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   await writeRoot({ root, trust, server: servers.join(','), leaseTtlMs: LEASE_TTL_MS, port: 1 });
   const settings = resolveSettings({ flags: { space: 'main', root, ackWaitMs: 4_000 }, env: {} });
@@ -244,9 +316,7 @@ test('the broker that leads the member store is killed: nothing that was posted 
     const vault = new JetStreamApi(await links.get('delivery-vault'));
     const info = await vault.streamInfo(names.streams.inbox);
     const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
-    const at = ['hub', 'n0', 'n1', 'n2'].indexOf(leader ?? '');
-    expect(at).toBeGreaterThan(0);
-    await nodes[at]?.kill();
+    await nodeOf(leader).kill();
     for (const text of ['four', 'five', 'six']) await post(text);
     const seen = new Set<string>();
     while (seen.size < 6) {

@@ -143,6 +143,7 @@ export {
   directSubject,
   fireDurable,
   handAckSubject,
+  handOverBarrierSubject,
   handOverBlankSubject,
   handOverDurable,
   handOverFenceSubject,

@@ -40,6 +40,8 @@ export const handOverFenceSubject = (prefix: string, shard: number): string =>
   `${prefix}.dlv._fence.${shard}`;
 /** For empty messages that use up the id of a copy. Beside the fences: whoever may write those may write here. */
 export const handOverBlankSubject = (prefix: string): string => `${prefix}.dlv._fence.blank`;
+/** For what shows how far a replica has followed. Shaped as a member's, so the daemon may write and follow it; no lifecycle has such a name. */
+export const handOverBarrierSubject = (prefix: string): string => `${prefix}.dlv._barrier._._`;
 /** Direct hand-over (wire contract section 5): no stream captures either. */
 export const handSubject = (prefix: string, member: Lifecycle): string =>
   `${prefix}.hand.${lifecycleKey(member)}`;

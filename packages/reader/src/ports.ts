@@ -139,6 +139,11 @@ export interface HandOver {
     member: LifecycleKey,
     fromSeq: number,
   ): Promise<Outcome<number | undefined, StoreRefusal>>;
+  /**
+   * Done once whoever answers the member's pulls knows of every removal that was answered before the
+   * call; at once where no replica can lag.
+   */
+  followed(member: LifecycleKey): Promise<Outcome<void, StoreRefusal>>;
   /** Up to where the durable gives nothing out any more. `undefined`: there is none, or a foreign one. */
   floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>>;
   /**

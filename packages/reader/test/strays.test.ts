@@ -1,4 +1,4 @@
-import { refused } from '@plane3/protocol';
+import { done, refused, unknown } from '@plane3/protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { World } from './world.ts';
 
@@ -64,7 +64,7 @@ test('so is the leave of a member that is away, and of one that is handed over t
 });
 
 test('a leave during which a stray cannot be removed or looked for is not answered with done', async () => {
-  for (const lost of ['removeCopy', 'nextCopy']) {
+  for (const lost of ['removeCopy', 'nextCopy', 'followed']) {
     const forget = await confirmed(1);
     forget();
     w.handOver.fault = (call) => (call === lost ? 'before' : undefined);
@@ -75,6 +75,38 @@ test('a leave during which a stray cannot be removed or looked for is not answer
     expect((await answer(leave())).kind).toBe('done');
     expect(ids()).toEqual([]);
   }
+});
+
+test.each([
+  ['a leave', leave],
+  ['a good-bye', () => w.reader.detach(bob)],
+  [
+    'a narrowed right',
+    () => {
+      w.rights.set(bob, ['other']);
+      return w.reader.rightsChanged(bob);
+    },
+  ],
+])('%s is answered when the replica that serves the member has followed', async (_, ask) => {
+  await w.attach(bob);
+  w.post(bob);
+  await w.time.settle();
+  let lags = true;
+  const copiesWhenAsked = new Set<number>();
+  const followed = async () => {
+    copiesWhenAsked.add(ids().length);
+    return lags ? unknown('it lags') : done(undefined);
+  };
+  Object.assign(w.handOver, { followed });
+  let isAnswered = false;
+  void ask().then(() => {
+    isAnswered = true;
+  });
+  await w.time.advance(3_000);
+  expect([isAnswered, ...copiesWhenAsked]).toEqual([false, 0]);
+  lags = false;
+  await w.time.advance(5_000);
+  expect(isAnswered).toBe(true);
 });
 
 test('where the hand-over stream is missing nothing lies in it: a leave is answered, and so is a narrowed right', async () => {

@@ -133,6 +133,10 @@ export class DirectHandOver implements HandOver {
     return done(undefined);
   }
 
+  async followed(): Promise<Outcome<void, StoreRefusal>> {
+    return done(undefined);
+  }
+
   async floorOf(_member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
     return done(undefined);
   }

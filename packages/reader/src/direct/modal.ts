@@ -95,6 +95,10 @@ export class ModalHandOver implements HandOver {
     return this.#stream.nextCopy(member, fromSeq);
   }
 
+  followed(member: LifecycleKey): Promise<Outcome<void, StoreRefusal>> {
+    return this.#stream.followed(member);
+  }
+
   floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
     return this.#stream.floorOf(member);
   }

@@ -99,6 +99,7 @@ export class MemoryHandOver implements HandOver {
       storedNs: (copySeq) => this.storedNs(copySeq),
       readCopy: (copySeq) => this.readCopy(copySeq),
       removeCopy: (copySeq) => this.removeCopy(copySeq),
+      followed: () => this.followed(),
       nextCopy: (member, fromSeq) => this.nextCopy(member, fromSeq),
       floorOf: (member) => this.floorOf(member),
       keptAckOf: (copy) => this.keptAckOf(copy),
@@ -158,6 +159,10 @@ export class MemoryHandOver implements HandOver {
 
   removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
     return this.#call('removeCopy', () => this.#gone(copySeq));
+  }
+
+  followed(): Promise<Outcome<void, StoreRefusal>> {
+    return this.#call('followed', () => undefined);
   }
 
   nextCopy(

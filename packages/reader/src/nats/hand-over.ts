@@ -1,5 +1,6 @@
 import {
   type ConsumerInfo,
+  type HeaderList,
   headerOf,
   JetStreamApi,
   type Lane,
@@ -39,6 +40,7 @@ import type {
   StoredCopy,
   StoreRefusal,
 } from '../ports.ts';
+import { Barrier } from './barrier.ts';
 import { corrected, differenceOf } from './durable-config.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { PostHeaders } from './post-headers.ts';
@@ -86,13 +88,15 @@ export class NatsHandOver implements HandOver {
   readonly #o: NatsHandOverOptions;
   readonly #api: JetStreamApi;
   readonly #tap: Tap;
+  readonly #barrier: Barrier;
   readonly #stream: string;
   readonly #head: string;
   readonly #lane: Lane<Open>;
   readonly #posts: PostHeaders;
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
   #fence = 0;
-  #ttl: string | undefined;
+  /** The header by which a message expires; none where the stream does not allow it. */
+  #ttl: HeaderList = [];
   /** The publisher and the link outlive a term: what still waits here is not sent after its end. */
   #closed = false;
 
@@ -100,6 +104,11 @@ export class NatsHandOver implements HandOver {
     this.#o = o;
     this.#api = new JetStreamApi(o.link);
     this.#tap = new Tap(o.link, this.#api, o.names);
+    this.#barrier = new Barrier({
+      ...o,
+      api: this.#api,
+      remove: (seq) => void this.removeCopy(seq),
+    });
     this.#stream = o.names.streams.dlv;
     this.#head = `${o.names.prefix}.dlv.`;
     this.#lane = o.publisher.lane<Open>({
@@ -114,7 +123,7 @@ export class NatsHandOver implements HandOver {
       [HEADER.expectSubjectSeq, String(this.#fence)],
       [HEADER.expectSubject, fenceSubject],
       ...(signature === undefined ? [] : [[HEADER.signature, signature] as const]),
-      ...(this.#ttl === undefined ? [] : [[HEADER.ttl, this.#ttl] as const]),
+      ...this.#ttl,
     ]);
   }
 
@@ -125,10 +134,11 @@ export class NatsHandOver implements HandOver {
 
   async open(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
     this.#closed = false;
+    this.#barrier.open();
     const info = await this.#api.streamInfo(this.#stream);
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
-    this.#ttl = info.value.config.allow_msg_ttl === true ? `${seconds}s` : undefined;
+    this.#ttl = info.value.config.allow_msg_ttl === true ? [[HEADER.ttl, `${seconds}s`]] : [];
     this.#posts.clear();
     return this.list();
   }
@@ -145,6 +155,7 @@ export class NatsHandOver implements HandOver {
   async close(): Promise<void> {
     this.#closed = true;
     this.#tap.close();
+    this.#barrier.close();
   }
 
   onReturn(listener: () => void): () => void {
@@ -180,8 +191,7 @@ export class NatsHandOver implements HandOver {
    * names no fence. The broker remembers the id without it.
    */
   async #burn(id: string, { onAnswer }: Open): Promise<void> {
-    const headers: [string, string][] = [[HEADER.msgId, id]];
-    if (this.#ttl !== undefined) headers.push([HEADER.ttl, this.#ttl]);
+    const headers: HeaderList = [[HEADER.msgId, id], ...this.#ttl];
     const { publisher, names } = this.#o;
     const o = await publisher.publish(handOverBlankSubject(names.prefix), NOTHING, headers);
     if (o.kind !== 'done') return onAnswer(notWritten(o));
@@ -234,6 +244,19 @@ export class NatsHandOver implements HandOver {
     if (subject === undefined) return refused('rejected', 'not a lifecycle');
     const o = await this.#api.nextOf(this.#stream, subject, fromSeq);
     return o.kind === 'done' ? done(o.value?.seq) : inOurWords(o);
+  }
+
+  async followed(member: LifecycleKey): Promise<Outcome<void, StoreRefusal>> {
+    if (!this.#o.link.isClustered) return done(undefined);
+    const lifecycle = parseLifecycle(member);
+    if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
+    const o = await this.#api.consumerInfo(this.#stream, handOverDurable(lifecycle));
+    if (o.kind === 'refused' && o.reason === 'not-found') return done(undefined);
+    if (o.kind !== 'done') return inOurWords(o);
+    const { cluster } = o.value;
+    if (cluster === undefined) return done(undefined);
+    if (!cluster.leader) return unknown('the durable has no leader');
+    return this.#barrier.passedAt(cluster.leader, this.#ttl);
   }
 
   async floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {

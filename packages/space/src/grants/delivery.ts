@@ -55,7 +55,7 @@ function posts({ prefix: P, streams, durables }: SpaceNames): GrantLine[] {
 function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
   const { dlv } = streams;
   return [
-    pub(`${P}.dlv.*.*.*`, 'hands copies over'),
+    pub(`${P}.dlv.*.*.*`, 'hands copies over, and stores barriers'),
     pub(
       `${P}.dlv._fence.*`,
       'fence of the hand-over stream, and blanks that use up the id of a copy',
@@ -64,7 +64,12 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     leaderRead(dlv, 'reads the fence and stored copies, and that nothing else lies there'),
     deleteBySequence(dlv, 'takes copies away'),
     purge(dlv, 'part of the profile by the wire contract; this daemon removes copies by sequence'),
-    consumerCreate(dlv, '*', `${P}.dlv.*.*.*`, 'repairs the durable of one member'),
+    consumerCreate(
+      dlv,
+      '*',
+      `${P}.dlv.*.*.*`,
+      'repairs the durable of one member; follows copies and barriers',
+    ),
     consumerInfo(dlv, '*', 'looks at the durables of members'),
     consumerRewind(dlv),
     pub(`$JS.API.CONSUMER.LIST.${dlv}`, 'sees which durables are missing, and who waits'),
