@@ -220,6 +220,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
+  ['unreadable rows', 'rows-unreadable', ofPart('views', { reason: 'unreadable rows' })],
   [
     'a full store',
     'store-full',
@@ -242,7 +243,14 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 ];
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
-const BY_HAND = ['transport-refused', 'little-room', 'no-room', 'store-full', 'posts-lost'];
+const BY_HAND = [
+  'rows-unreadable',
+  'transport-refused',
+  'little-room',
+  'no-room',
+  'store-full',
+  'posts-lost',
+];
 
 test('agents that have filled their account hide no daemon that is down', () => {
   const full = { name: 'the account of the agents', usedBytes: 99, maxBytes: 100 };

@@ -43,13 +43,23 @@ function viewsPart(views: StatusFacts['views'], since: number): StatusPart {
     facts[name] = v.reason === undefined ? v.state : `${v.state}: ${v.reason}`;
   }
   const stale = Object.entries(views).filter(([, v]) => v.state !== 'current');
+  const reason =
+    stale.length > 0 ? `not current: ${stale.map(([n]) => n).join(', ')}` : unreadableIn(views);
   return {
     state: stale.length === 0 ? 'serving' : 'degraded',
     since,
-    ...(stale.length === 0 ? {} : { reason: `not current: ${stale.map(([n]) => n).join(', ')}` }),
+    ...(reason === undefined ? {} : { reason }),
     counters,
     facts,
   };
+}
+
+/** Presence is left out: every agent may write there what it likes, and nothing is owed by it. */
+function unreadableIn(views: StatusFacts['views']): string | undefined {
+  const counts = Object.entries(views)
+    .filter(([name, v]) => name !== 'presence' && v.foreign > 0)
+    .map(([name, v]) => `${v.foreign} of ${name}`);
+  return counts.length === 0 ? undefined : `unreadable rows count as absent: ${counts.join(', ')}`;
 }
 
 function readerTrouble({ reader, storeMissing }: StatusFacts): string | undefined {

@@ -281,3 +281,16 @@ test('a live channel that was durable while no daemon ran loses neither posts no
     expect(frames.map((f) => f.text)).toEqual(texts);
   }
 });
+
+test('status warns of a row that cannot be read, and no longer once it is set anew', async () => {
+  const daemon = await world.daemon();
+  onTestFinished(() => daemon.stop());
+  const views = async () => (await world.ask('status', {})).parts['views'];
+  const channels = await world.links.bucket('channels');
+  must(await channels.put('garbled', new TextEncoder().encode('{"deliveryClass":')));
+  await expect
+    .poll(views)
+    .toMatchObject({ state: 'serving', reason: 'unreadable rows count as absent: 1 of channels' });
+  await world.channel('garbled', 'durable');
+  await expect.poll(views).not.toHaveProperty('reason');
+});

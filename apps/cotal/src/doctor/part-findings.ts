@@ -20,6 +20,16 @@ export function partFindings({ status, streams }: Facts): Finding[] {
         'they are rebuilt by themselves within a minute; only if they are not',
       ),
     );
+  const views = parts['views'];
+  if (views?.state === 'serving' && views.reason !== undefined)
+    found.push(
+      warning(
+        'rows-unreadable',
+        views.reason,
+        null,
+        'such a member gets no copies, such a channel has the default class; if a newer version wrote them, go back to it, else restore a backup',
+      ),
+    );
   const isCaused =
     stale.length > 0 || (streams ?? []).some((s) => s.kind === 'missing' || s.kind === 'lost');
   const fanOut = parts['fan_out'];
