@@ -152,7 +152,10 @@ export class Reconciler {
     if (fires.kind !== 'done') return this.#fail(failureOf('fires', fires));
     // Another stream, or an older copy of it: fires that nobody has heard yet may be gone.
     const { fires: before } = memory;
-    if (before?.created !== fires.value.created || before.seq > fires.value.seq) fired = NONE;
+    if (before?.created !== fires.value.created || before.seq > fires.value.seq) {
+      fired = NONE;
+      memory.unanswered = NONE; // should this pass fail, the next one sees no other stream
+    }
     this.#tally(c, fires.value);
     const checkpoints = await inventory.checkpoints(memory.checkpoints, (r) => c.checkpoint(r));
     if (checkpoints.kind !== 'done') return this.#fail(failureOf('checkpoints', checkpoints));

@@ -197,7 +197,7 @@ export class ScheduleWriter {
       this.#apply({ kind: 'opened', nowMs: this.#ports.clock.monotonicMs() });
       this.#lastWhy = undefined;
       this.#emit({ event: 'timers.serving' });
-      void this.#refusals.keepOn(life.session.refusals);
+      this.#refusals.keepOn(life.session.refusals);
       void life.reconciler.run().catch(() => this.#counters.add('defects'));
       const end = await life.pump.run();
       if (end !== undefined) this.#failed(epoch, end.failure, end.why);
@@ -251,6 +251,7 @@ export class ScheduleWriter {
     this.#life = undefined;
     if (life === undefined) return;
     life.reconciler.stop();
+    this.#refusals.leaveShelf();
     try {
       await this.#atMost(this.#stopGraceMs, life.pump.stop());
       await life.session.close();
