@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
 import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
+import { Member } from '@plane3/member';
 import {
   directDurable,
   HEADER,
@@ -179,6 +180,22 @@ async function present(actor: string): Promise<{ link: Link; at: ForeignAgent }>
   const link = await openLink({ name: actor, servers, transport: PLAIN, credentials: () => creds });
   return { link, at: new ForeignAgent(link, issued.lifecycle) };
 }
+
+test('history is read whichever broker serves it', async () => {
+  const { link, at } = await present('historian');
+  onTestFinished(() => link.close());
+  const member = await Member.open({
+    space: 'main',
+    lifecycle: at.lifecycle,
+    link,
+    presence: false,
+  });
+  onTestFinished(() => member.close());
+  await at.post('team', 'once');
+  // Each read makes its consumer anew. One that lags has no post yet, and is not `unknown`.
+  for (let round = 0; round < ROUNDS; round++)
+    expect(await member.history('team')).toMatchObject({ kind: 'done' });
+});
 
 test('a request whose subject an agent has had a route replace is nobody’s', async () => {
   // At the hub: every agent is behind a route.

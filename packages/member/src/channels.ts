@@ -127,12 +127,17 @@ export class Channels {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(
       () => {
-        if (this.#joins.size > 0) void this.#p.list();
+        if (this.#joins.size > 0) void this.#list();
         this.#look(LOOK_WITHIN_MS);
       },
       withinMs * (1 - this.#p.random()),
     );
     this.#timer.unref();
+  }
+
+  /** After a power cut the broker is back before the daemon, and the membership may be gone. */
+  async #list(): Promise<void> {
+    if (!(await this.#p.list()).ok) this.#look(LOOK_SOON_MS);
   }
 
   #of(channel: string): ChannelJoin {

@@ -19,6 +19,7 @@ const PULL_POSTS = 32;
 const PULL_WAIT_MS = 2_000;
 /** The broker removes the consumer of a reader that is gone after this. */
 const ABANDONED_AFTER_NS = 30_000_000_000;
+const SHARED = unknown('another process reads the history of this lifecycle');
 
 export type HistoryRefusal = 'permission-denied' | 'rejected';
 
@@ -102,10 +103,14 @@ export class HistoryReader {
     const more = total.value - beyond > wanted;
     const at = more ? await this.#startOf(channel, beyond + wanted, upTo) : done(1);
     if (at.kind !== 'done') return at;
-    const begun = await this.#begin(channel, from(at.value));
+    const begun = await this.#make(channel, from(at.value));
     if (begun.kind !== 'done') return begun;
     const posts = await this.#pull(wanted);
     if (posts.kind !== 'done') return posts;
+    // One that another process has made anew counts from 1 too, with another channel or start.
+    const pulled = await this.#api.consumerInfo(this.#stream, this.#name);
+    if (pulled.kind === 'unknown') return pulled;
+    if (pulled.kind !== 'done' || pulled.value.created !== begun.value.created) return SHARED;
     return done({ posts: posts.value.filter((p) => p.seq <= (upTo ?? p.seq)), more });
   }
 
@@ -175,7 +180,7 @@ export class HistoryReader {
         posts.push({ seq: at?.seq ?? 0, message });
       });
       const pulled = await pull.answer;
-      if (foreign) return unknown('another process reads the history of this lifecycle');
+      if (foreign) return SHARED;
       if (pulled.kind === 'refused')
         return pulled.reason === 'permission-denied'
           ? refused(pulled.reason, pulled.detail)

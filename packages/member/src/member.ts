@@ -122,7 +122,7 @@ export class Member {
   readonly #beat: PresenceBeat;
   readonly #pulse: Pulse;
   readonly #offs: (() => void)[];
-  #announced: Promise<unknown> = Promise.resolve();
+  #announced = Promise.resolve(true);
   #handling: Handling | undefined;
   #closed = false;
 
@@ -160,7 +160,10 @@ export class Member {
       directly: o.handOver !== 'dlv',
       onChange: () => this.#beat.changed(),
       onAnswer: ({ gaps = 0 }) => {
-        if (gaps !== this.#losses.size) this.#announced = this.#listing.ask();
+        this.#announced =
+          gaps === this.#losses.size
+            ? Promise.resolve(true)
+            : this.#listing.ask().then((a) => a.ok || gaps === 0);
       },
       announced: () => this.#announced,
     });

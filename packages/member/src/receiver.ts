@@ -40,8 +40,8 @@ export interface ReceiverPorts {
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
   readonly mailbox: Mailbox;
-  /** Once the notices that the last attach has announced are in the mailbox, or cannot be had. */
-  readonly announced: () => Promise<unknown>;
+  /** Whether the notices that the last attach has announced are in the mailbox, once that is known. */
+  readonly announced: () => Promise<boolean>;
 }
 
 export const rawOf = (m: Msg): RawCopy => ({
@@ -53,6 +53,7 @@ export const rawOf = (m: Msg): RawCopy => ({
 });
 
 const ANSWERED: Asked = { answered: true, reason: undefined };
+const LOSSES_UNREAD: Asked = { answered: false, reason: 'notices of lost posts could not be read' };
 const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
 const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
@@ -234,8 +235,7 @@ export class Receiver {
     const pulls = !this.#isDirect && o.pull && room > 0 && !this.#closed;
     const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
     this.#asked = both(both(attached, pulled), await direct);
-    await this.#p.announced();
-    return this.#asked;
+    return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */

@@ -1,8 +1,8 @@
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { historyDurable } from '@plane3/protocol';
+import { chatFilter, historyDurable } from '@plane3/protocol';
 import { type NatsProc, startNats } from '@plane3/testkit';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HistoryReader } from '../src/history.ts';
 import {
   ALICE,
@@ -137,3 +137,39 @@ test('a direct message to nobody says so; one to somebody who is there says that
     reason: 'malformed',
   });
 });
+
+test.each([
+  ['another channel', 'talk', 10],
+  ['another start', 'team', 20],
+])(
+  'what another process has made of the consumer is not read as ours: %s',
+  async (_, channel, last) => {
+    const own = await openTestLink(broker, 'own');
+    onTestFinished(() => own.close());
+    const { chat } = NAMES.streams;
+    const api = new JetStreamApi(link);
+    const name = historyDurable(ALICE);
+    const remake = async (): Promise<void> => {
+      await api.consumerDelete(chat, name);
+      await api.consumerCreate(chat, {
+        name,
+        filter_subject: chatFilter(NAMES.prefix, channel),
+        ack_policy: 'none',
+        deliver_policy: 'by_start_sequence',
+        opt_start_seq: channel === 'team' ? (seqs.at(-last) ?? 0) : 1,
+      });
+    };
+    const publish = own.publish.bind(own);
+    own.publish = (subject, ...rest) => {
+      if (subject.includes('MSG.NEXT')) void remake().then(() => publish(subject, ...rest));
+      else publish(subject, ...rest);
+    };
+    const mine = new HistoryReader({
+      link: own,
+      stream: chat,
+      prefix: NAMES.prefix,
+      member: ALICE,
+    });
+    expect(await mine.read('team', { last: 10 })).toMatchObject({ kind: 'unknown' });
+  },
+);

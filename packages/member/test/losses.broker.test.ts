@@ -1,15 +1,21 @@
+import type { Link } from '@plane3/link';
 import { startNats } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 import { openAlice, openTestLink, provision, startDaemon } from './world.ts';
 
 const gap = (channel: string, to: number) => ({ channel, from: to, to, reason: 'evicted' });
 
-test('no loss is acknowledged that the daemon listed in an answer that never came', async () => {
+async function provisioned(): Promise<Link> {
   const broker = await startNats();
   onTestFinished(() => broker.stop());
   const link = await openTestLink(broker, 'world');
   onTestFinished(() => link.close());
   await provision(link);
+  return link;
+}
+
+test('no loss is acknowledged that the daemon listed in an answer that never came', async () => {
+  const link = await provisioned();
   const gaps = [gap('team', 100)];
   const acknowledged: number[] = [];
   let answers = true;
@@ -45,4 +51,50 @@ test('no loss is acknowledged that the daemon listed in an answer that never cam
   expect(older).toMatchObject({ to: 50 });
   await older.confirm();
   expect(acknowledged).toContain(100);
+});
+
+const UNAVAILABLE = {
+  ok: false,
+  code: 'unavailable',
+  message: 'x',
+  outcome: 'not-executed',
+} as const;
+
+test('a loss that was announced and could not be listed is not "no mail"', async () => {
+  const link = await provisioned();
+  let gaps = 1;
+  await startDaemon(link, {
+    handlers: {
+      attach: async (_, { mode, window }) => ({
+        ok: true,
+        data: { mode, window, renewMs: 2_000, handedOver: 0, gaps },
+      }),
+      list: async () => UNAVAILABLE,
+    },
+  });
+  const alice = await openAlice(link, { handOver: 'dlv' });
+  onTestFinished(() => alice.close());
+  expect(await alice.receive()).toMatchObject({ mail: 'unknown' });
+  gaps = 0;
+  await expect.poll(() => alice.receive()).toMatchObject({ mail: 'answered' });
+});
+
+test('a lost membership is noticed soon after a reconnect though the first look finds no daemon', async () => {
+  const link = await provisioned();
+  const first = await startDaemon(link);
+  // A look that is due soon comes after 3.6 s, a regular one after 36 s: later than a poll waits.
+  const alice = await openAlice(link, { random: () => 0.94, handOver: 'dlv' });
+  onTestFinished(() => alice.close());
+  expect(await alice.join('team')).toMatchObject({ durable: true });
+  await first.server.stop();
+  const channels = [{ channel: 'team', class: 'durable', frontier: 0 } as const];
+  let lists = 0;
+  const second = await startDaemon(link, {
+    handlers: {
+      list: async () =>
+        ++lists === 1 ? UNAVAILABLE : { ok: true, data: { memberships: [], gaps: [], channels } },
+    },
+  });
+  await link.nc.reconnect();
+  await expect.poll(() => second.joins).toHaveLength(1);
 });
