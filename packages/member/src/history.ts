@@ -19,6 +19,11 @@ const PULL_POSTS = 32;
 const PULL_WAIT_MS = 2_000;
 /** The broker removes the consumer of a reader that is gone after this. */
 const ABANDONED_AFTER_NS = 30_000_000_000;
+/**
+ * On a cluster a consumer that was just made anew under its old name is not yet known to every broker:
+ * on a busy machine one read in thirty found it missing, or went unanswered.
+ */
+const CLUSTER_TRIES_MAX = 3;
 const SHARED = unknown('another process reads the history of this lifecycle');
 
 export type HistoryRefusal = 'permission-denied' | 'rejected';
@@ -50,6 +55,7 @@ const from = (seq: number): Start => ({ deliver_policy: 'by_start_sequence', opt
  * One read at a time, as there is one name.
  */
 export class HistoryReader {
+  readonly #link: Link;
   readonly #api: JetStreamApi;
   readonly #pulls: PullConsumer;
   readonly #stream: string;
@@ -63,6 +69,7 @@ export class HistoryReader {
     readonly prefix: string;
     readonly member: Lifecycle;
   }) {
+    this.#link = o.link;
     this.#api = new JetStreamApi(o.link);
     this.#stream = o.stream;
     this.#prefix = o.prefix;
@@ -198,7 +205,9 @@ export class HistoryReader {
 
   #alone<T>(act: () => Promise<Outcome<T, HistoryRefusal>>): Promise<Outcome<T, HistoryRefusal>> {
     const mine = this.#turn.then(async () => {
-      const o = await act();
+      let o = await act();
+      const triesMax = this.#link.isClustered ? CLUSTER_TRIES_MAX : 1;
+      for (let tries = 1; o.kind === 'unknown' && tries < triesMax; tries++) o = await act();
       // Left undone, the broker removes it after a while.
       if (!(o.kind === 'refused' && o.reason === 'permission-denied')) await this.#end();
       return o;
