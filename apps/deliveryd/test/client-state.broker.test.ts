@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Link } from '@plane3/link';
 import { JetStreamApi } from '@plane3/link';
 import type { Item, Member } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
@@ -31,6 +32,13 @@ const post = async (count: number, channel = 'team'): Promise<number> => {
   for (let n = 0; n < count; n++) seq = await poster.post(channel, `n${n}`);
   return seq;
 };
+
+/** `connected` is still true of the old connection: what a pull gets on that one comes again after the ack wait. */
+async function reconnect(link: Link): Promise<void> {
+  const { generation } = link;
+  await link.nc.reconnect();
+  await eventually(() => link.generation > generation && link.connected);
+}
 
 /** Reads and confirms until so many came; an empty answer that claims to be complete fails. */
 async function readAll(member: Member, count: number): Promise<Item[]> {
@@ -164,8 +172,8 @@ test('S22 a member that nobody reads is not ready, says which leg stands still, 
   await expect
     .poll(() => member.state().receiving)
     .toMatchObject({ state: 'stuck', leg: 'host', unconfirmed: 64 });
-  await link.nc.reconnect();
-  await eventually(() => link.connected && member.state().handOver.mode === 'direct');
+  await reconnect(link);
+  await eventually(() => member.state().handOver.mode === 'direct');
   // Connected again and still not read: the reconnect alone heals nothing, and is not said to.
   expect(member.state().receiving).toMatchObject({ state: 'stuck', leg: 'host' });
   expect(await readAll(member, 96)).toHaveLength(96);
@@ -187,8 +195,7 @@ test.each(['posts on its durable', 'direct messages'])(
     else await post(1);
     const isUnread = { state: 'unknown', reason: expect.stringMatching(/^nobody has read for/) };
     await expect.poll(() => member.state().receiving).toMatchObject(isUnread);
-    await link.nc.reconnect();
-    await eventually(() => link.connected);
+    await reconnect(link);
     await expect.poll(() => member.state().receiving).toMatchObject(isUnread);
     expect(await readAll(member, 1)).toMatchObject([{ text: 'n0' }]);
     await expect.poll(() => member.receive()).toMatchObject({ items: [], mail: 'answered' });
