@@ -10,6 +10,7 @@ import {
   HEADER,
   handOverBlankSubject,
   handOverDurable,
+  handOverDurableConfig,
   handOverFenceSubject,
   handOverSubject,
   type Lifecycle,
@@ -17,7 +18,7 @@ import {
   requestSubject,
   spaceNames,
 } from '@plane3/protocol';
-import { NatsHandOver } from '@plane3/reader/nats';
+import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
 import {
   AdminLinks,
@@ -42,9 +43,19 @@ const PATIENT = { timeoutMs: 30_000 };
 const LEASE_TTL_MS = 20_000;
 const LASTING = { ackWaitMs: 60_000, copyTtlMs: 60_000 };
 const ROUNDS = 10;
+const ELECTED = { timeout: 100_000 };
+/** Their durables lie in memory, as a host may make them: two in three elect nobody after the last test's faults. */
+const FORGETFUL: readonly Lifecycle[] = [...'abcdefgh'].map((c) => ({
+  owner: 'local',
+  actor: `forgetful_${c}`,
+  uid: c.repeat(26),
+}));
 const names = spaceNames('main');
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const nodes: NatsProc[] = [];
+/** All that `present` has added. */
+const everybody: Lifecycle[] = [];
+let killed: NatsProc | undefined;
 let root: string;
 let trust: Trust;
 let links: AdminLinks;
@@ -74,6 +85,20 @@ function nodeOf(name: string | undefined): NatsProc {
   return found;
 }
 
+/** Ends with the test. */
+async function daemonLinkAt(broker: string | undefined): Promise<Link> {
+  const { creds } = await mint({ trust, names, profile: 'delivery', args: {} });
+  const credentials = () => bytes(creds);
+  const link = await openLink({
+    name: 'daemon',
+    servers: [nodeOf(broker).url],
+    transport: PLAIN,
+    credentials,
+  });
+  onTestFinished(() => link.close());
+  return link;
+}
+
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'plane3-cluster-'));
   trust = await new TrustStore(root).create('main');
@@ -100,6 +125,9 @@ beforeAll(async () => {
     );
     requireWhole(made);
   }
+  const api = new JetStreamApi(await links.get('delivery'), PATIENT);
+  for (const member of FORGETFUL)
+    must(await api.consumerCreate(names.streams.dlv, handOverDurableConfig(names, member)));
 }, 180_000);
 afterAll(async () => {
   await links?.close();
@@ -176,6 +204,7 @@ async function present(actor: string): Promise<{ link: Link; at: ForeignAgent }>
     const o = await agents.add(asked);
     return o.kind === 'done' ? o.value : undefined;
   });
+  everybody.push(issued.lifecycle);
   const creds = bytes(issued.minted.creds);
   const link = await openLink({ name: actor, servers, transport: PLAIN, credentials: () => creds });
   return { link, at: new ForeignAgent(link, issued.lifecycle) };
@@ -268,15 +297,7 @@ test('a copy that was taken back is given to no later pull by a follower that la
   }
   const follower = nodeOf(served.by);
   onTestFinished(() => follower.resume());
-  const { creds } = await mint({ trust, names, profile: 'delivery', args: {} });
-  const credentials = () => bytes(creds);
-  const atLeader = await openLink({
-    name: 'daemon',
-    servers: [nodeOf(leader).url],
-    transport: PLAIN,
-    credentials,
-  });
-  onTestFinished(() => atLeader.close());
+  const atLeader = await daemonLinkAt(leader);
   const publisher = new Publisher(atLeader, PATIENT);
   const handOver = new NatsHandOver({ link: atLeader, publisher, names, ...LASTING });
   onTestFinished(() => handOver.close());
@@ -333,7 +354,8 @@ test('the broker that leads the member store is killed: nothing that was posted 
     const vault = new JetStreamApi(await links.get('delivery-vault'));
     const info = await vault.streamInfo(names.streams.inbox);
     const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
-    await nodeOf(leader).kill();
+    killed = nodeOf(leader);
+    await killed.kill();
     for (const text of ['four', 'five', 'six']) await post(text);
     const seen = new Set<string>();
     while (seen.size < 6) {
@@ -357,3 +379,24 @@ test('the broker that leads the member store is killed: nothing that was posted 
     for (const { link } of [reader, poster]) await link.close();
   }
 }, 240_000); // elections alone take up to half a minute on a busy machine
+
+test('one broker is gone and another is restarted: every agent has its durable, and no leave waits for one that is lost', async () => {
+  killed ??= nodeOf('n0');
+  await killed.kill();
+  const link = await daemonLinkAt('hub');
+  await nodes
+    .slice(1)
+    .find((n) => n !== killed)
+    ?.restart();
+  const durables = new NatsDurables({ link, names, ...LASTING });
+  await expect
+    .poll(async () => [...must(await durables.list()).keys()], ELECTED)
+    .toEqual(expect.arrayContaining(everybody.map(lifecycleKey)));
+  const handOver = new NatsHandOver({ link, publisher: new Publisher(link), names, ...LASTING });
+  onTestFinished(() => handOver.close());
+  const isFollowed = async (member: Lifecycle) =>
+    (await handOver.followed(lifecycleKey(member))).kind === 'done';
+  await Promise.all(
+    FORGETFUL.map((member) => eventually(() => isFollowed(member), { timeoutMs: ELECTED.timeout })),
+  );
+}, 240_000);

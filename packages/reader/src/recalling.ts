@@ -51,7 +51,10 @@ export class Recaller {
     const desk = this.#term.desks.get(member);
     const back = desk === undefined ? done(0) : await this.recall(desk, select, cause);
     if (back.kind !== 'done') return back;
-    const strays = await this.#strays.takeAway(member);
+    // A detachment ends no right, and comes before each first attach: it waits for no follower.
+    const strays = await (cause === 'detached'
+      ? this.#strays.takeAway(member)
+      : this.#strays.takeOutOfReach(member));
     return strays.kind === 'done' ? back : strays;
   }
 

@@ -405,7 +405,7 @@ export class Reader {
     await this.#rejudge(member);
     const term = this.#serving();
     for (let n = 0; term !== undefined && !term.ended; n++) {
-      if ((await term.strays.takeAway(member)).kind === 'done') return;
+      if ((await term.strays.takeOutOfReach(member)).kind === 'done') return;
       await pause(term, repeatDelayMs(n));
     }
   }

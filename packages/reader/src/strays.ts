@@ -44,13 +44,12 @@ export class Strays {
   }
 
   /**
-   * Answers how many there were, after the stream's leader has said that no more are there and the
-   * broker that the member pulls from has followed. Not to be left out before anybody is told that
-   * something cannot be read any more: what happened to the broker may be noticed later than that is
-   * asked for.
+   * As `takeAway`, and the broker that the member pulls from has followed. Not to be left out before
+   * anybody is told that something cannot be read any more: what happened to the broker may be noticed
+   * later than that is asked for.
    */
-  async takeAway(member: LifecycleKey): Promise<Outcome<number, never>> {
-    const gone = await this.#atTheLeader(member);
+  async takeOutOfReach(member: LifecycleKey): Promise<Outcome<number, never>> {
+    const gone = await this.takeAway(member);
     if (gone.kind !== 'done') return gone;
     const term = this.#term;
     const deadlineMs = term.nowMs() + term.settings.retractWaitMs;
@@ -60,7 +59,8 @@ export class Strays {
     return followed.kind === 'done' ? gone : unknown('a replica may still have some');
   }
 
-  async #atTheLeader(member: LifecycleKey): Promise<Outcome<number, never>> {
+  /** Answers how many there were, after the stream's leader has said that no more are there. */
+  async takeAway(member: LifecycleKey): Promise<Outcome<number, never>> {
     const term = this.#term;
     const deadlineMs = term.nowMs() + term.settings.retractWaitMs;
     const desk = term.desks.get(member);
@@ -96,7 +96,7 @@ export class Strays {
       const found = await this.#find(member, this.#known(member, desk), deadlineMs);
       if (term.ended) return unknown('the term has ended');
       // The member came while it was looked for: some may be copies that it was just given.
-      if (term.desks.get(member) !== desk) return this.#atTheLeader(member);
+      if (term.desks.get(member) !== desk) return this.takeAway(member);
       if (found.kind !== 'done') return unknown('nobody says what lies there');
       if (found.value.length === 0) return done(count);
       if (removals === REMOVALS_MAX) return unknown('there are more after each removal');

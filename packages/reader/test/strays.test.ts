@@ -79,7 +79,6 @@ test('a leave during which a stray cannot be removed or looked for is not answer
 
 test.each([
   ['a leave', leave],
-  ['a good-bye', () => w.reader.detach(bob)],
   [
     'a narrowed right',
     () => {
@@ -107,6 +106,14 @@ test.each([
   lags = false;
   await w.time.advance(5_000);
   expect(isAnswered).toBe(true);
+});
+
+test('a good-bye waits for no replica: the next attach would wait behind it', async () => {
+  await w.attach(bob);
+  w.post(bob);
+  await w.time.settle();
+  w.handOver.fault = (call) => (call === 'followed' ? 'before' : undefined);
+  expect(await answer(w.reader.detach(bob))).toEqual({ kind: 'done', value: 1 });
 });
 
 test('where the hand-over stream is missing nothing lies in it: a leave is answered, and so is a narrowed right', async () => {

@@ -24,6 +24,10 @@ const PLACEMENTS_MAX = 16;
 const PLACEMENT_WAIT_MS = 250;
 /** Whoever unsubscribes is rid of the consumer so much later; the daemon may delete none here. */
 const ABANDONED_AFTER_NS = 2_000_000_000;
+/** A follower answers a heartbeat each second. One that has missed two is not worth a barrier now… */
+const SILENT_AFTER_NS = 2_000_000_000;
+/** …and after this it leads nothing any more: an election begins within nine seconds. */
+const DEPOSED_AFTER_NS = 10_000_000_000;
 
 export interface BarrierOptions {
   readonly link: Link;
@@ -64,7 +68,30 @@ export class Barrier {
     this.#sentinels.clear();
   }
 
-  async passedAt(broker: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
+  /** At the broker that leads the durable. `headers`: of the barrier. */
+  async passedFor(durable: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
+    const { api, names } = this.#o;
+    const o = await api.consumerInfo(names.streams.dlv, durable);
+    if (o.kind === 'refused') return o.reason === 'not-found' ? done(undefined) : inOurWords(o);
+    const leader = o.kind === 'done' ? o.value.cluster?.leader : undefined;
+    return leader ? this.#passedAt(leader, headers) : this.#passedAtAllThatLive(headers);
+  }
+
+  /** For a durable that has no leader, which may last for as long as a broker is gone. */
+  async #passedAtAllThatLive(headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
+    const info = await this.#o.api.streamInfo(this.#o.names.streams.dlv);
+    if (info.kind !== 'done') return inOurWords(info);
+    // The leader itself has applied what it answered. `active` is 0 of one that it has never heard.
+    const followers = (info.value.cluster?.replicas ?? []).filter(
+      ({ active: silentNs }) => silentNs > 0 && silentNs < DEPOSED_AFTER_NS,
+    );
+    const silent = followers.find(({ active: silentNs }) => silentNs > SILENT_AFTER_NS);
+    if (silent !== undefined) return unknown(`the broker ${silent.name} is silent`);
+    const answers = await Promise.all(followers.map(({ name }) => this.#passedAt(name, headers)));
+    return answers.find((o) => o.kind !== 'done') ?? done(undefined);
+  }
+
+  async #passedAt(broker: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
     const sentinel = await this.#sentinelAt(broker);
     if (sentinel.kind !== 'done') return sentinel;
     const text = crypto.randomUUID();

@@ -15,10 +15,14 @@ import { inOurWords } from './refusals.ts';
 
 /** A page of the broker's list has 256 consumers. */
 const PAGES_MAX = 1_000;
+/** A cluster that lacks the broker of a consumer lists the others only after 4 s. */
+const LIST_TIMEOUT_MS = 10_000;
 
 interface ListPage {
   readonly total: number;
   readonly consumers: readonly ConsumerInfo[] | null;
+  /** Names of those that nobody answered for. Whoever misses one here asks for it before making it. */
+  readonly missing?: readonly string[];
 }
 
 /** The list of consumers of the hand-over stream, by its leader. */
@@ -35,7 +39,7 @@ export class NatsDurables implements Durables {
   }) {
     this.#names = o.names;
     this.#ackWaitMs = o.ackWaitMs;
-    this.#api = new JetStreamApi(o.link);
+    this.#api = new JetStreamApi(o.link, o.link.isClustered ? { timeoutMs: LIST_TIMEOUT_MS } : {});
     this.#stream = o.names.streams.dlv;
   }
 
@@ -54,8 +58,9 @@ export class NatsDurables implements Durables {
         const differences = differenceOf(info, wanted)?.texts ?? [];
         seen.set(member, { waitingPulls: info.num_waiting, differences });
       }
-      offset += consumers.length;
-      if (consumers.length === 0 || offset >= o.value.total) return done(seen);
+      const listed = consumers.length + (o.value.missing?.length ?? 0);
+      offset += listed;
+      if (listed === 0 || offset >= o.value.total) return done(seen);
     }
     return unknown('the list of durables does not end');
   }

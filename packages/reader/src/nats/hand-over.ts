@@ -250,13 +250,7 @@ export class NatsHandOver implements HandOver {
     if (!this.#o.link.isClustered) return done(undefined);
     const lifecycle = parseLifecycle(member);
     if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
-    const o = await this.#api.consumerInfo(this.#stream, handOverDurable(lifecycle));
-    if (o.kind === 'refused' && o.reason === 'not-found') return done(undefined);
-    if (o.kind !== 'done') return inOurWords(o);
-    const { cluster } = o.value;
-    if (cluster === undefined) return done(undefined);
-    if (!cluster.leader) return unknown('the durable has no leader');
-    return this.#barrier.passedAt(cluster.leader, this.#ttl);
+    return this.#barrier.passedFor(handOverDurable(lifecycle), this.#ttl);
   }
 
   async floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
@@ -289,7 +283,8 @@ export class NatsHandOver implements HandOver {
     const lifecycle = parseLifecycle(member);
     if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
     const name = handOverDurable(lifecycle);
-    const wanted = handOverDurableConfig(this.#o.names, lifecycle, this.#o.ackWaitMs);
+    const { names, ackWaitMs, link } = this.#o;
+    const wanted = handOverDurableConfig(names, lifecycle, ackWaitMs, link.isClustered);
     const found = await this.#api.consumerInfo(this.#stream, name);
     if (found.kind === 'done') {
       const wrong = differenceOf(found.value, wanted);

@@ -34,8 +34,9 @@ export async function makeDurables(
   role: string | undefined,
 ): Promise<Outcome<void, ApiRefusal>> {
   const { names } = links;
-  const api = new JetStreamApi(await links.get('provisioner'));
-  const wanted = handOverDurableConfig(names, member);
+  const link = await links.get('provisioner');
+  const api = new JetStreamApi(link);
+  const wanted = handOverDurableConfig(names, member, undefined, link.isClustered);
   const cleared = await clearWrong(links, api, member, wanted);
   if (cleared.kind !== 'done') return cleared;
   const dlv = await ensureDurable(api, names.streams.dlv, wanted);
