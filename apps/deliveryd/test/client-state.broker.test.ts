@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link } from '@plane3/link';
-import { JetStreamApi } from '@plane3/link';
+import { JetStreamApi, type Link } from '@plane3/link';
 import type { Item, Member } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';

@@ -21,6 +21,8 @@ export type NamedConsumerConfig = Partial<ConsumerConfig> &
   ({ durable_name: string } | { name: string });
 
 const API_TIMEOUT_MS = 2_000;
+/** For whoever lists consumers: a cluster that lacks the broker of one lists the others only after 4 s. */
+export const CONSUMER_LIST_TIMEOUT_MS = 10_000;
 const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
@@ -29,6 +31,13 @@ const SUBJECT_PAGES_MAX = 100;
 const END_KNOWN_MS = 1_000;
 
 /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
+export interface ConsumerPage {
+  readonly consumers: readonly ConsumerInfo[];
+  /** How many places of the list it covers: also those of consumers that no broker answered for. */
+  readonly listed: number;
+  readonly isLast: boolean;
+}
+
 type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
 type Settle = (answer: Answer<unknown>) => void;
 
@@ -196,6 +205,16 @@ export class JetStreamApi implements ReplySink<Settle> {
 
   consumerInfo(stream: string, name: string): Promise<Outcome<ConsumerInfo, ApiRefusal>> {
     return this.call(`CONSUMER.INFO.${stream}.${name}`);
+  }
+
+  /** One page of the stream's consumers, from that place of the list on. */
+  async consumerPage(stream: string, offset: number): Promise<Outcome<ConsumerPage, ApiRefusal>> {
+    type Listed = { total: number; consumers: ConsumerInfo[] | null; missing?: string[] };
+    const o = await this.call<Listed>(`CONSUMER.LIST.${stream}`, { offset });
+    if (o.kind !== 'done') return o;
+    const consumers = o.value.consumers ?? [];
+    const listed = consumers.length + (o.value.missing?.length ?? 0);
+    return done({ consumers, listed, isLast: listed === 0 || offset + listed >= o.value.total });
   }
 
   /** The same configuration again is `done`, another one under the name is `conflict`. */

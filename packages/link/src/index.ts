@@ -1,7 +1,13 @@
 export type { ConsumerConfig, ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 export type { Msg, MsgHdrs, NatsConnection } from '@nats-io/nats-core';
 export { type AccountStorage, accountStorage } from './account-storage.ts';
-export { type ApiRefusal, JetStreamApi, type NamedConsumerConfig } from './api.ts';
+export {
+  type ApiRefusal,
+  CONSUMER_LIST_TIMEOUT_MS,
+  type ConsumerPage,
+  JetStreamApi,
+  type NamedConsumerConfig,
+} from './api.ts';
 export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './atomic-batches.ts';
 export { Bucket, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';

@@ -1,5 +1,6 @@
 import {
   type ApiRefusal,
+  CONSUMER_LIST_TIMEOUT_MS,
   type ConsumerInfo,
   JetStreamApi,
   type NamedConsumerConfig,
@@ -22,8 +23,6 @@ import { fixedDifferences } from '../agents.ts';
 import { CONSUMERS_MAX } from '../streams.ts';
 import type { AdminLinks } from './links.ts';
 
-/** A cluster that lacks a broker lists consumers only after 4 s. */
-const LIST_TIMEOUT_MS = 10_000;
 /** Of one bucket, for all processes with one credential: each shard of the daemon is one. */
 const FOLLOWERS_MAX = 100;
 
@@ -140,7 +139,9 @@ export async function endReads(
  */
 export async function endStrays(links: AdminLinks): Promise<Outcome<void, ApiRefusal>> {
   const { presence, channels } = links.names.buckets;
-  const api = new JetStreamApi(await links.get('deprovisioner'), { timeoutMs: LIST_TIMEOUT_MS });
+  const api = new JetStreamApi(await links.get('deprovisioner'), {
+    timeoutMs: CONSUMER_LIST_TIMEOUT_MS,
+  });
   const ended = await endStraysOf(api, bucketStream(presence));
   return ended.kind === 'done' ? endStraysOf(api, bucketStream(channels)) : ended;
 }
@@ -160,24 +161,16 @@ async function endStraysOf(api: JetStreamApi, stream: string): Promise<Outcome<v
     return of > FOLLOWERS_MAX;
   };
   for (let offset = 0, seen = 0; seen < CONSUMERS_MAX; ) {
-    const page = await api.call<ConsumerPage>(`CONSUMER.LIST.${stream}`, { offset });
+    const page = await api.consumerPage(stream, offset);
     if (page.kind !== 'done') return page;
-    const { total, consumers, missing = [] } = page.value;
+    const { consumers, listed, isLast } = page.value;
     const strays = consumers.filter(isStray);
     const ended = await Promise.all(strays.map((c) => api.consumerDelete(stream, c.name)));
     const failed = ended.find((o) => o.kind !== 'done');
     if (failed !== undefined) return failed;
-    const listed = consumers.length + missing.length;
-    if (offset + listed >= total || listed === 0) break;
+    if (isLast) break;
     offset += listed - strays.length;
     seen += listed;
   }
   return done(undefined);
-}
-
-interface ConsumerPage {
-  readonly total: number;
-  readonly consumers: readonly ConsumerInfo[];
-  /** Of brokers that did not answer. */
-  readonly missing?: readonly string[];
 }
