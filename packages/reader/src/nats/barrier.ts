@@ -4,6 +4,7 @@ import {
   type Link,
   type LinkSubscription,
   type Publisher,
+  type StreamInfo,
   within,
 } from '@plane3/link';
 import {
@@ -28,6 +29,7 @@ const ABANDONED_AFTER_NS = 2_000_000_000;
 const SILENT_AFTER_NS = 2_000_000_000;
 /** …and after this it leads nothing any more: an election begins within nine seconds. */
 const DEPOSED_AFTER_NS = 10_000_000_000;
+const NS_PER_MS = 1_000_000;
 
 export interface BarrierOptions {
   readonly link: Link;
@@ -81,11 +83,9 @@ export class Barrier {
   async #passedAtAllThatLive(headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
     const info = await this.#o.api.streamInfo(this.#o.names.streams.dlv);
     if (info.kind !== 'done') return inOurWords(info);
-    // The leader itself has applied what it answered. `active` is 0 of one that it has never heard.
-    const followers = (info.value.cluster?.replicas ?? []).filter(
-      ({ active: silentNs }) => silentNs > 0 && silentNs < DEPOSED_AFTER_NS,
-    );
-    const silent = followers.find(({ active: silentNs }) => silentNs > SILENT_AFTER_NS);
+    // The leader itself has applied what it answered.
+    const followers = followersOf(info.value).filter((f) => f.silentNs < DEPOSED_AFTER_NS);
+    const silent = followers.find((f) => f.silentNs > SILENT_AFTER_NS);
     if (silent !== undefined) return unknown(`the broker ${silent.name} is silent`);
     const answers = await Promise.all(followers.map(({ name }) => this.#passedAt(name, headers)));
     return answers.find((o) => o.kind !== 'done') ?? done(undefined);
@@ -153,4 +153,22 @@ export class Barrier {
     else this.#sentinels.set(broker, sentinel);
     return made.kind === 'done' ? done(undefined) : inOurWords(made);
   }
+}
+
+/**
+ * `active` is 0 of a follower that this leader has never heard. The one before may have, a moment before
+ * the election: it is known to be silent only since then.
+ */
+function followersOf({ cluster, ts }: StreamInfo): { name: string; silentNs: number }[] {
+  const since = cluster?.leader_since;
+  // A dead broker must not hold up leaves for good: not where the leader names no time, nor for as
+  // long as its clock was set back.
+  const ledNs =
+    since === undefined || ts === undefined
+      ? Number.POSITIVE_INFINITY
+      : Math.abs(Date.parse(ts) - Date.parse(since)) * NS_PER_MS;
+  return (cluster?.replicas ?? []).map(({ name, active }) => ({
+    name,
+    silentNs: active > 0 ? active : ledNs,
+  }));
 }
