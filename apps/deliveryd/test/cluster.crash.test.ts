@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,18 +15,13 @@ import {
   handOverSubject,
   type Lifecycle,
   lifecycleKey,
+  type Outcome,
   requestSubject,
   spaceNames,
 } from '@plane3/protocol';
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
-import {
-  AdminLinks,
-  Agents,
-  type IssuedAgent,
-  provisionStreams,
-  requireWhole,
-} from '@plane3/space/nats';
+import { AdminLinks, Agents, provisionStreams, requireWhole } from '@plane3/space/nats';
 import { eventually, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
@@ -52,6 +47,8 @@ const FORGETFUL: readonly Lifecycle[] = [...'abcdefgh'].map((c) => ({
 }));
 const names = spaceNames('main');
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+const frameOf = (text: string): Uint8Array =>
+  bytes(JSON.stringify({ version: 1, channel: 'team', msg: { id: text, parts: [{ text }] } }));
 const nodes: NatsProc[] = [];
 /** All that `present` has added. */
 const everybody: Lifecycle[] = [];
@@ -60,6 +57,12 @@ let root: string;
 let trust: Trust;
 let links: AdminLinks;
 let servers: string[];
+
+/** Asks until the brokers have elected one that answers. */
+async function answered<T>(ask: () => Promise<Outcome<T, string>>): Promise<T> {
+  const look = () => ask().then((o) => (o.kind === 'done' ? o : undefined));
+  return (await eventually(look, { timeoutMs: ELECTED.timeout })).value;
+}
 
 async function node(name: string, routes: string): Promise<NatsProc> {
   const paths = spacePaths(root, 'main');
@@ -116,14 +119,7 @@ beforeAll(async () => {
   ] as const) {
     const own = specs.filter((s) => s.account === account);
     const link = await links.get(profile);
-    const made = await eventually(
-      async () => {
-        const o = await provisionStreams(link, own);
-        return o.kind === 'done' ? o.value : undefined;
-      },
-      { timeoutMs: 120_000 },
-    );
-    requireWhole(made);
+    requireWhole(await answered(() => provisionStreams(link, own)));
   }
   const api = new JetStreamApi(await links.get('delivery'), PATIENT);
   for (const member of FORGETFUL)
@@ -138,10 +134,7 @@ afterAll(async () => {
 test('the daemon takes copies back, and no agent can aim the brokers at a stream', async () => {
   const agents = new Agents(links);
   const asked = { owner: 'local', actor: 'alice', read: ['team'], write: ['team'] };
-  const added = await eventually(async () => {
-    const o = await agents.add(asked);
-    return o.kind === 'done' ? o.value : undefined;
-  });
+  const added = await answered(() => agents.add(asked));
   const creds = bytes(added.minted.creds);
   const alice = await openLink({
     name: 'alice',
@@ -200,10 +193,7 @@ test('copies that expect the same fence are all stored, though a replicated stre
 async function present(actor: string): Promise<{ link: Link; at: ForeignAgent }> {
   const agents = new Agents(links);
   const asked = { owner: 'local', actor, read: ['team'], write: ['team'] };
-  const issued: IssuedAgent = await eventually(async () => {
-    const o = await agents.add(asked);
-    return o.kind === 'done' ? o.value : undefined;
-  });
+  const issued = await answered(() => agents.add(asked));
   everybody.push(issued.lifecycle);
   const creds = bytes(issued.minted.creds);
   const link = await openLink({ name: actor, servers, transport: PLAIN, credentials: () => creds });
@@ -304,22 +294,15 @@ test('a copy that was taken back is given to no later pull by a follower that la
   const store = async (subject: string, body: Uint8Array): Promise<number> =>
     must(await publisher.publish(subject, body, [[HEADER.frame, '1']])).seq;
   const { lifecycle } = served.at;
-  const frame = bytes(
-    '{"version":1,"channel":"team","msg":{"id":"a","parts":[{"text":"secret"}]}}',
-  );
   const ballast = () => store(handOverBlankSubject(names.prefix), new Uint8Array(64 * 1024));
   const released: Frame[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    const copySeq = await store(handOverSubject(names.prefix, lifecycle), frame);
-    await eventually(
-      async () => (await handOver.followed(lifecycleKey(lifecycle))).kind === 'done',
-    );
+    const copySeq = await store(handOverSubject(names.prefix, lifecycle), frameOf('secret'));
+    await answered(() => handOver.followed(lifecycleKey(lifecycle)));
     follower.pause();
     await Promise.all(Array.from({ length: 50 }, ballast)); // what it has to apply first
     must(await handOver.removeCopy(copySeq));
-    const followed = eventually(
-      async () => (await handOver.followed(lifecycleKey(lifecycle))).kind === 'done',
-    );
+    const followed = answered(() => handOver.followed(lifecycleKey(lifecycle)));
     await atLeader.flush();
     follower.resume();
     await followed;
@@ -334,6 +317,53 @@ test('a copy that was taken back is given to no later pull by a follower that la
   };
   await expect.poll(sentinels).toEqual([]);
 });
+
+/** Notes a stream, without its consumers, as all disks have it now. Answers a power cut after which they have just that. */
+async function synced(api: JetStreamApi, stream: string): Promise<() => Promise<void>> {
+  const group = must(await api.streamInfo(stream)).cluster?.raft_group;
+  const stores = nodes.slice(1);
+  for (const n of stores) n.pause();
+  const places = readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((f) => f.endsWith(`/${stream}/msgs`) || f.endsWith(`/${group}`))
+    .map((f, i) => ({ folder: join(root, f), copy: join(root, `synced-${i}`) }));
+  for (const { folder, copy } of places) cpSync(folder, copy, { recursive: true });
+  for (const n of stores) n.resume();
+  return async () => {
+    await Promise.all(stores.map((n) => n.kill()));
+    for (const { folder, copy } of places) {
+      rmSync(folder, { recursive: true });
+      renameSync(copy, folder);
+    }
+    await Promise.all(stores.map((n) => n.restart()));
+  };
+}
+
+test('a durable that had given out what a power cut took from its stream is brought back', async () => {
+  const link = await daemonLinkAt('hub');
+  const api = new JetStreamApi(link);
+  const publisher = new Publisher(link);
+  const handOver = new NatsHandOver({ link, publisher, names, ...LASTING });
+  const { at, link: own } = await present('frank');
+  onTestFinished(() => own.close());
+  const subject = handOverSubject(names.prefix, at.lifecycle);
+  const store = (text: string) => {
+    const headers = [
+      [HEADER.frame, '1'],
+      [HEADER.msgId, text],
+    ] as const;
+    return answered(() => publisher.publish(subject, frameOf(text), headers));
+  };
+  const pulled = () => eventually(async () => (await at.pull(1, 500).catch(() => []))[0]);
+  const cut = await synced(api, names.streams.dlv);
+  for (let round = 0; round < ROUNDS; round++) {
+    await store(`lost ${round}`);
+    await (await pulled()).ack();
+  }
+  await cut();
+  await store('next');
+  await answered(() => handOver.ensureDurable(lifecycleKey(at.lifecycle)));
+  expect(await pulled()).toMatchObject({ text: 'next' });
+}, 240_000);
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   await writeRoot({ root, trust, server: servers.join(','), leaseTtlMs: LEASE_TTL_MS, port: 1 });
@@ -394,9 +424,5 @@ test('one broker is gone and another is restarted: every agent has its durable, 
     .toEqual(expect.arrayContaining(everybody.map(lifecycleKey)));
   const handOver = new NatsHandOver({ link, publisher: new Publisher(link), names, ...LASTING });
   onTestFinished(() => handOver.close());
-  const isFollowed = async (member: Lifecycle) =>
-    (await handOver.followed(lifecycleKey(member))).kind === 'done';
-  await Promise.all(
-    FORGETFUL.map((member) => eventually(() => isFollowed(member), { timeoutMs: ELECTED.timeout })),
-  );
+  await Promise.all(FORGETFUL.map((m) => answered(() => handOver.followed(lifecycleKey(m)))));
 }, 240_000);

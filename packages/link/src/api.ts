@@ -30,7 +30,6 @@ const SUBJECT_PAGES_MAX = 100;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
 
-/** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 export interface ConsumerPage {
   readonly consumers: readonly ConsumerInfo[];
   /** How many places of the list it covers: also those of consumers that no broker answered for. */
@@ -38,6 +37,7 @@ export interface ConsumerPage {
   readonly isLast: boolean;
 }
 
+/** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
 type Settle = (answer: Answer<unknown>) => void;
 
@@ -238,16 +238,18 @@ export class JetStreamApi implements ReplySink<Settle> {
 
   /**
    * A consumer, as it was seen just now, that stands behind the end of its stream gives nothing out; an
-   * agent can move one there (ADR 37). Nobody knows where it stood, so it gives out anew all from its
-   * beginning on, once `before` has said yes. False: it was not there.
+   * agent can move one there (ADR 37), and a cluster's power cut can leave it there (ADR 53). Nobody
+   * knows where it stood, so it gives out anew all from its beginning on,
+   * once `before` has said yes. False: it was not there.
    */
   async consumerBringBack(
     { stream_name: stream, name, delivered, config }: ConsumerInfo,
     before: () => Promise<boolean> = async () => true,
   ): Promise<Outcome<boolean, ApiRefusal>> {
     const seq = config.opt_start_seq ?? 1;
-    // A move sets its own count back, too.
-    if (delivered.consumer_seq > 0 || delivered.stream_seq < seq) return done(false);
+    // A move sets its own count back, too. What a power cut did, a single broker mends at its start.
+    const isSuspect = delivered.consumer_seq === 0 || this.#link.isClustered;
+    if (!isSuspect || delivered.stream_seq < seq) return done(false);
     // An end that another has asked for may be older than the look at this one: it can only acquit.
     const end = this.#ends.get(stream);
     const isKnown = end !== undefined && performance.now() < end.untilMs;

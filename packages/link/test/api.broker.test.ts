@@ -1,3 +1,5 @@
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { AckPolicy, DeliverPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import { done } from '@plane3/protocol';
@@ -295,6 +297,29 @@ test('a consumer behind the end of a stream that was made anew is brought back, 
   await createStream(l, 'S', { subjects: ['s.>'] });
   await moveTo(3);
   await expect.poll(bringBack).toBe(true);
+});
+
+test('a single broker itself brings back a consumer that had read what a power cut took', async () => {
+  const { l, api, nats } = await withMessages(['s.old']);
+  found(await api.consumerCreate('S', { durable_name: 'c', ack_policy: AckPolicy.Explicit }));
+  const ask = (subject: string, body = '') => l.nc.request(subject, body, { timeout: 30_000 });
+  const next = () =>
+    l.nc.request('$JS.API.CONSUMER.MSG.NEXT.S.c', '{"no_wait":true,"batch":1}', {
+      timeout: 30_000,
+      noMux: true,
+    });
+  const messages = join(nats.store, 'jetstream', '$G', 'streams', 'S', 'msgs');
+  const synced = join(nats.store, 'synced');
+  cpSync(messages, synced, { recursive: true });
+  for (let i = 0; i < 4; i++) await ask('s.lost');
+  for (let i = 0; i < 5; i++) await ask((await next()).reply ?? '');
+  await nats.kill('SIGTERM');
+  rmSync(messages, { recursive: true });
+  renameSync(synced, messages);
+  await nats.restart();
+  await eventually(() => l.connected && l.generation === 2);
+  await ask('s.new');
+  expect((await next()).subject).toBe('s.new');
 });
 
 test('idle consumers that are looked at together cost one question for the end', async () => {
