@@ -1,7 +1,12 @@
+import { hash } from 'node:crypto';
+
 /** How long a nonce is remembered; requests older than this have passed every deadline. */
 const NONCE_AGE_MAX_MS = 600_000;
 /** Beyond this many the oldest are forgotten first. */
 const NONCES_MAX = 65_536;
+
+/** A key that is cut from a subject would keep all of that, five times as much. */
+const digestOf = (key: string): string => hash('sha256', key, 'binary');
 
 /** Remembers the nonces of accepted requests, bounded in number and age. Time is an input. */
 export class NonceCache {
@@ -19,7 +24,7 @@ export class NonceCache {
   }
 
   has(key: string, nowMs: number): boolean {
-    const at = this.#seenAtMs.get(key);
+    const at = this.#seenAtMs.get(digestOf(key));
     return at !== undefined && nowMs - at < this.#ageMaxMs;
   }
 
@@ -28,7 +33,8 @@ export class NonceCache {
       if (nowMs - at < this.#ageMaxMs && this.#seenAtMs.size < this.#max) break;
       this.#seenAtMs.delete(oldest);
     }
-    this.#seenAtMs.delete(key);
-    this.#seenAtMs.set(key, nowMs);
+    const digest = digestOf(key);
+    this.#seenAtMs.delete(digest);
+    this.#seenAtMs.set(digest, nowMs);
   }
 }

@@ -2,7 +2,7 @@ import { WORK_LIMITS } from '@plane3/endpoint';
 import { Caller, type EndpointServer, type ServeOptions, serve } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
 import { type Lifecycle, lifecycleKey, replySubject } from '@plane3/protocol';
-import { eventually, type NatsProc, startNats } from '@plane3/testkit';
+import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { openTestLink } from './broker.ts';
@@ -340,6 +340,35 @@ describe('a served endpoint', () => {
     expect(await bob.call('health', {})).toMatchObject({ ok: true });
     comeBack();
     expect(await late).toMatchObject({ ok: true });
+  });
+
+  test('nothing is left of a request once its nonce is forgotten', async () => {
+    let hours = 0;
+    await serving({ nowMs: () => hours++ * 3_600_000 });
+    const caller = await calling();
+    const requests = 1_000;
+    const objectsAfterRequests = async (): Promise<number> => {
+      for (let i = 0; i < requests; i++) expect((await caller.call('health', {})).ok).toBe(true);
+      await clientLink.flush(); // what is weakly held lives until the end of its turn
+      return liveObjects();
+    };
+    const before = await objectsAfterRequests();
+    expect((await objectsAfterRequests()) - before).toBeLessThan(requests / 2);
+  });
+
+  test('a stop aborts the handlers that run, and what they say then is their answer', async () => {
+    const server = await serving({
+      commands: {
+        health: ({ signal }) =>
+          new Promise((ok) =>
+            signal.addEventListener('abort', () => ok({ ok: true, data: health })),
+          ),
+      },
+    });
+    const answer = (await calling()).call('health', {}, { deadlineMs: 30_000 });
+    await eventually(() => server.stats().running === 1);
+    await server.stop();
+    expect(await answer).toMatchObject({ ok: true });
   });
 
   test('a handler past its deadline is aborted and answered for', async () => {

@@ -6,6 +6,7 @@ import {
   type Verdict,
 } from '@plane3/endpoint';
 import { BROKER_HEADERS } from '@plane3/protocol';
+import { keptBytesEach } from '@plane3/testkit';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   ALICE,
@@ -174,4 +175,15 @@ describe('the judge of requests', () => {
     small.add('later', 200);
     expect(small.size).toBe(1);
   });
+});
+
+test('a nonce is remembered in little memory, however long it is', () => {
+  const cache = new NonceCache();
+  const count = 16_000;
+  const bytes = keptBytesEach(count, (i) => {
+    const subject = subjectOf('health', ALICE, String(i).padStart(64, 'n'));
+    judgeRequest(SETTINGS, cache, arrival('health', request('health', {}), { subject }));
+  });
+  expect(cache.size).toBe(count);
+  expect(bytes).toBeLessThan(200);
 });

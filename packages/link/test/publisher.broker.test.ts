@@ -1,6 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import {
   JetStreamApi,
   type Link,
@@ -8,7 +6,7 @@ import {
   Publisher,
   SharedHeaders,
 } from '@plane3/link';
-import { eventually } from '@plane3/testkit';
+import { eventually, liveBytes } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { broker, createStream, link, mesh, relayTo, utf8 } from './support/links.ts';
 
@@ -314,10 +312,8 @@ test('whoever has published and is given up is kept neither by the publisher nor
     return [new WeakRef(plain), new WeakRef(sink)];
   };
   const refs = await once();
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   await eventually(() => {
-    collect();
+    liveBytes();
     return refs.every((r) => r.deref() === undefined);
   });
   expect(await p.publish('s.a', utf8(''), undefined)).toMatchObject({ kind: 'done' });

@@ -2,6 +2,7 @@ export { type Certificates, makeCertificates } from './certificates.ts';
 export { makeDir, pauseProcess, runDir } from './children.ts';
 export { type EventuallyOptions, eventually } from './eventually.ts';
 export { Lines } from './lines.ts';
+export { keptBytesEach, liveBytes, liveObjects } from './memory.ts';
 export { type NatsOptions, type NatsProc, startNats } from './nats.ts';
 export {
   type Exit,

@@ -104,7 +104,8 @@ export class EndpointServer {
   readonly #settings: JudgeSettings;
   readonly #nonces = new NonceCache();
   readonly #queue: WorkQueue;
-  readonly #stopping = new AbortController();
+  /** Not one signal for all: on Node 20 that keeps something of each `AbortSignal.any` for good. */
+  readonly #running = new Set<AbortController>();
   readonly #counts: Record<Count, number> = {
     received: 0,
     executed: 0,
@@ -166,7 +167,7 @@ export class EndpointServer {
   async stop(): Promise<void> {
     for (const s of this.#subscriptions) s.unsubscribe();
     this.#subscriptions = [];
-    this.#stopping.abort();
+    for (const run of this.#running) run.abort();
     await within(STOP_WAIT_MS, this.#queue.drain());
   }
 
@@ -230,24 +231,26 @@ export class EndpointServer {
       this.#answer(call, failure('deadline-exceeded', 'it passed in the queue', 'not-executed'));
       return;
     }
-    const deadline = new AbortController();
+    const run = new AbortController();
+    let isLate = false;
     const timer = setTimeout(() => {
       this.#counts.late++;
-      deadline.abort();
+      isLate = true;
+      run.abort();
       this.#answer(call, failure('deadline-exceeded', 'it passed in the handler', 'unknown'));
     }, leftMs);
-    const signal = AbortSignal.any([deadline.signal, this.#stopping.signal]);
     const result = isForEach
       ? askEach(await this.#o.instances?.())
-      : await this.#handle(call, { deadlineMs: leftMs, signal, stepAside });
+      : await this.#handle(call, run, { deadlineMs: leftMs, stepAside });
     clearTimeout(timer);
     this.#counts[result.ok ? 'executed' : 'failed']++;
-    if (!deadline.signal.aborted) this.#answer(call, result);
+    if (!isLate) this.#answer(call, result);
   }
 
   async #handle(
     call: Call,
-    context: Omit<HandlerContext, 'caller' | 'from'>,
+    run: AbortController,
+    context: Pick<HandlerContext, 'deadlineMs' | 'stepAside'>,
   ): Promise<HandlerResult> {
     const { name } = call.command;
     if (name === DESCRIBE_COMMAND)
@@ -256,9 +259,10 @@ export class EndpointServer {
     const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
     if (handler === undefined)
       return failure('unimplemented', `${name} is not served here`, 'not-executed');
+    this.#running.add(run);
     try {
       const { caller, from, args } = call;
-      const result = await handler({ caller, from, ...context }, args);
+      const result = await handler({ caller, from, signal: run.signal, ...context }, args);
       if (!result.ok) return result;
       const check = call.command.checkOutput(result.data);
       if (check.ok) return result;
@@ -267,6 +271,8 @@ export class EndpointServer {
     } catch (error) {
       this.#fault('handler-threw', name, error instanceof Error ? error.message : String(error));
       return failure('internal', `${name} failed`, 'unknown');
+    } finally {
+      this.#running.delete(run);
     }
   }
 
