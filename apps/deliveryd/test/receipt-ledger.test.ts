@@ -1,3 +1,4 @@
+import { keptBytesEach } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import {
   CHUNK_POSTS,
@@ -127,3 +128,11 @@ test.each(['', 'null', '[]', '{"v":1}', '{"v":1,"incarnation":"a","number":0,"po
     expect(decodeRow(new TextEncoder().encode(text))).toBeUndefined();
   },
 );
+
+test('a full ledger takes less than 200 bytes a post, also when it was read back', () => {
+  const posts = CHUNKS_MAX * CHUNK_POSTS - 1;
+  const l = ledger();
+  expect(keptBytesEach(posts, (i) => l.stored(place(i + 1), i + 1))).toBeLessThan(200);
+  expect(keptBytesEach(1, () => ledger(posts, stored(l, posts))) / posts).toBeLessThan(200);
+  expect(l.at(place(1))).toMatchObject({ stored: 1 });
+});

@@ -87,7 +87,7 @@ export class FrameWriter {
   }
 
   #headers({ shared, own }: MessageHeaders): void {
-    this.#bytes(shared);
+    this.#text(shared);
     for (let i = 0; i < own.length; i++) {
       const line = own[i] as readonly [string, string];
       this.#text(line[0]);

@@ -30,14 +30,20 @@ function headerLines(pairs: HeaderList): string | undefined {
 export const expectedSubjectIn = (pairs: HeaderList): string | undefined =>
   pairs.find(([name]) => name === HEADER.expectSubject)?.[1];
 
+/**
+ * UTF-8, one character a byte. A small buffer is a part of Node's pool: whoever kept the headers of some
+ * thousand posts so would keep their bodies too.
+ */
+const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
+
 /** Header lines that many messages share, encoded once. */
 export class SharedHeaders {
-  /** @internal The beginning of a header block, without its end. */
-  readonly bytes: Uint8Array;
+  /** @internal The beginning of a header block, without its end; one character a byte. */
+  readonly bytes: string;
   /** @internal The subject of which they expect something. */
   readonly expects: string | undefined;
 
-  private constructor(bytes: Uint8Array, expects: string | undefined) {
+  private constructor(bytes: string, expects: string | undefined) {
     this.bytes = bytes;
     this.expects = expects;
   }
@@ -47,21 +53,20 @@ export class SharedHeaders {
     const lines = headerLines(pairs);
     return lines === undefined
       ? undefined
-      : new SharedHeaders(Buffer.from(START + lines), expectedSubjectIn(pairs));
+      : new SharedHeaders(bytesOf(START + lines), expectedSubjectIn(pairs));
   }
 }
 
 /** Headers of one message, made by {@link messageHeaders}. */
 export interface MessageHeaders {
-  /** From the `NATS/1.0` line on, without the empty line that ends the block. */
-  readonly shared: Uint8Array;
+  /** From the `NATS/1.0` line on, without the empty line that ends the block; one character a byte. */
+  readonly shared: string;
   /** Lines that follow, all of one byte a character. */
   readonly own: HeaderList;
   /** Of the whole block. */
   readonly bytes: number;
 }
 
-const START_BYTES = Buffer.from(START);
 const PLAIN_VALUE = /^[ -~]*$/;
 const NONE: HeaderList = [];
 const END_BYTES = 2;
@@ -73,7 +78,7 @@ export function messageHeaders(
   shared: SharedHeaders | undefined,
   own: HeaderList,
 ): MessageHeaders | undefined {
-  const before = shared?.bytes ?? START_BYTES;
+  const before = shared?.bytes ?? START;
   let bytes = before.length + END_BYTES;
   for (let i = 0; i < own.length; i++) {
     const [name, value] = own[i] as readonly [string, string];
@@ -84,16 +89,16 @@ export function messageHeaders(
   return { shared: before, own, bytes };
 }
 
-function encoded(before: Uint8Array, own: HeaderList): MessageHeaders | undefined {
+function encoded(before: string, own: HeaderList): MessageHeaders | undefined {
   const lines = headerLines(own);
   if (lines === undefined) return undefined;
-  const shared = Buffer.concat([before, Buffer.from(lines)]);
+  const shared = before + bytesOf(lines);
   return { shared, own: NONE, bytes: shared.length + END_BYTES };
 }
 
 /** A whole header block. */
 export const headerBlock = ({ shared, own }: MessageHeaders): Uint8Array =>
-  Buffer.concat([shared, Buffer.from(`${headerLines(own)}\r\n`)]);
+  Buffer.from(`${shared}${headerLines(own)}\r\n`, 'latin1');
 
 /** The client only ever asks headers that it sends for their bytes. */
 export const asMsgHdrs = (block: Uint8Array): MsgHdrs =>

@@ -26,7 +26,9 @@ export const slotOf = (e: Pick<EntryRef, 'member' | 'incarnation' | 'seq'>): str
   `${e.incarnation}.${e.seq}.${e.member}`;
 
 /** Store id `<incarnation>.<seq>.<member>.<generation>`; also what operators call an entry by. */
-export const entryId = (e: EntryRef): string => `${slotOf(e)}.${e.generation}`;
+export const entryId = (e: EntryRef): string =>
+  // Joined, it is one piece of memory. A template would be kept as its six links, twice as large.
+  [e.incarnation, e.seq, e.member, e.generation].join('.');
 
 const ENTRY = /^([0-9a-z]+)\.([1-9]\d{0,15})\.([^.]+\.[^.]+\.[^.]+)\.(0|[1-9]\d{0,15})$/;
 

@@ -1,8 +1,7 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { StoredMessage } from '@plane3/link';
 import { entryId, HEADER } from '@plane3/protocol';
 import { entryOf } from '@plane3/reader/nats';
+import { keptBytesEach } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { INCARNATION, memberKey, SENDER } from './world.ts';
 
@@ -29,14 +28,14 @@ function message(member: string, seq: number): StoredMessage {
 }
 
 test('an entry that is known keeps nothing of the header block that it came with', () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const bob = memberKey('bob');
-  collect();
-  const before = process.memoryUsage().heapUsed;
-  const entries = Array.from({ length: ENTRIES }, (_, i) => entryOf(message(bob, i + 1), bob));
-  collect();
-  const bytes = (process.memoryUsage().heapUsed - before) / ENTRIES;
-  expect(entries.every((e) => e?.channel === 'announcements.of.all')).toBe(true);
-  expect(bytes).toBeLessThan(BLOCK_BYTES / 5);
+  const read = (i: number) => entryOf(message(bob, i + 1), bob);
+  expect(read(0)?.channel).toBe('announcements.of.all');
+  expect(keptBytesEach(ENTRIES, read)).toBeLessThan(BLOCK_BYTES / 5);
+});
+
+test('a store id takes little more than its characters', () => {
+  const member = memberKey('bob');
+  const idOf = (seq: number) => entryId({ member, incarnation: INCARNATION, seq, generation: 1 });
+  expect(keptBytesEach(50_000, idOf)).toBeLessThan(2 * idOf(50_000).length);
 });

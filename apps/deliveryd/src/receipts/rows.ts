@@ -5,6 +5,9 @@ import { RUNS_MAX, type Tally } from './tally.ts';
 
 /** How tallies are stored: JSON, a post as one array of numbers. */
 
+/** Behind the sequence and four counts. */
+const RUNS_AT = 5;
+
 const count = z.number().int().nonnegative();
 const incarnation = z.string();
 const headSchema = z.object({
@@ -23,7 +26,7 @@ const chunkSchema = z.object({
 
 /** By hand: a start reads up to 32,768 of them. */
 function isPost(x: unknown): boolean {
-  if (!Array.isArray(x) || x.length < 5 || x.length > 5 + 2 * RUNS_MAX) return false;
+  if (!Array.isArray(x) || x.length < RUNS_AT || x.length > RUNS_AT + 2 * RUNS_MAX) return false;
   return x.every((n) => Number.isSafeInteger(n) && n >= 0);
 }
 
@@ -54,9 +57,9 @@ export function decodeRow(
   const chunk = chunkSchema.safeParse(json.value);
   if (!chunk.success) return undefined;
   const { number, posts } = chunk.data;
-  const tallies = posts.map(([seq = 0, ...numbers]): [number, Tally] => {
-    const [stored = 0, confirmed = 0, disposed = 0, deadLettered = 0, ...runs] = numbers;
-    return [seq, { stored, confirmed, disposed, deadLettered, runs }];
+  const tallies = posts.map((post): [number, Tally] => {
+    const [seq = 0, stored = 0, confirmed = 0, disposed = 0, deadLettered = 0] = post;
+    return [seq, { stored, confirmed, disposed, deadLettered, runs: post.slice(RUNS_AT) }];
   });
   return { chunk: { number, tallies: new Map(tallies) }, incarnation: chunk.data.incarnation };
 }

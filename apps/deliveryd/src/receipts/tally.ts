@@ -8,7 +8,7 @@ export interface Tally {
   disposed: number;
   deadLettered: number;
   /** First and last store sequence of each run, ascending. */
-  readonly runs: number[];
+  runs: number[];
 }
 
 export type Departure = 'confirmed' | 'disposed' | 'deadLettered';
@@ -37,7 +37,7 @@ export function addPlace(t: Tally, storeSeq: number): boolean {
     return true;
   }
   if (last < 0) {
-    runs.push(storeSeq, storeSeq);
+    t.runs = [storeSeq, storeSeq]; // a push would make room for 17 more, which few posts need
     return true;
   }
   let i = 0;
