@@ -103,8 +103,11 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
         [BOB, []],
         [EVE, []],
       ]);
+      // Of one length, and for every other post the same as its neighbour's.
+      const bodyOf = (member: LifecycleKey, seq: number) => [seq, member === BOB ? 0 : seq % 2];
       for (let seq = 1; seq <= 25; seq++)
-        for (const [member, seqs] of stored) seqs.push(await put({ member, seq }));
+        for (const [member, seqs] of stored)
+          seqs.push(await put({ member, seq, body: Uint8Array.from(bodyOf(member, seq)) }));
       const seen = new Map<LifecycleKey, number[]>([...stored.keys()].map((m) => [m, []]));
       let from = 1;
       for (let page = 0; page < 100; page++) {
@@ -113,6 +116,7 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
         for (const [member, { entries, foreign }] of o.value.members) {
           assert.equal(foreign, 0);
           assert.ok(entries.every((e) => e.entry.member === member));
+          for (const e of entries) assert.deepEqual([...e.body], bodyOf(member, e.entry.seq));
           seen.get(member)?.push(...entries.map((e) => e.storeSeq));
         }
         from = o.value.nextSeq;

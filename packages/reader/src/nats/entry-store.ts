@@ -62,6 +62,7 @@ export class NatsEntryStore implements EntryStore {
     const page = await this.#page(EVERYTHING, fromSeq, max);
     if (page.kind !== 'done') return page;
     const members = new Map<LifecycleKey, { entries: StoredEntry[]; foreign: number }>();
+    let body: Uint8Array | undefined;
     for (const m of page.value.messages) {
       const member = this.#memberAt(m.subject);
       if (member === undefined) continue; // a fence or a cursor
@@ -70,7 +71,9 @@ export class NatsEntryStore implements EntryStore {
         mine = { entries: [], foreign: 0 };
         members.set(member, mine);
       }
-      const entry = entryOf(m, member);
+      // Copies of a post lie side by side. Each body would keep all that the socket read with it.
+      if (body === undefined || Buffer.compare(body, m.body) !== 0) body = m.body;
+      const entry = entryOf(m, member, body);
       if (entry === undefined) mine.foreign++;
       else mine.entries.push(entry);
     }
@@ -124,7 +127,11 @@ export class NatsEntryStore implements EntryStore {
 }
 
 /** `undefined` for what is no entry of this very member. */
-export function entryOf(m: StoredMessage, member: LifecycleKey): StoredEntry | undefined {
+export function entryOf(
+  m: StoredMessage,
+  member: LifecycleKey,
+  body = m.body,
+): StoredEntry | undefined {
   const id = storedEntryId((name) => m.header(name));
   const entry = id === undefined ? undefined : parseEntryId(id);
   const channel = m.header(HEADER.channel);
@@ -140,8 +147,8 @@ export function entryOf(m: StoredMessage, member: LifecycleKey): StoredEntry | u
     channel: sharedText(channel),
     kind: entry.generation === MENTION_GENERATION ? 'mention' : 'durable',
     from: sharedText(from),
-    body: m.body,
-    bodyBytes: m.body.length,
+    body,
+    bodyBytes: body.length,
     storedAt: Date.parse(m.time),
     ...(signature === undefined ? {} : { signature }),
   };
