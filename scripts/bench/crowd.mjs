@@ -90,6 +90,10 @@ export class Crowd {
     return this.#ask('join', { channel });
   }
 
+  health() {
+    return this.#ask('health', {});
+  }
+
   async attach(mode) {
     for (const { lifecycle } of this.members)
       if (mode === 'dlv') this.#pull(lifecycle);

@@ -177,10 +177,12 @@ export function signal(pid, name) {
 /** Resident memory in MiB and processor time in ms (of it in the kernel) of a process, where told. */
 export function usage(pid) {
   try {
-    const rss = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    const mibOf = (line) => Math.round(Number(line.exec(status)[1]) / 1024);
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ');
     return {
-      rssMib: Math.round(Number(rss[1]) / 1024),
+      rssMib: mibOf(/VmRSS:\s+(\d+)/),
+      peakMib: mibOf(/VmHWM:\s+(\d+)/),
       cpuMs: (+stat[11] + +stat[12]) * 10,
       kernelMs: +stat[12] * 10,
     };
