@@ -61,7 +61,8 @@ const licences = {
   },
 };
 
-// One file with everything in it: half the start time, and nothing left to install.
+// A few files with everything in them: half the start time, and nothing left to install. What is
+// imported on demand is a file of its own (ADR 54).
 export default defineConfig({
   entry: ['src/main.ts'],
   format: ['esm'],
@@ -71,7 +72,7 @@ export default defineConfig({
   clean: true,
   dts: false,
   sourcemap: true,
-  splitting: false,
+  splitting: true,
   noExternal: [/.*/],
   define: { 'process.env.PLANE3_VERSION': JSON.stringify(version) },
   esbuildPlugins: [page, licences],

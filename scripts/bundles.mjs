@@ -1,4 +1,4 @@
-// One-file bundles of the apps by tsup, made anew only when a source is younger than the bundle.
+// Bundles of the apps by tsup, made anew only when a source is younger than the bundle.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '..');
 const APPS = ['deliveryd', 'cotal'];
+const ENTRY = 'main.js';
 
 function youngestMs(dir) {
   let ms = 0;
@@ -14,6 +15,16 @@ function youngestMs(dir) {
     ms = Math.max(ms, e.isDirectory() ? youngestMs(f) : statSync(f).mtimeMs);
   }
   return ms;
+}
+
+/** Parts are named by their content, so the entry comes last, and what only the old one named goes then. */
+function putInPlace(draft, folder) {
+  mkdirSync(folder, { recursive: true });
+  const files = [...readdirSync(draft).filter((f) => f !== ENTRY), ENTRY];
+  for (const f of files) renameSync(path.join(draft, f), path.join(folder, f));
+  for (const f of readdirSync(folder))
+    if (!files.includes(f)) rmSync(path.join(folder, f), { force: true });
+  rmSync(draft, { recursive: true, force: true });
 }
 
 export function buildBundles() {
@@ -25,17 +36,14 @@ export function buildBundles() {
     }
   for (const app of APPS) {
     const cwd = path.join(root, 'apps', app);
-    const out = path.join(cwd, 'bundle', 'main.js');
+    const out = path.join(cwd, 'bundle', ENTRY);
     if (existsSync(out) && statSync(out).mtimeMs > sourceMs) continue;
     const tsup = path.join(root, 'node_modules', 'tsup', 'dist', 'cli-default.js');
-    // Built beside and put in place whole: a program that starts meanwhile finds the old one.
+    // Built beside: a program that starts meanwhile finds the old one.
     const draft = `bundle.${process.pid}`;
     const args = [tsup, '--silent', '--out-dir', draft];
     const r = spawnSync(process.execPath, args, { cwd, stdio: 'inherit' });
     if (r.status !== 0) throw new Error(`bundling ${app} failed`);
-    mkdirSync(path.dirname(out), { recursive: true });
-    for (const f of readdirSync(path.join(cwd, draft)))
-      renameSync(path.join(cwd, draft, f), path.join(cwd, 'bundle', f));
-    rmSync(path.join(cwd, draft), { recursive: true, force: true });
+    putInPlace(path.join(cwd, draft), path.dirname(out));
   }
 }

@@ -5,10 +5,9 @@ import type { Registry } from 'prom-client';
 import { admit } from './admission.ts';
 import { type Connections, openConnections } from './connections.ts';
 import { type HostTime, timeOf } from './host.ts';
-import { registerMetrics } from './host-metrics.ts';
-import { remembered, serveHttp } from './http/server.ts';
 import type { Logger } from './log.ts';
 import { type Mesh, resolveMesh } from './mesh.ts';
+import { remembered } from './remembered.ts';
 import { type DeliveryReport, startingReport } from './report.ts';
 import type { Settings } from './settings.ts';
 import { shardCount } from './shard-count.ts';
@@ -75,10 +74,11 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   const store = async () => connections && lookAtStore(new JetStreamApi(connections.vault), names);
   const report = () => shards?.status() ?? startingReport(settings.space);
   const facts = remembered(async () => ({ report: report(), store: await store() }), FACTS_MS);
+  // HTTP and metrics are loaded only where they are asked for: they take several MiB (ADR 54).
   const http =
     settings.http === undefined
       ? undefined
-      : await serveHttp({
+      : await (await import('./http/server.ts')).serveHttp({
           address: settings.http,
           token: settings.httpToken,
           report,
@@ -91,7 +91,13 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
               (entry) => shards?.stateOf(entry),
             ),
         });
-  const removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
+  const removeMetrics =
+    o.metrics === undefined
+      ? () => {}
+      : (await import('./host-metrics.ts')).registerMetrics(o.metrics, {
+          space: settings.space,
+          facts,
+        });
   try {
     const opening = openConnections(mesh, log);
     connections = await orStopped(opening).catch((e: unknown) => {

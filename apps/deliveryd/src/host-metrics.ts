@@ -15,8 +15,7 @@ const sourcesOf = new WeakMap<Registry, Set<Source>>();
  * Puts the daemon's metrics into a registry of the host, each with the label `space`. Answers how to
  * take them out again.
  */
-export function registerMetrics(registry: Registry | undefined, source: Source): () => void {
-  if (registry === undefined) return () => {};
+export function registerMetrics(registry: Registry, source: Source): () => void {
   let sources = sourcesOf.get(registry);
   if (sources === undefined) {
     sources = new Set();

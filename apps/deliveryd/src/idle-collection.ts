@@ -64,10 +64,12 @@ export function collectorOfThisProcess(): () => void {
 /**
  * For a process that is the daemon alone: collects early, and when idle. Answers how to end that.
  * New objects are collected by one thread: several would have to wait for the cores of a busy broker.
+ * Nothing is made among the old ones at once: copies that wait for an answer look long-lived, and are not.
  */
 export function keepSmall(): () => void {
   setFlagsFromString(`--heap-growing-percent=${GARBAGE_PERCENT}`);
   setFlagsFromString('--no-parallel-scavenge');
+  setFlagsFromString('--no-allocation-site-pretenuring');
   const idle = new IdleCollection(useOfThisProcess, collectorOfThisProcess());
   const timer = setInterval(() => idle.look(), LOOK_EVERY_MS).unref();
   return () => clearInterval(timer);

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream';
 import { type Msg, nanos } from '@nats-io/nats-core';
 import { done, type Outcome, parseAck, refused } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
@@ -120,9 +119,9 @@ export class ViewFeed {
     const created = await this.#api.consumerCreate(this.#stream, {
       name: this.name,
       deliver_subject: subject,
-      deliver_policy: DeliverPolicy.LastPerSubject,
+      deliver_policy: 'last_per_subject',
       filter_subject: this.#filter,
-      ack_policy: AckPolicy.None,
+      ack_policy: 'none',
       mem_storage: true,
       num_replicas: replicas,
       inactive_threshold: nanos(ABANDONED_AFTER_MS),

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { AddressInfo } from 'node:net';
 import { type ServerType, serve } from '@hono/node-server';
 import { Plane3Error } from '@plane3/protocol';
+import { remembered } from '../remembered.ts';
 import type { DeliveryReport } from '../report.ts';
 import type { StoreLook } from '../store-look.ts';
 import type { WithheldLook } from '../withheld-look.ts';
@@ -70,18 +71,5 @@ export async function serveHttp(o: HttpOptions): Promise<HttpSurface> {
         server.close(() => ok());
         if ('closeAllConnections' in server) server.closeAllConnections();
       }),
-  };
-}
-
-export function remembered<T>(look: () => Promise<T>, forMs: number): () => Promise<T> {
-  let last: Promise<T> | undefined;
-  let atMs = 0;
-  return () => {
-    const nowMs = performance.now();
-    if (last === undefined || nowMs - atMs > forMs) {
-      last = look();
-      atMs = nowMs;
-    }
-    return last;
   };
 }

@@ -1,0 +1,37 @@
+import { ERRORS } from '@plane3/protocol';
+import { type Command, CommanderError } from 'commander';
+import { type Output, reportFailure } from './output.ts';
+import { program, usageExit } from './program.ts';
+
+/** What commander refuses ends as every other failure does: with the code and a repair. */
+function withRepair(c: Command): Command {
+  c.configureOutput({
+    outputError: (text, write) =>
+      write(`${text.trimEnd()} [usage]\nrepair: ${ERRORS.usage.help}\n`),
+  });
+  for (const verb of c.commands) withRepair(verb);
+  return c;
+}
+
+/** Every verb but `deliver`; sets the exit code of the process. */
+export async function runVerb(argv: readonly string[]): Promise<void> {
+  let out: Output | undefined;
+  try {
+    const whole = program(
+      (code) => {
+        process.exitCode = code;
+      },
+      (o) => {
+        out = o;
+      },
+    );
+    await withRepair(whole).parseAsync(argv, { from: 'user' });
+    out?.rest();
+  } catch (e) {
+    out?.rest();
+    process.exitCode =
+      e instanceof CommanderError
+        ? usageExit(e.exitCode)
+        : reportFailure(e, (text) => out?.runnable(text) ?? text);
+  }
+}
