@@ -39,7 +39,7 @@ export function buildBundles() {
     const out = path.join(cwd, 'bundle', ENTRY);
     if (existsSync(out) && statSync(out).mtimeMs > sourceMs) continue;
     const tsup = path.join(root, 'node_modules', 'tsup', 'dist', 'cli-default.js');
-    // Built beside: a program that starts meanwhile finds the old one.
+    // Built beside: the old one can be started until this one is whole.
     const draft = `bundle.${process.pid}`;
     const args = [tsup, '--silent', '--out-dir', draft];
     const r = spawnSync(process.execPath, args, { cwd, stdio: 'inherit' });

@@ -4,8 +4,38 @@ import { Barrier, type BarrierOptions } from '../src/nats/barrier.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 1);
 const NEVER = 0;
-/** No sentinel may be made here, so a refusal shows that one was wanted. */
-const VERDICTS = { done: 'passed over', unknown: 'waited for', refused: 'sent a barrier' };
+
+/** Of a durable that nobody says who leads, in a cluster where only the first follower applies barriers. */
+async function verdictOf(ledS: number, heardS: readonly number[]): Promise<string> {
+  const cluster = {
+    leader: 'leader',
+    leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
+    replicas: heardS.map((s, i) => ({ name: `follower${i}`, active: s * 1e9 })),
+  };
+  let sentinel: ((m: { string(): string }) => void) | undefined;
+  const subscribe = async (_: string, onMessage: typeof sentinel) => {
+    if (sentinel !== undefined) return refused('permission-denied'); // shows that a second was wanted
+    sentinel = onMessage;
+    return done({ active: true });
+  };
+  const publish = async (_: string, body: Buffer) => {
+    sentinel?.({ string: () => body.toString() });
+    return done({ seq: 1 });
+  };
+  const barrier = new Barrier({
+    names: spaceNames('main'),
+    link: { subscribe },
+    publisher: { publish },
+    remove: () => {},
+    api: {
+      consumerInfo: async () => unknown('timeout'),
+      consumerCreate: async () => done({ cluster: { leader: 'follower0' } }),
+      streamInfo: async () => done({ ts: new Date(NOW_MS).toISOString(), cluster }),
+    },
+  } as unknown as BarrierOptions);
+  const { kind } = await barrier.passedFor('durable', []);
+  return { done: 'passed over', unknown: 'waited for', refused: 'sent a barrier' }[kind];
+}
 
 test.each([
   { ledS: 60, heardS: 1, verdict: 'sent a barrier' },
@@ -18,21 +48,20 @@ test.each([
   { ledS: 11, heardS: NEVER, verdict: 'passed over' },
   { ledS: -3_600, heardS: NEVER, verdict: 'passed over' }, // its clock was set back
 ])(
-  'nobody says who leads a durable: a follower heard $heardS s ago by a leader of $ledS s is $verdict',
+  'a follower heard $heardS s ago by a leader of $ledS s is $verdict',
   async ({ ledS, heardS, verdict }) => {
-    const cluster = {
-      leader: 'a',
-      leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
-      replicas: [{ name: 'b', active: heardS * 1e9 }],
-    };
-    const barrier = new Barrier({
-      names: spaceNames('main'),
-      link: { subscribe: async () => refused('permission-denied') },
-      api: {
-        consumerInfo: async () => unknown('timeout'),
-        streamInfo: async () => done({ ts: new Date(NOW_MS).toISOString(), cluster }),
-      },
-    } as unknown as BarrierOptions);
-    expect(VERDICTS[(await barrier.passedFor('durable', [])).kind]).toBe(verdict);
+    expect(await verdictOf(ledS, [0.1, heardS])).toBe(verdict);
   },
 );
+
+test.each([
+  [11, 11],
+  [NEVER, 11],
+  [1, 11, 11, 11],
+])('a leader that hears no majority may be the one that is cut off: %d, %d', async (...heardS) => {
+  expect(await verdictOf(60, heardS)).toBe('waited for');
+});
+
+test('a stream with one replica has nobody to wait for', async () => {
+  expect(await verdictOf(0, [])).toBe('passed over');
+});

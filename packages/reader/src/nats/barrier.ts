@@ -27,7 +27,7 @@ const PLACEMENT_WAIT_MS = 250;
 const ABANDONED_AFTER_NS = 2_000_000_000;
 /** A follower answers a heartbeat each second. One that has missed two is not worth a barrier now… */
 const SILENT_AFTER_NS = 2_000_000_000;
-/** …and after this it leads nothing any more: an election begins within nine seconds. */
+/** …and after this the majority has deposed it: an election begins within nine seconds. */
 const DEPOSED_AFTER_NS = 10_000_000_000;
 const NS_PER_MS = 1_000_000;
 
@@ -84,7 +84,10 @@ export class Barrier {
     const info = await this.#o.api.streamInfo(this.#o.names.streams.dlv);
     if (info.kind !== 'done') return inOurWords(info);
     // The leader itself has applied what it answered.
-    const followers = followersOf(info.value).filter((f) => f.silentNs < DEPOSED_AFTER_NS);
+    const all = followersOf(info.value);
+    const followers = all.filter((f) => f.silentNs < DEPOSED_AFTER_NS);
+    // A leader that is cut off goes on answering for a while, and those that it misses serve the pulls.
+    if (2 * followers.length < all.length) return unknown('the leader hears no majority');
     const silent = followers.find((f) => f.silentNs > SILENT_AFTER_NS);
     if (silent !== undefined) return unknown(`the broker ${silent.name} is silent`);
     const answers = await Promise.all(followers.map(({ name }) => this.#passedAt(name, headers)));
