@@ -1,5 +1,5 @@
 import type { BucketView } from '@plane3/link';
-import type { Outcome, Presence } from '@plane3/protocol';
+import type { Outcome } from '@plane3/protocol';
 import {
   copyTtlMs,
   type EntryStore,
@@ -14,6 +14,7 @@ import {
   NatsHandOver,
   NatsMarks,
   natsDirect,
+  type PresenceSeen,
 } from '@plane3/reader/nats';
 import type { Registry } from '@plane3/registry';
 import type { EngineParts } from './engine.ts';
@@ -29,7 +30,7 @@ import { readerPortsOfShard } from './shard-ports.ts';
 /** What the reader judges by, and whom it tells what left the store. */
 export interface ReaderNeeds {
   readonly entries: EntryStore;
-  readonly presence: BucketView<Presence>;
+  readonly presence: BucketView<PresenceSeen>;
   readonly rights: RightsDirectory;
   readonly registry: Registry;
   readonly holds: HoldList;

@@ -1,9 +1,9 @@
 import { GapLedger } from '@plane3/fan-out';
 import { NatsGapStore } from '@plane3/fan-out/nats';
 import { type BucketView, JetStreamApi } from '@plane3/link';
-import { inboxCursorSubject, type Presence } from '@plane3/protocol';
+import { inboxCursorSubject } from '@plane3/protocol';
 import type { EntryStore } from '@plane3/reader';
-import { NatsEntryStore } from '@plane3/reader/nats';
+import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
@@ -25,7 +25,7 @@ export interface Stores {
   readonly entries: EntryStore;
   readonly rights: RightsDirectory;
   readonly channels: ChannelDirectory;
-  readonly presence: BucketView<Presence>;
+  readonly presence: BucketView<PresenceSeen>;
   readonly gaps: GapLedger;
   readonly memberships: NatsMembershipStore;
   readonly holds: HoldList;

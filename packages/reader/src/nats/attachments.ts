@@ -18,10 +18,15 @@ const POLL_HOLD_MS = 5_000;
 const PULL_HOLD_MS_MAX = 600_000;
 const NS_PER_MS = 1_000_000;
 
+/** What is needed of a presence record. */
+export interface PresenceSeen extends Pick<Presence, 'status' | 'lifecycleUid' | 'handOver'> {
+  readonly card: Pick<Presence['card'], 'id'>;
+}
+
 /** What is needed of a view of the presence bucket. */
 export interface PresenceView {
-  entries(): Iterable<[string, { readonly value: Presence }]>;
-  onChange(listener: (key: string, value: Presence | undefined) => void): () => void;
+  entries(): Iterable<[string, { readonly value: PresenceSeen }]>;
+  onChange(listener: (key: string, value: PresenceSeen | undefined) => void): () => void;
 }
 
 /**
@@ -54,7 +59,7 @@ export class NatsAttachments implements Attachments {
     });
     if (pulls.kind !== 'done') return pulls;
     // Any agent can have the broker write over the row of another: one that went says nothing.
-    const note = (key: string, p: Presence | undefined): void => {
+    const note = (key: string, p: PresenceSeen | undefined): void => {
       const l = parseLifecycle(`${key}.${p?.lifecycleUid}`);
       if (l === undefined || p?.card.id !== key) return;
       const member = lifecycleKey(l);

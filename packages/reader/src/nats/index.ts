@@ -1,5 +1,6 @@
 export {
   NatsAttachments,
+  type PresenceSeen,
   type PresenceView,
 } from './attachments.ts';
 export { NatsCharges } from './charges.ts';
