@@ -26,7 +26,7 @@ export interface SettlerParts {
   readonly reader: Reader;
   readonly registry: Registry;
   readonly gaps: GapLedger;
-  readonly fanOut: Pick<FanOut, 'settle'>;
+  readonly fanOut: Pick<FanOut, 'settle' | 'forget'>;
   readonly entries: Pick<EntryStore, 'members'>;
   /** Of all others the daemon of their shard takes care. */
   readonly serves: (member: LifecycleKey) => boolean;
@@ -134,6 +134,7 @@ export class RightsSettler {
     if (quiet.kind !== 'done') return quiet.kind === 'unknown' ? quiet.cause : quiet.reason;
     const since = await this.#disposeOf(member);
     if (typeof since === 'string') return since;
+    this.#p.fanOut.forget(member);
     const forgotten = await this.#p.gaps.forget(member);
     if (forgotten.kind !== 'done')
       return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;

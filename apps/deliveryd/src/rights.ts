@@ -73,7 +73,6 @@ export class RightsDirectory {
   resolveMention(name: string): MentionTarget {
     let best: Named | undefined;
     for (const n of this.#byName.get(name)?.values() ?? []) {
-      if (n.row.retiredAt !== undefined) continue;
       if (best === undefined) best = n;
       else if (principalId(best.lifecycle) !== principalId(n.lifecycle)) return 'ambiguous';
       else if (mintedAt(n.row) > mintedAt(best.row)) best = n;
@@ -90,7 +89,7 @@ export class RightsDirectory {
       this.#nameOf.delete(key);
     }
     const lifecycle = row === undefined ? undefined : parseLifecycle(key);
-    if (row === undefined || lifecycle === undefined) return;
+    if (row === undefined || row.retiredAt !== undefined || lifecycle === undefined) return;
     const name = row.name.toLowerCase();
     const named = this.#byName.get(name) ?? new Map<LifecycleKey, Named>();
     named.set(lifecycleKey(lifecycle), { lifecycle, row });

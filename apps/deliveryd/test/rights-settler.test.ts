@@ -99,6 +99,7 @@ test('what waits for a member that is retired goes before its memberships end, a
       },
     },
     fanOut: {
+      forget: () => {},
       settle: async () => {
         waiting++;
         return done(undefined);
@@ -136,7 +137,7 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
       },
     },
     registry: { retire: async () => ({ ok: true, data: { disposed: 0 } }) },
-    fanOut: { settle: async () => done(undefined) },
+    fanOut: { forget: () => {}, settle: async () => done(undefined) },
     gaps: { forget: async () => done(undefined) },
     entries: { members: async () => done(new Map([[mia, 1]])) },
     serves: () => true,

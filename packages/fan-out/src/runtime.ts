@@ -252,6 +252,11 @@ export class FanOut {
     this.performer.levels.roomMade(member, bytes);
   }
 
+  /** The member is retired and its entries are gone: how full its store was is kept no longer. */
+  forget(member: LifecycleKey): void {
+    this.performer.levels.forget(member);
+  }
+
   /**
    * Every copy that this process learns to be stored. A copy of before this start is told too when
    * it lies above the cursor: an entry may be known to the listener already.

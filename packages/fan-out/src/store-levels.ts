@@ -201,6 +201,11 @@ export class StoreLevels {
       this.#setFull(level, false);
   }
 
+  forget(member: LifecycleKey): void {
+    if (this.#levels.get(member)?.isFull) this.#full--;
+    this.#levels.delete(member);
+  }
+
   /** Whether the level, as far as it is known, takes as much as that part of a limit. */
   takes(member: LifecycleKey, part: number): boolean {
     const level = this.#levels.get(member);

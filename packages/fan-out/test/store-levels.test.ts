@@ -20,6 +20,15 @@ describe('the level of a member’s part of the store', () => {
     expect(l.full).toBe(1);
   });
 
+  test('nothing is left of a member that is forgotten, however full it was', () => {
+    const l = levels();
+    l.admit(MEMBER, 1, 0);
+    l.measured(MEMBER, { entries: 4, bytes: 4 }, l.levelOf(MEMBER), 0);
+    l.forget(MEMBER);
+    l.forget(MEMBER);
+    expect([l.full, l.levelOf(MEMBER)]).toEqual([0, before]);
+  });
+
   test('a full member is measured again after a while, and stays refused meanwhile', () => {
     const l = levels();
     for (let i = 0; i < 4; i++) l.admit(MEMBER, 1, 0);
