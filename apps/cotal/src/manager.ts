@@ -1,6 +1,6 @@
 import { removePidRecord } from '@plane3/broker';
 import { createFileLogger } from '@plane3/deliveryd';
-import { pause } from '@plane3/link';
+import { pause, racing } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
@@ -19,9 +19,10 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
   const stopped = new Promise<number>((ok) => {
     stop.addEventListener('abort', () => ok(0), { once: true });
   });
+  const orStopped = racing(stopped);
   try {
     while (!stop.aborted) {
-      const waitMs = await Promise.race([renewal.pass(), stopped]);
+      const waitMs = await orStopped(renewal.pass());
       await pause(waitMs, stop);
     }
     log.info({ event: 'manager.exit', component: 'manager', exit: 0 }, 'stopped by a signal');

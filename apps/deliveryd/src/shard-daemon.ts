@@ -3,7 +3,7 @@ import { hostProbe } from '@plane3/broker';
 import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
 import { type Acquired, type LeaseNotice, LeaseRuntime, refusalError } from '@plane3/lease';
 import { NatsFence, NatsLeaseRow } from '@plane3/lease/nats';
-import { within } from '@plane3/link';
+import { racing, within } from '@plane3/link';
 import {
   ERRORS,
   handOverFenceSubject,
@@ -60,8 +60,7 @@ export function stoppable(stopRequested: Promise<unknown> | undefined): OrStoppe
   const stop = stopRequested.then(() => {
     throw new Plane3Error('cancelled', { detail: 'stopped while it started' });
   });
-  stop.catch(() => {}); // a start that is complete does not listen any more
-  return (step) => Promise.race([step, stop]);
+  return racing(stop);
 }
 
 export interface DaemonParts {

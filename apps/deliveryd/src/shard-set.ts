@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { racing } from '@plane3/link';
 import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
@@ -61,6 +62,7 @@ export class ShardSet {
   #endTakeOvers: () => void = () => {};
   readonly #brokerWatch: BrokerWatch;
   #watch: NodeJS.Timeout | undefined;
+  readonly #orEnded: (wait: Promise<undefined>) => Promise<Plane3Error | undefined>;
   #end: (e: Plane3Error) => void = () => {};
   #drained: () => void = () => {};
   /** Nothing new is handed over, nor any shard taken over: the process is about to end. */
@@ -85,6 +87,7 @@ export class ShardSet {
     this.ended = new Promise((ok) => {
       this.#end = ok;
     });
+    this.#orEnded = racing(this.ended);
     this.drained = new Promise((ok) => {
       this.#drained = ok;
     });
@@ -141,7 +144,7 @@ export class ShardSet {
 
   async ready(): Promise<void> {
     while (!['serving', 'degraded'].includes(this.status().state)) {
-      const why = await Promise.race([this.ended, sleep(READY_LOOK_MS)]);
+      const why = await this.#orEnded(sleep(READY_LOOK_MS));
       if (why !== undefined) throw why;
       if (this.#closing !== undefined)
         throw new Plane3Error('cancelled', { detail: 'it was closed' });

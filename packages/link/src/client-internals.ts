@@ -1,5 +1,11 @@
 import type { Msg, NatsConnection } from '@nats-io/nats-core';
-import { Kind, MsgHdrsImpl, Parser, type ParserEvent } from '@nats-io/nats-core/internal';
+import {
+  Kind,
+  MsgHdrsImpl,
+  Parser,
+  type ParserEvent,
+  ProtocolHandler,
+} from '@nats-io/nats-core/internal';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
 import { FrameReader } from './frame-reader.ts';
 
@@ -30,6 +36,16 @@ const { close } = NodeTransport.prototype;
 NodeTransport.prototype.close = function closeAlways(this: NodeTransport, error?: Error) {
   if (!this.connected) this.discard();
   return close.call(this, error);
+};
+
+/**
+ * The client takes each dial that the broker refuses for another loss, and waits once more for the
+ * reconnect that is under way: 3 KB a dial, for as long as a revoked credential is tried.
+ */
+const { disconnected } = ProtocolHandler.prototype;
+ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: ProtocolHandler, error) {
+  const isReconnecting = this.connectedOnce && this.connectPromise !== null;
+  return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
 };
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */

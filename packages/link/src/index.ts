@@ -43,4 +43,4 @@ export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
 export type { ViewRow } from './view-rows.ts';
 export type { ViewReason, ViewState } from './view-standing.ts';
-export { pause, within } from './waits.ts';
+export { pause, racing, within } from './waits.ts';

@@ -24,3 +24,24 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted) end();
   });
 }
+
+/**
+ * For many races against one `end` that may be months away. `Promise.race` would leave some 350 bytes
+ * of each with it until then.
+ */
+export function racing<E>(end: Promise<E>): <T>(work: Promise<T>) => Promise<T | E> {
+  const open = new Set<(end: Promise<E>) => void>();
+  let isOver = false;
+  const over = (): void => {
+    isOver = true;
+    for (const settle of open) settle(end);
+  };
+  end.then(over, over);
+  return (work) =>
+    isOver
+      ? Promise.race([work, end])
+      : new Promise((ok, fail) => {
+          open.add(ok);
+          void work.then(ok, fail).then(() => open.delete(ok));
+        });
+}

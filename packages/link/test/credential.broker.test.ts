@@ -90,6 +90,29 @@ test('an expired credential never gets on the wire, a renewed one brings it back
   expect(kinds().filter((k) => k === 'credential-unavailable')).toHaveLength(1);
 });
 
+test('refused dials leave nobody waiting for the one that is accepted', async () => {
+  const m = await mesh();
+  const good = await m.mint();
+  let current = good.creds;
+  const relay = await relayTo(m.nats.url);
+  const l = await link(relay.url, { credentials: () => current });
+  const told: string[] = [];
+  const listened = (async () => {
+    for await (const { type } of l.nc.status()) told.push(type);
+  })();
+  current = (await m.mint({ seed: good.seed, foreign: true })).creds;
+  relay.cut();
+  await eventually(() => told.filter((type) => type === 'error').length >= 3);
+  current = good.creds;
+  await eventually(() => l.generation === 2);
+  relay.cut();
+  await eventually(() => l.generation === 3);
+  await l.close();
+  await listened;
+  // Each that waited says so once.
+  expect(told.filter((type) => type === 'reconnect')).toHaveLength(2);
+});
+
 test('a source that fails or gives another user is retried until it recovers', async () => {
   const m = await mesh();
   const { creds } = await m.mint();

@@ -74,7 +74,7 @@ export class Receiver {
   /** Those that wait or are under way, and when the last one ended. */
   readonly #reads = new Set<Promise<Received>>();
   #readAtMs = performance.now();
-  #wake: (() => void)[] = [];
+  readonly #wake = new Set<() => void>();
   #closed = false;
 
   constructor(ports: ReceiverPorts) {
@@ -127,7 +127,7 @@ export class Receiver {
 
   /** Something arrived that a waiting read should look at. */
   wake(): void {
-    for (const f of this.#wake.splice(0)) f();
+    for (const f of this.#wake) f();
   }
 
   /** `by`: who has what it answers. */
@@ -272,12 +272,17 @@ export class Receiver {
 
   /** Until something arrives; pulls of one message stand meanwhile, which also attaches a member. */
   async #wait(ms: number): Promise<void> {
-    const woken = new Promise<void>((ok) => this.#wake.push(ok));
+    let wake = (): void => {};
+    const woken = new Promise<void>((ok) => {
+      wake = ok;
+    });
+    this.#wake.add(wake);
     const hears = this.#direct.stand(ms);
     const handsOver = this.#onlyDirect || this.#handOver.stand(ms);
     // What cannot stand (no durable, no right) is looked at again after a pause.
     const pauseMs = hears && handsOver ? ms : Math.min(ms, REPULL_PAUSE_MS);
     await within(pauseMs, woken);
+    this.#wake.delete(wake);
   }
 
   #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): void {

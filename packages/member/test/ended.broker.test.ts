@@ -1,7 +1,7 @@
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
-import { eventually, type NatsProc, startNats } from '@plane3/testkit';
+import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   ALICE,
@@ -113,4 +113,16 @@ describe('a read that is aborted', () => {
     await alice.receive({ signal });
     expect(alice.state().receiving.state).toBe('ready');
   });
+});
+
+test('reads that wait in vain while the broker is away leave nothing behind', async () => {
+  await broker.kill();
+  await eventually(() => !link.connected);
+  const reads = 500;
+  const objectsAfterReads = async (): Promise<number> => {
+    await Promise.all(Array.from({ length: reads }, () => alice.receive({ waitMs: 600 })));
+    return liveObjects();
+  };
+  const before = await objectsAfterReads();
+  expect((await objectsAfterReads()) - before).toBeLessThan(reads);
 });

@@ -157,7 +157,10 @@ export class FireLoop {
     const progress = setInterval(() => this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
     void this.#handle(m, from.seq)
       .catch(() => nak(RETRY_MS))
-      .then((answer) => this.#answer(m, answer))
+      .then((answer) => {
+        if (answer === ACK) this.#failures.delete(from.seq);
+        this.#answer(m, answer);
+      })
       .finally(() => {
         clearInterval(progress);
         this.#underWay.delete(from.seq);
@@ -192,7 +195,6 @@ export class FireLoop {
   async #call(expiry: Expiry, seq: number): Promise<Uint8Array> {
     try {
       await this.#p.onExpired(expiry);
-      this.#failures.delete(seq);
       return ACK;
     } catch {
       this.#counts.handlerFailed++;
