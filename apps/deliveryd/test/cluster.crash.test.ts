@@ -22,7 +22,7 @@ import {
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
 import { AdminLinks, Agents, provisionStreams, requireWhole } from '@plane3/space/nats';
-import { eventually, type NatsProc, startNats } from '@plane3/testkit';
+import { type EventuallyOptions, eventually, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
 import { ForeignAgent, type Frame } from './foreign-agent.ts';
@@ -59,9 +59,12 @@ let links: AdminLinks;
 let servers: string[];
 
 /** Asks until the brokers have elected one that answers. */
-async function answered<T>(ask: () => Promise<Outcome<T, string>>): Promise<T> {
+async function answered<T>(
+  ask: () => Promise<Outcome<T, string>>,
+  wait: EventuallyOptions = {},
+): Promise<T> {
   const look = () => ask().then((o) => (o.kind === 'done' ? o : undefined));
-  return (await eventually(look, { timeoutMs: ELECTED.timeout })).value;
+  return (await eventually(look, wait)).value;
 }
 
 async function node(name: string, routes: string): Promise<NatsProc> {
@@ -119,7 +122,7 @@ beforeAll(async () => {
   ] as const) {
     const own = specs.filter((s) => s.account === account);
     const link = await links.get(profile);
-    requireWhole(await answered(() => provisionStreams(link, own)));
+    requireWhole(await answered(() => provisionStreams(link, own), { timeoutMs: 120_000 }));
   }
   const api = new JetStreamApi(await links.get('delivery'), PATIENT);
   for (const member of FORGETFUL)
@@ -351,7 +354,9 @@ test('a durable that had given out what a power cut took from its stream is brou
       [HEADER.frame, '1'],
       [HEADER.msgId, text],
     ] as const;
-    return answered(() => publisher.publish(subject, frameOf(text), headers));
+    return answered(() => publisher.publish(subject, frameOf(text), headers), {
+      timeoutMs: ELECTED.timeout,
+    });
   };
   const pulled = () => eventually(async () => (await at.pull(1, 500).catch(() => []))[0]);
   const cut = await synced(api, names.streams.dlv);
@@ -361,7 +366,9 @@ test('a durable that had given out what a power cut took from its stream is brou
   }
   await cut();
   await store('next');
-  await answered(() => handOver.ensureDurable(lifecycleKey(at.lifecycle)));
+  await answered(() => handOver.ensureDurable(lifecycleKey(at.lifecycle)), {
+    timeoutMs: ELECTED.timeout,
+  });
   expect(await pulled()).toMatchObject({ text: 'next' });
 }, 240_000);
 
@@ -424,5 +431,9 @@ test('one broker is gone and another is restarted: every agent has its durable, 
     .toEqual(expect.arrayContaining(everybody.map(lifecycleKey)));
   const handOver = new NatsHandOver({ link, publisher: new Publisher(link), names, ...LASTING });
   onTestFinished(() => handOver.close());
-  await Promise.all(FORGETFUL.map((m) => answered(() => handOver.followed(lifecycleKey(m)))));
+  await Promise.all(
+    FORGETFUL.map((m) =>
+      answered(() => handOver.followed(lifecycleKey(m)), { timeoutMs: ELECTED.timeout }),
+    ),
+  );
 }, 240_000);

@@ -29,9 +29,10 @@ function message(member: string, seq: number): StoredMessage {
 
 test('an entry that is known keeps nothing of the header block that it came with', () => {
   const bob = memberKey('bob');
-  const read = (i: number) => entryOf(message(bob, i + 1), bob);
-  expect(read(0)?.channel).toBe('announcements.of.all');
-  expect(keptBytesEach(ENTRIES, read)).toBeLessThan(BLOCK_BYTES / 5);
+  const entries: ReturnType<typeof entryOf>[] = [];
+  const bytes = keptBytesEach(ENTRIES, (i) => entries.push(entryOf(message(bob, i + 1), bob)));
+  expect(entries.every((e) => e?.channel === 'announcements.of.all')).toBe(true);
+  expect(bytes).toBeLessThan(BLOCK_BYTES / 5);
 });
 
 test('a store id takes little more than its characters', () => {
