@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findBroker, type PidRecord, removePidRecord, runningOf } from '@plane3/broker';
-import { pause } from '@plane3/link';
+import { pause, racing } from '@plane3/link';
 import { ERRORS, type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { readMeshRecord } from '@plane3/space';
 import type { Context } from './context.ts';
@@ -104,8 +104,8 @@ async function unlessStopped(ctx: Context, start: Promise<unknown>, stop: AbortS
       return true;
     },
   );
-  while (!(await Promise.race([ended, sleep(LOOK_EVERY_MS, false)])))
-    if (stop.aborted) await stopStarting(ctx);
+  const orEnded = racing(ended);
+  while (!(await orEnded(sleep(LOOK_EVERY_MS, false)))) if (stop.aborted) await stopStarting(ctx);
 }
 
 /** The start repairs what it can: what it refuses all the same is refused again. */

@@ -202,7 +202,8 @@ export class StoreLevels {
   }
 
   forget(member: LifecycleKey): void {
-    if (this.#levels.get(member)?.isFull) this.#full--;
+    const level = this.#levels.get(member);
+    if (level !== undefined) this.#setFull(level, false);
     this.#levels.delete(member);
   }
 
