@@ -49,6 +49,12 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'reader.dead-letters-full':
     'a member has as many dead letters as it may: what it refuses further stays in its store',
   'reader.durables-corrected': 'durables of members were missing or had other settings',
+  'reader.durables-set-back':
+    'durables of members stood beyond the end of the hand-over stream, as after a power cut',
+  'reader.copies-held':
+    'a cluster: nothing is handed over by durable until all durables are known to lie within their stream',
+  'reader.durables-silent':
+    'a cluster: some durables did not say where they stand, and are not waited for any longer',
   'reader.retraction-late': 'copies could not be taken back in time; it goes on trying',
   'rights.unsettled': 'a change of rights is not in force yet; tried again',
   'member.disposed': 'entries of a retired member were removed',
@@ -65,6 +71,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'timers.unavailable': 'this broker has no schedules: no timer fires',
   'timers.backing-off': 'the schedule writer failed and starts again later',
   'timers.refused': 'a timer request was refused',
+  'timers.passed-over': 'the durable of an endpoint had passed over fires; they were fired again',
   'timers.rearmed': 'a timer that the broker had lost was armed again',
   'timers.overdue': 'timers are due and did not fire',
   'timers.not-compared': 'armed timers could not be compared with waiting ones',

@@ -68,6 +68,8 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       ackWaitMs,
       copyTtlMs: copyTtlMs(settings),
       renewFence: n.renewFence,
+      onEndNews: (e) =>
+        p.log.warn({ event: `reader.${e.kind}`, component: 'reader', ...e }, e.kind),
     }),
     confirmations: new NatsConfirmations({ link, names }),
     direct: natsDirect({

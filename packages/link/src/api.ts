@@ -27,12 +27,16 @@ const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
+/** A page holds 256 consumers. */
+const CONSUMER_PAGES_MAX = 1_000;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
 
 export interface ConsumerPage {
   readonly consumers: readonly ConsumerInfo[];
-  /** How many places of the list it covers: also those of consumers that no broker answered for. */
+  /** Names of those that no broker answered for. */
+  readonly silent: readonly string[];
+  /** How many places of the list it covers: those of both. */
   readonly listed: number;
   readonly isLast: boolean;
 }
@@ -213,8 +217,31 @@ export class JetStreamApi implements ReplySink<Settle> {
     const o = await this.call<Listed>(`CONSUMER.LIST.${stream}`, { offset });
     if (o.kind !== 'done') return o;
     const consumers = o.value.consumers ?? [];
-    const listed = consumers.length + (o.value.missing?.length ?? 0);
-    return done({ consumers, listed, isLast: listed === 0 || offset + listed >= o.value.total });
+    const silent = o.value.missing ?? [];
+    const listed = consumers.length + silent.length;
+    return done({
+      consumers,
+      silent,
+      listed,
+      isLast: listed === 0 || offset + listed >= o.value.total,
+    });
+  }
+
+  /** All pages, one consumer after the other. */
+  async consumerList(
+    stream: string,
+    onConsumer: (c: ConsumerInfo) => void,
+  ): Promise<Outcome<Pick<ConsumerPage, 'silent'>, ApiRefusal>> {
+    const silent: string[] = [];
+    for (let page = 0, offset = 0; page < CONSUMER_PAGES_MAX; page++) {
+      const o = await this.consumerPage(stream, offset);
+      if (o.kind !== 'done') return o;
+      for (const c of o.value.consumers) onConsumer(c);
+      silent.push(...o.value.silent);
+      if (o.value.isLast) return done({ silent });
+      offset += o.value.listed;
+    }
+    return unknown('the list of consumers does not end');
   }
 
   /** The same configuration again is `done`, another one under the name is `conflict`. */
@@ -265,6 +292,16 @@ export class JetStreamApi implements ReplySink<Settle> {
     if (!(await before())) return unknown('not to be brought back yet');
     const reset = await this.call(`CONSUMER.RESET.${stream}.${name}`, { seq });
     return reset.kind === 'done' ? done(true) : reset;
+  }
+
+  /**
+   * For a consumer that is further on than `lastSeq`, where its stream ends after a power cut (ADR 55):
+   * it goes on behind what is acknowledged and still there. Answers that floor. Needs nats-server 2.14.
+   */
+  async consumerSetBack(c: ConsumerInfo, lastSeq: number): Promise<Outcome<number, ApiRefusal>> {
+    const floor = Math.min(c.ack_floor.stream_seq, lastSeq);
+    const reset = await this.call(`CONSUMER.RESET.${c.stream_name}.${c.name}`, { seq: floor + 1 });
+    return reset.kind === 'done' ? done(floor) : reset;
   }
 
   /** False: there was none. */

@@ -1,17 +1,16 @@
 import {
+  CONSUMER_LIST_TIMEOUT_MS,
   type ConsumerInfo,
   type HeaderList,
-  headerOf,
   JetStreamApi,
   type Lane,
   type Link,
   type NotStored,
   OpenWindow,
   type Publisher,
-  type StoredMessage,
+  within,
 } from '@plane3/link';
 import {
-  BROKER_HEADERS,
   done,
   FRAME_VERSION,
   HEADER,
@@ -21,12 +20,9 @@ import {
   handOverFenceSubject,
   handOverSubject,
   type LifecycleKey,
-  lifecycleKey,
   type Outcome,
   parseLifecycle,
-  parseMemberSubject,
   refused,
-  rfc3339ToNs,
   type SpaceNames,
   streamIncarnation,
   unknown,
@@ -42,9 +38,11 @@ import type {
 } from '../ports.ts';
 import { Barrier } from './barrier.ts';
 import { corrected, differenceOf } from './durable-config.ts';
+import { EndGuard, type EndNews } from './end-guard.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { PostHeaders } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
+import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
 import { Tap } from './tap.ts';
 
 /** How often one copy is sent again at once under a renewed fence. */
@@ -54,6 +52,8 @@ const RENEWALS_MAX = 8;
  * cluster drops all that waits there once it is 10,000 requests.
  */
 const REMOVALS_OPEN_MAX = 1_024;
+/** For the proof of the stream's end. Brokers take four seconds to list consumers while one of them is gone. */
+const HELD_MS_MAX = 5_000;
 
 const NOTHING = new Uint8Array(0);
 
@@ -72,6 +72,8 @@ export interface NatsHandOverOptions {
    * successor's doing; `undefined`: the refusal stands.
    */
   readonly renewFence?: (refused: number) => Promise<number | undefined>;
+  /** For the log; only a cluster has any. */
+  readonly onEndNews?: (news: EndNews) => void;
 }
 
 /** A publish that is not answered yet. */
@@ -94,6 +96,11 @@ export class NatsHandOver implements HandOver {
   readonly #lane: Lane<Open>;
   readonly #posts: PostHeaders;
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
+  readonly #guard: EndGuard;
+  /** They wait for the guard, in order; no more than the caller has publishes open. */
+  readonly #held: Open[] = [];
+  readonly #returns = new Set<() => void>();
+  #offRestored: () => void = () => {};
   #fence = 0;
   /** The header by which a message expires; none where the stream does not allow it. */
   #ttl: HeaderList = [];
@@ -110,6 +117,17 @@ export class NatsHandOver implements HandOver {
       remove: (seq) => void this.removeCopy(seq),
     });
     this.#stream = o.names.streams.dlv;
+    this.#guard = new EndGuard({
+      link: o.link,
+      api: this.#api,
+      lists: new JetStreamApi(o.link, { timeoutMs: CONSUMER_LIST_TIMEOUT_MS }),
+      stream: this.#stream,
+      onNews: (news) => {
+        o.onEndNews?.(news);
+        // The broker of this connection may have stayed up.
+        if (news.kind === 'durables-set-back') for (const listener of this.#returns) listener();
+      },
+    });
     this.#head = `${o.names.prefix}.dlv.`;
     this.#lane = o.publisher.lane<Open>({
       stored: ({ onAnswer }, _stream, copySeq, duplicate) => onAnswer(done({ copySeq, duplicate })),
@@ -135,6 +153,8 @@ export class NatsHandOver implements HandOver {
   async open(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
     this.#closed = false;
     this.#barrier.open();
+    this.#offRestored();
+    this.#offRestored = this.#o.link.onRestored(() => this.#guard.returned());
     const info = await this.#api.streamInfo(this.#stream);
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
@@ -146,8 +166,8 @@ export class NatsHandOver implements HandOver {
   async list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
     const copies: StoredCopy[] = [];
     const opened = await this.#tap.open((m, at) => {
-      const c = this.#copyOf(m.subject, at.seq, at.storedNs, 0, headerOf(m));
-      if (c !== undefined) copies.push({ ...c, bytes: sizeOf(m.headers?.get(SIZE_HEADER)) });
+      const copy = copyOfHeaders(this.#o.names.prefix, m, at);
+      if (copy !== undefined) copies.push(copy);
     });
     return opened.kind === 'done' ? done(copies) : opened;
   }
@@ -156,10 +176,16 @@ export class NatsHandOver implements HandOver {
     this.#closed = true;
     this.#tap.close();
     this.#barrier.close();
+    this.#offRestored();
   }
 
   onReturn(listener: () => void): () => void {
-    return this.#o.link.onRestored(listener);
+    const off = this.#o.link.onRestored(listener);
+    this.#returns.add(listener);
+    return () => {
+      off();
+      this.#returns.delete(listener);
+    };
   }
 
   publish(copy: CopyToHandOver, onAnswer: (answer: HandOverAnswer) => void): void {
@@ -174,6 +200,10 @@ export class NatsHandOver implements HandOver {
       void this.#burn(id, open);
       return;
     }
+    if (this.#held.length > 0 || !this.#guard.isProved) {
+      if (this.#held.push(open) === 1) void this.#sendHeld();
+      return;
+    }
     const own: [string, string][] = [
       [HEADER.msgId, id],
       [HEADER.entry, entryId],
@@ -184,6 +214,13 @@ export class NatsHandOver implements HandOver {
     // Without these lines a stale holder's copy would be stored.
     if (shared === undefined) queueMicrotask(() => open.onAnswer(refused('rejected', 'a header')));
     else this.#lane.publish(`${this.#head}${entry.entry.member}`, entry.body, shared, own, open);
+  }
+
+  async #sendHeld(): Promise<void> {
+    const proof = await within(HELD_MS_MAX, this.#guard.prove());
+    for (const open of this.#held.splice(0))
+      if (proof?.kind === 'done' && !this.#closed) this.#send(open);
+      else open.onAnswer(unknown('a durable may stand beyond the end of the stream'));
   }
 
   /**
@@ -225,7 +262,7 @@ export class NatsHandOver implements HandOver {
   async readCopy(copySeq: number): Promise<Outcome<StoredCopy | undefined, StoreRefusal>> {
     const o = await this.#api.atSeq(this.#stream, copySeq);
     if (o.kind !== 'done') return inOurWords(o);
-    return done(o.value === undefined ? undefined : this.#copyOfStored(o.value));
+    return done(o.value === undefined ? undefined : copyOfStored(this.#o.names.prefix, o.value));
   }
 
   removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
@@ -318,44 +355,7 @@ export class NatsHandOver implements HandOver {
     const lifecycle = parseLifecycle(member);
     return lifecycle && handOverSubject(this.#o.names.prefix, lifecycle);
   }
-
-  #copyOfStored(m: StoredMessage): StoredCopy | undefined {
-    return this.#copyOf(m.subject, m.seq, rfc3339ToNs(m.time), m.body.length, (n) => m.header(n));
-  }
-
-  /** `undefined` for what no reader has written: it belongs to nobody and is left to expire. */
-  #copyOf(
-    subject: string,
-    copySeq: number,
-    storedNs: string,
-    bytes: number,
-    header: (name: string) => string | undefined,
-  ): StoredCopy | undefined {
-    const lifecycle = parseMemberSubject(this.#o.names.prefix, 'dlv', subject);
-    const entryId = header(HEADER.entry);
-    const handOver = Number(header(HEADER.handOver));
-    if (lifecycle === undefined || entryId === undefined) return undefined;
-    if (BROKER_HEADERS.some((name) => header(name) !== undefined)) return undefined;
-    if (!Number.isSafeInteger(handOver) || handOver < 1) return undefined;
-    const storeSeq = storeSeqOf(header(HEADER.msgId) ?? '', `${entryId}.h${handOver}.`);
-    const member = lifecycleKey(lifecycle);
-    return { member, copySeq, storedNs, entryId, storeSeq, handOver, bytes };
-  }
 }
-
-/** A copy's id ends with its entry's place in the member store: for the next daemon. */
-function storeSeqOf(id: string, head: string): number | undefined {
-  const [, text] = id.startsWith(head) ? id.slice(head.length).split('.') : [];
-  const seq = Number(text);
-  return Number.isSafeInteger(seq) && seq > 0 ? seq : undefined;
-}
-
-/** The broker's note of the size in a headers-only delivery. */
-const SIZE_HEADER = 'Nats-Msg-Size';
-const sizeOf = (text: string | undefined): number => {
-  const n = Number(text);
-  return Number.isSafeInteger(n) && n > 0 ? n : 0;
-};
 
 function answerOf(a: NotStored): HandOverAnswer {
   if (a.kind === 'unknown') return a;

@@ -20,6 +20,7 @@ export {
   natsDirect,
 } from './direct-hand-over.ts';
 export { NatsDurables } from './durables.ts';
+export type { EndNews } from './end-guard.ts';
 export { entryOf, NatsEntryStore } from './entry-store.ts';
 export { NatsHandOver, type NatsHandOverOptions } from './hand-over.ts';
 export { NatsMarks } from './marks.ts';
