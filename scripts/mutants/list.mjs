@@ -181,6 +181,12 @@ export const MUTANTS = [
     ['a settled checkpoint is armed', "status.state !== 'waiting'", 'false'],
     ['an older generation is armed', 'generation < status.deadlineGeneration', 'false'],
     ['a timer fires again', "fired.kind === 'fired' && isFor(fired, status)", 'false'],
+    ['the fire at which a durable stands is waited for', 'fireSeq <= (', 'fireSeq < ('],
+  ]),
+  ...of('reader', 'nats/end-guard.ts', [
+    ['an election raises no doubt', 'now.leadership !== this.#seen?.leadership', '!this.#seen'],
+    ['a silent durable is given up after a loss', 'doubt.isEndLost ||', ''],
+    ['copies go past a durable that is not set back', 'c.num_ack_pending > 0', 'false'],
   ]),
   ...of('observer-check', 'check.ts', [
     [

@@ -17,7 +17,9 @@ const ARM_ATTEMPTS_MAX = 4;
 
 /** What was done about one timer; nothing of it is left to do, except with `retry`. */
 export type Settled =
-  | { readonly kind: 'armed' | 'fired-now' | 'already-armed' | 'already-fired' | 'stale' }
+  | { readonly kind: 'armed' | 'fired-now' | 'already-armed' | 'stale' }
+  /** `fireSeq`: where the fire was seen, if it was. */
+  | { readonly kind: 'already-fired'; readonly fireSeq?: number }
   /** `disarmed`: something stood on the armed subject and was taken away. */
   | { readonly kind: 'settled'; readonly disarmed: boolean }
   | Refusal
@@ -79,14 +81,17 @@ export class Arming {
     return stored.kind === 'done' ? ARMED : this.#inTurn(judged, known);
   }
 
-  /** A timer that is looked at without a request; `isHearsay` as in {@link ReviewedTimer}. */
-  async review(timer: TimerSubject, isHearsay: boolean): Promise<Settled> {
+  /** A timer that is looked at without a request. */
+  async review(
+    timer: TimerSubject,
+    known: Omit<ReviewedTimer, 'kind' | 'timer'>,
+  ): Promise<Settled> {
     const name = nameOf(timer);
     const before = this.#busy.get(name);
     // What was written this very moment is not stuck: the broker needs a while to fire it.
     if (before !== undefined) return reviewed(await before);
     if (this.#firesSince(name)) return { kind: 'already-armed' };
-    const judged = { kind: 'review', timer: { ...timer, verb: 'schedule' }, isHearsay } as const;
+    const judged = { kind: 'review', timer: { ...timer, verb: 'schedule' }, ...known } as const;
     return this.#inTurn(judged, undefined);
   }
 

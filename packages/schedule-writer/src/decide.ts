@@ -76,7 +76,8 @@ function decideCurrent(
   }
   if (mayHaveFired(deadlineMs, nowMs)) {
     if (fired.kind === 'unknown') return outage(`stored fire unknown: ${fired.cause}`);
-    if (fired.kind === 'fired' && isFor(fired, status)) return { kind: 'already-fired' };
+    if (fired.kind === 'fired' && isFor(fired, status) && !isPassedOver(judged, fired.seq))
+      return { kind: 'already-fired', fireSeq: fired.seq };
   }
   const order: ArmOrder = {
     timer: judged.timer,
@@ -94,6 +95,10 @@ function decideCurrent(
 
 const isFor = (a: Armed, status: Readonly<CheckpointStatus>): boolean =>
   a.generation === status.deadlineGeneration && a.deadlineMs === status.deadline;
+
+/** A run settles its checkpoint before it acknowledges a fire: one that still waits has not heard it. */
+const isPassedOver = (judged: DecideInput['judged'], fireSeq: number): boolean =>
+  judged.kind === 'review' && fireSeq <= (judged.passedThroughSeq ?? 0);
 
 /** Whether the checkpoint names this run as the one that waits. */
 const isOf = (status: Readonly<CheckpointStatus>, t: TimerSubject): boolean =>

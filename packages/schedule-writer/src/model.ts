@@ -62,6 +62,8 @@ export interface ReviewedTimer {
   readonly timer: TimerSubject;
   /** Only a planted message names it: any agent may have chosen its instance and epoch. */
   readonly isHearsay: boolean;
+  /** Fires up to here will not reach its run any more; known before the checkpoint was read. */
+  readonly passedThroughSeq?: number;
 }
 
 /**
@@ -85,7 +87,7 @@ export type ArmedSeen =
 /** The last fire that is stored: for which generation and deadline, or none. */
 export type FiredSeen =
   | { readonly kind: 'none' }
-  | ({ readonly kind: 'fired' } & Armed)
+  | ({ readonly kind: 'fired'; readonly seq: number } & Armed)
   | { readonly kind: 'unknown'; readonly cause: string };
 
 export interface Armed {
@@ -118,7 +120,7 @@ export type Decision =
   | { readonly kind: 'fire-now'; readonly order: ArmOrder }
   | { readonly kind: 'already-armed' }
   /** This generation has fired before, for this deadline; it fires once. */
-  | { readonly kind: 'already-fired' }
+  | { readonly kind: 'already-fired'; readonly fireSeq: number }
   /** A later generation is the current one. */
   | { readonly kind: 'stale' }
   /** Answered, cancelled or expired. What is still armed up to `disarmSeq` is taken away. */

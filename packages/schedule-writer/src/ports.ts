@@ -82,6 +82,11 @@ export type ArmRefusal =
 export interface Schedules {
   armed(timer: TimerSubject): Promise<ArmedSeen>;
   lastFire(timer: TimerSubject): Promise<FiredSeen>;
+  /**
+   * The sequence up to which the durable of this instance gives out no fire any more; 0 if it has none.
+   * One that stands beyond the end of the stream is set back first, so that it gets the next fire.
+   */
+  passedThrough(instanceId: string): Promise<Outcome<number, string>>;
   arm(order: ArmOrder): Promise<Outcome<number, ArmRefusal>>;
   /** Takes away what stands on the armed subject up to and including `seq`; later ones stay. */
   disarm(timer: TimerSubject, seq: number): Promise<Outcome<number, ArmRefusal>>;
@@ -201,6 +206,8 @@ export type WriterEvent =
     }
   /** A pass found schedules that the broker had lost, or that somebody had planted over. */
   | { readonly event: 'timers.rearmed'; readonly count: number }
+  /** A pass fired timers again whose runs wait, though their durables are past the fire (ADR 55). */
+  | { readonly event: 'timers.passed-over'; readonly count: number }
   | { readonly event: 'timers.not-compared'; readonly why: string }
   | {
       readonly event: 'timers.refused';

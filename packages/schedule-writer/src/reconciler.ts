@@ -1,4 +1,4 @@
-import { causeOf, type NotDone, type TimerSubject } from '@plane3/protocol';
+import { causeOf, type NotDone, type Outcome, type TimerSubject } from '@plane3/protocol';
 import type { Arming, Settled } from './arming.ts';
 import { Comparison, type OverdueTimer, type Suspect } from './comparison.ts';
 import type { Counters } from './counters.ts';
@@ -39,6 +39,9 @@ const OUTAGES_MAX = 16;
 /** A fire that its run has not answered is looked for again in every tenth pass. */
 const UNANSWERED_CHECK_EVERY = 10;
 const NONE: ReadonlyMap<number, number> = new Map();
+
+/** Of durables, by instance. Each is asked once a pass: set back twice it would pass over what was fired between. */
+type Positions = Map<string, Promise<Outcome<number, string>>>;
 
 /** What the last complete pass saw. */
 export interface TimersSeen {
@@ -209,23 +212,49 @@ export class Reconciler {
     }
     let outages = 0;
     let rearmed = 0;
+    let passedOver = 0;
+    const positions: Positions = new Map();
     await this.#each([...c.suspects, ...c.planted], async (s) => {
       if (outages >= OUTAGES_MAX) return;
-      const settled = await this.#look(s);
+      const seen = await this.#look(s);
+      const fireSeq = seen.kind === 'already-fired' ? seen.fireSeq : undefined;
+      const settled =
+        fireSeq === undefined ? seen : await this.#follow(s.timer, fireSeq, positions);
       if (settled.kind === 'retry' && settled.blame === 'outage') {
         outages++;
         this.#fail(settled.why);
-      } else if (isArmed(settled)) rearmed++;
-      else if (settled.kind === 'already-fired' && s.mark !== undefined)
-        c.unanswered.set(c.keyOf(s.timer), s.mark);
+      } else if (isArmed(seen)) rearmed++;
+      else if (isArmed(settled) || settled.kind === 'already-fired') {
+        if (isArmed(settled)) passedOver++;
+        // Also one that was fired again: a run that never settles its checkpoint gets no fire a pass.
+        if (s.mark !== undefined) c.unanswered.set(c.keyOf(s.timer), s.mark);
+      }
     });
     if (rearmed > 0) emit({ event: 'timers.rearmed', count: rearmed });
+    if (passedOver > 0) emit({ event: 'timers.passed-over', count: passedOver });
     return c.unanswered;
+  }
+
+  /** A timer that has fired and still waits fires again if that fire will not reach its run any more. */
+  async #follow(timer: TimerSubject, fireSeq: number, positions: Positions): Promise<Settled> {
+    const { session, arming } = this.#d;
+    const { instanceId } = timer;
+    const asked = positions.get(instanceId) ?? session.schedules.passedThrough(instanceId);
+    positions.set(instanceId, asked);
+    const passed = await asked;
+    if (passed.kind === 'unknown') {
+      // Not an outage: one durable that is silent must not end the pass for all other timers.
+      this.#fail(failureOf('durable of fires', passed));
+      return { kind: 'retry', why: passed.cause, blame: 'request' };
+    }
+    // Refused: as with a credential from before this was granted.
+    if (passed.kind === 'refused' || fireSeq > passed.value) return { kind: 'already-fired' };
+    return arming.review(timer, { isHearsay: false, passedThroughSeq: passed.value });
   }
 
   async #look(s: Pick<Suspect, 'timer' | 'why'>): Promise<Settled> {
     const { arming, counters } = this.#d;
-    const settled = await arming.review(s.timer, s.why === 'planted');
+    const settled = await arming.review(s.timer, { isHearsay: s.why === 'planted' });
     if (isArmed(settled)) counters.add('rearmed');
     if (settled.kind === 'settled' && settled.disarmed) counters.add('disarmed');
     if (s.why === 'planted') counters.add('planted');

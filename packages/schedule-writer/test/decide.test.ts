@@ -106,7 +106,7 @@ describe('one timer, one schedule', () => {
   it('does not fire a generation twice', () => {
     const due = { checkpoint: status(waiting(NOW - 1, 2)) };
     const after = (generation: number, deadlineMs = NOW - 1) =>
-      say({ ...due, fired: { kind: 'fired', generation, deadlineMs } }).kind;
+      say({ ...due, fired: { kind: 'fired', seq: 9, generation, deadlineMs } }).kind;
     expect(after(2)).toBe('already-fired');
     for (const kind of [after(1), after(3), after(2, NOW - 2)]) expect(kind).toBe('fire-now');
   });

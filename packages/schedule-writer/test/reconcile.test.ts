@@ -235,6 +235,55 @@ describe('a fire that is lost before its run has heard it', () => {
   });
 });
 
+describe('a fire that the durable of its run has passed over', () => {
+  /** Both have fired, and the durable stands between them. */
+  async function passedFirst(): Promise<Rig> {
+    const r = await armed({ t1: 10_000, t2: 20_000 });
+    await r.pass(30_000);
+    r.world.passedThroughSeq = r.world.fires[0]?.seq ?? 0;
+    return r;
+  }
+
+  it('comes again with the next pass, and one that is still to be heard does not', async () => {
+    const r = await passedFirst();
+    await r.pass(MINUTE);
+    expect(r.events).toContainEqual({ event: 'timers.passed-over', count: 1 });
+    await r.pass(30 * MINUTE);
+    expect([firesOf(r, 't1'), firesOf(r, 't2')]).toEqual([[1, 1], [1]]);
+  });
+
+  it('was heard if its checkpoint is settled', async () => {
+    const r = await passedFirst();
+    r.world.setStatus('flow', 't1', { ...waiting(0), state: 'expired' });
+    await r.pass(30 * MINUTE);
+    expect(firesOf(r, 't1')).toEqual([1]);
+  });
+
+  it('comes with every tenth pass to a run that acknowledges and never settles', async () => {
+    const r = await passedFirst();
+    r.world.passedThroughSeq = Number.MAX_SAFE_INTEGER;
+    await r.pass(25 * MINUTE);
+    expect(firesOf(r, 't1')).toHaveLength(4);
+  });
+
+  it('is looked for again soon when the durable did not answer', async () => {
+    const r = await passedFirst();
+    r.world.inject({ on: 'passed', times: 1, with: { kind: 'unknown' } });
+    await r.pass(MINUTE);
+    expect(firesOf(r, 't1')).toEqual([1, 1]);
+  });
+
+  it('keeps no lost schedule from being armed while its durable is silent', async () => {
+    const fired = Array.from({ length: 200 }, (_, i) => [`t${i}`, 10_000]);
+    const r = await armed({ ...Object.fromEntries(fired), lost: 60 * MINUTE });
+    await r.pass(30_000);
+    r.world.inject({ on: 'passed', times: 1_000, with: { kind: 'unknown' } });
+    r.world.lose('armed');
+    await r.pass(MINUTE);
+    expect(r.writer.status().counts.rearmed).toBe(1);
+  });
+});
+
 describe('fires are counted', () => {
   it('late, duplicate and stale ones apart', async () => {
     const r = await armed({ late: 30_000, twice: 30_000, stale: 30_000, good: 30_000 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { CheckpointStatus, TimerSubject } from '@plane3/protocol';
-import type { ArmOrder, FiredSeen, Position, RequestFacts } from '../model.ts';
+import type { Armed, ArmOrder, Position, RequestFacts } from '../model.ts';
 import type { Delivery, Session, Walked } from '../ports.ts';
 
 /** What a host must bring to run the cases against its adapter; one fresh world per case. */
@@ -57,10 +57,11 @@ async function armed(a: ContractAdapter, o: ArmOrder): Promise<number> {
 }
 
 /** Passes time until the timer has fired, and answers what of it is stored. */
-async function fired(a: ContractAdapter, timerId: string): Promise<FiredSeen> {
+async function fired(a: ContractAdapter, timerId: string): Promise<Armed> {
   for (let i = 0; i < POLLS_MAX; i++) {
     const seen = await a.session.schedules.lastFire(timer(timerId));
-    if (seen.kind !== 'none') return seen;
+    if (seen.kind === 'unknown') assert.fail(seen.cause);
+    if (seen.kind === 'fired') return { generation: seen.generation, deadlineMs: seen.deadlineMs };
     await a.pass(POLL_MS);
   }
   return assert.fail(`${timerId} did not fire`);
@@ -135,7 +136,7 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     const first = await armed(a, order('t1', 1, a.wallMs() + HOUR_MS));
     const deadlineMs = a.wallMs() + 100;
     await armed(a, order('t1', 2, deadlineMs, first));
-    assert.deepEqual(await fired(a, 't1'), { kind: 'fired', generation: 2, deadlineMs });
+    assert.deepEqual(await fired(a, 't1'), { generation: 2, deadlineMs });
     await nothingArmed(a, 't1');
   }),
 
@@ -143,14 +144,22 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     assert.deepEqual(await a.session.schedules.lastFire(timer('t1')), { kind: 'none' });
     const deadlineMs = a.wallMs() + 100;
     await armed(a, order('t1', 3, deadlineMs));
-    assert.deepEqual(await fired(a, 't1'), { kind: 'fired', generation: 3, deadlineMs });
+    assert.deepEqual(await fired(a, 't1'), { generation: 3, deadlineMs });
     await nothingArmed(a, 't1');
+  }),
+
+  test('a fire lies behind its schedule, and an instance without a durable has passed none', async (a) => {
+    const seq = await armed(a, order('t1', 1, a.wallMs()));
+    await fired(a, 't1');
+    const fire = await a.session.schedules.lastFire(timer('t1'));
+    assert.ok(fire.kind === 'fired' && fire.seq > seq);
+    assert.deepEqual(await a.session.schedules.passedThrough(IID), { kind: 'done', value: 0 });
   }),
 
   test('a time in the past fires at once', async (a) => {
     const deadlineMs = a.wallMs() - HOUR_MS;
     await armed(a, order('t1', 1, deadlineMs));
-    assert.deepEqual(await fired(a, 't1'), { kind: 'fired', generation: 1, deadlineMs });
+    assert.deepEqual(await fired(a, 't1'), { generation: 1, deadlineMs });
   }),
 
   test('a message planted on the armed subject is seen as what it is and can be replaced', async (a) => {

@@ -33,7 +33,16 @@ import type { MemoryTimers } from './timers.ts';
 
 /** What the next calls of a kind answer instead of working. */
 export interface MemoryFault {
-  readonly on: 'open' | 'pull' | 'status' | 'armed' | 'arm' | 'lastFire' | 'walk' | 'note';
+  readonly on:
+    | 'open'
+    | 'pull'
+    | 'status'
+    | 'armed'
+    | 'arm'
+    | 'lastFire'
+    | 'passed'
+    | 'walk'
+    | 'note';
   readonly times: number;
   readonly with:
     | { readonly kind: 'unknown' }
@@ -86,6 +95,8 @@ export class MemoryWorld implements Sessions {
   #seq = 0;
   #ready: () => void = () => {};
   opens = 0;
+  /** Where the durables of all instances stand among the fires. */
+  passedThroughSeq = 0;
 
   constructor(
     timers: MemoryTimers,
@@ -308,8 +319,11 @@ export class MemoryWorld implements Sessions {
         const subject = timerSubject(this.prefix, { ...timer, verb: 'fire' });
         const last = this.fires.findLast((f) => f.subject === subject);
         if (last === undefined) return { kind: 'none' };
-        return { kind: 'fired', generation: last.generation, deadlineMs: last.deadlineMs };
+        const { seq, generation, deadlineMs } = last;
+        return { kind: 'fired', seq, generation, deadlineMs };
       },
+      passedThrough: async () =>
+        this.#fault('passed') === undefined ? done(this.passedThroughSeq) : unknown('planted'),
       arm: async (order) => {
         const underWayMs = this.armingTakesMs.shift() ?? 0;
         if (underWayMs > 0) await new Promise<void>((ok) => this.timers.after(underWayMs, ok));

@@ -2,6 +2,7 @@ import type { ApiRefusal, JetStreamApi, Publisher, StoredMessage } from '@plane3
 import {
   causeOf,
   done,
+  fireDurable,
   HEADER,
   type Outcome,
   readFire,
@@ -49,7 +50,19 @@ export class NatsSchedules implements Schedules {
     const m = last.value;
     if (m === undefined) return { kind: 'none' };
     const fire = readFire(this.#prefix, timer, (name) => m.header(name), m.body);
-    return fire === undefined ? { kind: 'none' } : { kind: 'fired', ...fire };
+    return fire === undefined ? { kind: 'none' } : { kind: 'fired', seq: m.seq, ...fire };
+  }
+
+  async passedThrough(instanceId: string): Promise<Outcome<number, ApiRefusal>> {
+    const durable = await this.#api.consumerInfo(this.#stream, fireDurable(instanceId));
+    if (durable.kind === 'refused' && durable.reason === 'not-found') return done(0);
+    if (durable.kind !== 'done') return durable;
+    const stream = await this.#api.streamInfo(this.#stream);
+    if (stream.kind !== 'done') return stream;
+    const { delivered, ack_floor, num_ack_pending } = durable.value;
+    const lastSeq = stream.value.state.last_seq;
+    if (delivered.stream_seq > lastSeq) return this.#api.consumerSetBack(durable.value, lastSeq);
+    return done((num_ack_pending === 0 ? delivered : ack_floor).stream_seq);
   }
 
   async arm(order: ArmOrder): Promise<Outcome<number, ArmRefusal>> {

@@ -120,6 +120,8 @@ function timers({ prefix: P, streams, durables }: SpaceNames): GrantLine[] {
     leaderRead(armed, 'reads what is armed'),
     pub(`${P}.ept.*.*.*.*.armed`, 'arms'),
     sub(`${P}.ept.*.*.*.*.armed`, 'sees what was planted on an armed subject'),
+    consumerInfo(armed, '*', 'sees whether an endpoint has passed over a fire'),
+    consumerRewind(armed),
     purge(armed, 'takes an armed timer away'),
     ...walk(timerRequests, [request], 'timer requests'),
     ...walk(armed, [`${P}.ept.*.*.*.*.armed`, `${P}.ept.*.*.*.*.fire`], 'armed timers and fires'),

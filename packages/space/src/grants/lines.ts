@@ -61,7 +61,7 @@ export const consumerCreate = (
 export const consumerInfo = (stream: string, name: string, reason: string): GrantLine =>
   api(`CONSUMER.INFO.${stream}.${name}`, reason);
 export const consumerRewind = (stream: string): GrantLine =>
-  api(`CONSUMER.RESET.${stream}.*`, 'brings back a durable that an agent has moved');
+  api(`CONSUMER.RESET.${stream}.*`, 'brings back a durable that stands beyond the end');
 export const consumerDelete = (stream: string, name: string, reason: string): GrantLine =>
   api(`CONSUMER.DELETE.${stream}.${name}`, reason);
 
