@@ -25,7 +25,10 @@ export class RunHost {
   }
 
   /** `instanceId`: of a host that went, to take up its runs. */
-  static async start(world: World, instanceId: string = newUid()): Promise<RunHost> {
+  static async start(
+    world: Pick<World, 'trust' | 'nats'>,
+    instanceId: string = newUid(),
+  ): Promise<RunHost> {
     const endpoint = 'flow';
     const space = await link(world, 'endpoint-author', { endpoint, instanceId });
     const records = await link(world, 'record-writer', { endpoint });
@@ -48,7 +51,7 @@ export class RunHost {
 }
 
 async function link<P extends ProfileName>(
-  world: World,
+  world: Pick<World, 'trust' | 'nats'>,
   profile: P,
   args: ProfileArguments[P],
 ): Promise<Link> {
