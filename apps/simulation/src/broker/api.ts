@@ -39,6 +39,12 @@ const HANDLERS: Readonly<Record<string, Handler>> = {
     kept.consumers.get(name)?.info() ?? fail(ERROR.consumerNotFound),
   'CONSUMER.DELETE': (js, kept, _, name) =>
     js.removeConsumer(kept, name) ? { success: true } : fail(ERROR.consumerNotFound),
+  'CONSUMER.RESET': (_, kept, q, name) => {
+    const consumer = kept.consumers.get(name);
+    consumer?.reset({ consumer: 0, stream: Number(q['seq']) - 1 });
+    consumer?.pump();
+    return consumer?.info() ?? fail(ERROR.consumerNotFound);
+  },
   'CONSUMER.LIST': (_, kept, q) => {
     const all = [...kept.consumers.values()];
     const offset = number(q['offset']) ?? 0;
@@ -148,7 +154,8 @@ function streamInfo(js: JetStream, { stream, consumers }: Kept, q: Query): strin
   return (
     `{"config":${stream.configText},"type":"io.nats.jetstream.api.v1.stream_info_response",` +
     `${page},"created":"${rfc3339(stream.created)}","state":{${state}},` +
-    `"cluster":{"leader":"simulated"},"ts":"${isoTime(js.clock.wallMs())}"}`
+    `"cluster":{"leader":"simulated","leader_since":"${js.ledSince}"},` +
+    `"ts":"${isoTime(js.clock.wallMs())}"}`
   );
 }
 

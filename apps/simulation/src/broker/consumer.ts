@@ -178,14 +178,18 @@ export class Consumer {
     for (const p of this.#pulls) p.cancel();
     this.#pulls = [];
     this.#usedMs = this.#around.clock.wallMs();
-    if (forgets) {
-      this.#floor = this.#written;
-      this.#next = this.#written.stream + 1;
-      this.#streamSeq = this.#written.stream;
-      this.#consumerSeq = this.#written.consumer;
-      this.#pending.clear();
-    }
+    if (forgets) this.reset(this.#written);
     this.#watchDue();
+  }
+
+  /** It goes on behind `floor`, and waits for no answer any more. */
+  reset(floor: { consumer: number; stream: number }): void {
+    this.#floor = floor;
+    this.#written = floor;
+    this.#next = floor.stream + 1;
+    this.#streamSeq = floor.stream;
+    this.#consumerSeq = floor.consumer;
+    this.#pending.clear();
   }
 
   removed(m: Stored): void {

@@ -1,4 +1,4 @@
-import type { BrokerClock, Stamp } from './clock.ts';
+import { type BrokerClock, isoTime, type Stamp } from './clock.ts';
 import { Consumer, type ConsumerConfig, type Surroundings } from './consumer.ts';
 import type { ApiError } from './errors.ts';
 import { Schedules } from './schedules.ts';
@@ -46,6 +46,8 @@ export interface Kept {
 export class JetStream {
   readonly streams = new Map<string, Kept>();
   readonly clock: BrokerClock;
+  /** The broker's last start, in RFC 3339. */
+  ledSince: string;
   readonly #ports: Ports;
   readonly #schedules: Schedules;
   readonly #watch: StreamWatch | undefined;
@@ -58,6 +60,7 @@ export class JetStream {
   constructor(clock: BrokerClock, ports: Ports, watch: StreamWatch | undefined) {
     this.#watch = watch;
     this.clock = clock;
+    this.ledSince = isoTime(clock.wallMs());
     this.#ports = ports;
     this.#schedules = new Schedules(clock, (m) => this.#ports.send(m.subject, m));
     const look = (): void => {
@@ -170,6 +173,7 @@ export class JetStream {
    * `forgets` acknowledgements that were not on disk yet are gone too.
    */
   restart(forgets: () => boolean): void {
+    this.ledSince = isoTime(this.clock.wallMs());
     for (const kept of this.streams.values()) {
       kept.stream.restart();
       for (const c of [...kept.consumers.values()])

@@ -129,7 +129,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'broker killed': (world, chance) => killBroker(world, chance),
   'power lost': (world, chance, { process }) => {
     // Of one of the two stores the disk has only what was there a moment ago.
-    const store = chance.often(0.7) ? 'inbox' : 'dlv';
+    const store = chance.often(world.isClustered ? 0.5 : 0.7) ? 'inbox' : 'dlv';
     const lose = world.synced(store);
     const cut = (): void =>
       killBroker(world, chance, () => {

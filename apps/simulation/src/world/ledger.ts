@@ -1,6 +1,7 @@
 import {
   bucketStream,
   HEADER,
+  handOverDurable,
   type LifecycleKey,
   parseEntryId,
   parseMemberSubject,
@@ -291,8 +292,11 @@ export class Ledger {
     const { streams, prefix } = this.#names;
     if (stream !== streams.dlv || !consumer.startsWith('dlv_')) return;
     const id = m.named.get('Cotal-Entry');
+    const owner = parseMemberSubject(prefix, 'dlv', m.subject);
     // What bears none is no copy: somebody had the broker answer there.
-    if (id !== undefined && parseMemberSubject(prefix, 'dlv', m.subject)) this.released(id);
+    if (id === undefined || owner === undefined) return;
+    if (consumer === handOverDurable(owner)) this.released(id);
+    else this.#judge(broken('nothing of another member', `${id} through ${consumer}`));
   }
 
   acted(by: Process, subject: string, atMs: number): void {

@@ -123,12 +123,12 @@ export class Workload {
   }
 
   #admit(actor: Actor): void {
-    const { names } = this.#world;
+    const { names, isClustered } = this.#world;
     this.#world.grant(actor);
     const { jetstream } = this.#world.account('space');
     const { lifecycle } = actor;
     for (const [stream, config] of [
-      [names.streams.dlv, handOverDurableConfig(names, lifecycle)],
+      [names.streams.dlv, handOverDurableConfig(names, lifecycle, undefined, isClustered)],
       [names.streams.dm, directDurableConfig(names, lifecycle, 0)],
     ] as const) {
       const kept = jetstream.streams.get(stream);
