@@ -192,6 +192,11 @@ export class Consumer {
     this.#pending.clear();
   }
 
+  /** An acknowledgement of that sequence. */
+  awaits(seq: number): boolean {
+    return this.#pending.has(seq);
+  }
+
   removed(m: Stored): void {
     if (this.#pending.has(m.seq)) this.#settle(m.seq);
   }

@@ -212,7 +212,12 @@ export class JetStream {
     for (let at = seq - count + 1; at <= seq; at++)
       this.#watch?.stored(stream.name, stream.shelf.get(at) as Stored);
     if (stream.config.allow_msg_schedules === true) this.#schedules.stored(stream, seq);
-    for (const c of kept.consumers.values()) c.pump();
+    for (const c of kept.consumers.values()) {
+      // A sequence that comes a second time: whoever pulls there can have it with a NAK.
+      if (c.awaits(seq))
+        this.#watch?.handedOut(stream.name, c.name, stream.shelf.get(seq) as Stored);
+      c.pump();
+    }
   }
 
   #request(operation: string, m: Message): boolean {
