@@ -136,3 +136,19 @@ test('a full ledger takes less than 200 bytes a post, also when it was read back
   expect(keptBytesEach(1, () => ledger(posts, stored(l, posts))) / posts).toBeLessThan(200);
   expect(l.at(place(1))).toMatchObject({ stored: 1 });
 });
+
+test('what is stored and left alone takes less than 60 bytes a post, and goes on counting', () => {
+  const posts = CHUNKS_MAX * CHUNK_POSTS - 1;
+  const l = ledger();
+  const bytes = keptBytesEach(1, () => {
+    for (let seq = 1; seq <= posts; seq++) l.stored(place(seq), seq);
+    l.changes(place(posts));
+    l.changes(place(posts));
+  });
+  expect(bytes / posts).toBeLessThan(60);
+  l.stored(place(posts), posts + 1);
+  l.left(place(1), 'confirmed');
+  const next = ledger(posts, stored(l, posts));
+  expect(next.at(place(1))).toMatchObject({ stored: 1, confirmed: 1 });
+  expect(next.at(place(posts))).toMatchObject({ stored: 2, runs: [posts, posts + 1] });
+});

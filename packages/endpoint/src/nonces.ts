@@ -4,37 +4,57 @@ import { hash } from 'node:crypto';
 const NONCE_AGE_MAX_MS = 600_000;
 /** Beyond this many the oldest are forgotten first. */
 const NONCES_MAX = 65_536;
+/** What a number holds exactly. A new nonce is taken for a used one once in 2^48 requests. */
+const DIGEST_BYTES = 6;
 
-/** A key that is cut from a subject would keep all of that, five times as much. */
-const digestOf = (key: string): string => hash('sha256', key, 'binary');
-
-/** Remembers the nonces of accepted requests, bounded in number and age. Time is an input. */
+/**
+ * Remembers the nonces of accepted requests, bounded in number and age. Time is an input.
+ *
+ * Claims are numbered from 1 and lie in a ring, outside the heap: as a `Map` they were a fifth of a
+ * daemon's. Those of one bucket form a chain from new to old, which ends where the ring has come round.
+ */
 export class NonceCache {
-  readonly #seenAtMs = new Map<string, number>();
   readonly #max: number;
   readonly #ageMaxMs: number;
+  /** No caller can aim its nonces at one chain. */
+  readonly #salt = crypto.randomUUID();
+  readonly #newestOfBucket: Float64Array;
+  readonly #older: Float64Array;
+  readonly #digests: Float64Array;
+  readonly #claimedMs: Float64Array;
+  #claims = 0;
 
   constructor(max: number = NONCES_MAX, ageMaxMs: number = NONCE_AGE_MAX_MS) {
     this.#max = max;
     this.#ageMaxMs = ageMaxMs;
+    this.#newestOfBucket = new Float64Array(max);
+    this.#older = new Float64Array(max);
+    this.#digests = new Float64Array(max);
+    this.#claimedMs = new Float64Array(max);
   }
 
-  get size(): number {
-    return this.#seenAtMs.size;
+  /** False: it is remembered from before, and stays as old as it is. */
+  claim(key: string, nowMs: number): boolean {
+    const bytes = hash('sha256', this.#salt + key, 'buffer');
+    const digest = bytes.readUIntLE(0, DIGEST_BYTES);
+    const bucket = bytes.readUInt32LE(DIGEST_BYTES) % this.#max;
+    const newest = this.#newestOfBucket[bucket] as number;
+    if (nowMs - this.#lastClaimedMs(digest, newest) < this.#ageMaxMs) return false;
+    const place = ++this.#claims % this.#max;
+    this.#newestOfBucket[bucket] = this.#claims;
+    this.#older[place] = newest;
+    this.#digests[place] = digest;
+    this.#claimedMs[place] = nowMs;
+    return true;
   }
 
-  has(key: string, nowMs: number): boolean {
-    const at = this.#seenAtMs.get(digestOf(key));
-    return at !== undefined && nowMs - at < this.#ageMaxMs;
-  }
-
-  add(key: string, nowMs: number): void {
-    for (const [oldest, at] of this.#seenAtMs) {
-      if (nowMs - at < this.#ageMaxMs && this.#seenAtMs.size < this.#max) break;
-      this.#seenAtMs.delete(oldest);
+  #lastClaimedMs(digest: number, newest: number): number {
+    const forgottenThrough = Math.max(0, this.#claims - this.#max);
+    for (let claim = newest; claim > forgottenThrough; ) {
+      const place = claim % this.#max;
+      if (this.#digests[place] === digest) return this.#claimedMs[place] as number;
+      claim = this.#older[place] as number;
     }
-    const digest = digestOf(key);
-    this.#seenAtMs.delete(digest);
-    this.#seenAtMs.set(digest, nowMs);
+    return Number.NEGATIVE_INFINITY;
   }
 }

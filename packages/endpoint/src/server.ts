@@ -203,10 +203,9 @@ export function judgeRequest(
   const deadlineMs = remainingMs(request, settings, arrival.nowMs);
   if (deadlineMs <= 0) return refuse(flaw('deadline-exceeded', 'it had passed on arrival'), to);
   const key = `${lifecycleKey(at.caller)}.${at.nonce}`;
-  if (nonces.has(key, arrival.nowMs))
+  if (!nonces.claim(key, arrival.nowMs))
     // The first request under this nonce may have been executed: this one was not.
     return refuse({ ...flaw('already-exists', 'the nonce was used'), outcome: 'unknown' }, to);
-  nonces.add(key, arrival.nowMs);
   return {
     kind: 'call',
     ...to,

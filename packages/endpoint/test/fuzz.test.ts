@@ -137,7 +137,6 @@ test(`${REQUESTS} generated requests: each gets its verdict, and only whole ones
       headerNames.every((h) => !h.toLowerCase().startsWith('nats-'));
     if (!whole) throw new Error(told());
   }
-  expect(nonces.size).toBeLessThanOrEqual(1_024);
   expect((Object.prototype as Record<string, unknown>)['polluted']).toBeUndefined();
   // The hard cases did occur.
   for (const kind of [

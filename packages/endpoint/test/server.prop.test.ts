@@ -101,7 +101,6 @@ test('a thousand generated requests: the judge never throws and only whole ones 
         expect(v.command.checkInput(v.args)).toEqual({ ok: true });
         expect(a.subject.endsWith(`.${v.nonce}`)).toBe(true);
       }
-      expect(nonces.size).toBeLessThanOrEqual(256);
     }),
     { numRuns: RUNS },
   );

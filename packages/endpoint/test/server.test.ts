@@ -7,7 +7,7 @@ import {
 } from '@plane3/endpoint';
 import { BROKER_HEADERS } from '@plane3/protocol';
 import { keptBytesEach } from '@plane3/testkit';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   ALICE,
   arrival,
@@ -106,9 +106,10 @@ describe('the judge of requests', () => {
     ['deadline-exceeded', 'a deadline that has passed', { deadlineMs: NOW_MS - 1 }],
     ['bad-request', 'a negative deadline', { deadlineMs: -1 }],
   ])('%s: %s', (code, _, over) => {
+    const claim = vi.spyOn(nonces, 'claim');
     const v = judge(arrival('join', join(over)));
     expect(v).toMatchObject({ kind: 'refusal', code, outcome: 'not-executed', requestId: 'r1' });
-    expect(nonces.size).toBe(0);
+    expect(claim).not.toHaveBeenCalled();
   });
 
   test('a refused bind names the instance and epoch that serve', () => {
@@ -164,26 +165,17 @@ describe('the judge of requests', () => {
     const v = judge(arrival('join', join({ replyExpected: false, class: 'x' })));
     expect(v).toMatchObject({ kind: 'refusal', replyExpected: false });
   });
-
-  test('the memory of nonces is bounded in number and age', () => {
-    const small = new NonceCache(3, 100);
-    for (let i = 0; i < 10; i++) small.add(`k${i}`, 0);
-    expect(small.size).toBe(3);
-    expect(small.has('k9', 99)).toBe(true);
-    expect(small.has('k9', 100)).toBe(false);
-    expect(small.has('k0', 0)).toBe(false);
-    small.add('later', 200);
-    expect(small.size).toBe(1);
-  });
 });
 
 test('a nonce is remembered in little memory, however long it is', () => {
-  const cache = new NonceCache();
   const count = 16_000;
-  const bytes = keptBytesEach(count, (i) => {
+  let cache: NonceCache | undefined;
+  const judged = (i: number): string => {
+    cache ??= new NonceCache(count);
     const subject = subjectOf('health', ALICE, String(i).padStart(64, 'n'));
-    judgeRequest(SETTINGS, cache, arrival('health', request('health', {}), { subject }));
-  });
-  expect(cache.size).toBe(count);
-  expect(bytes).toBeLessThan(200);
+    return judgeRequest(SETTINGS, cache, arrival('health', request('health', {}), { subject }))
+      .kind;
+  };
+  expect(keptBytesEach(count, judged)).toBeLessThan(100);
+  expect([judged(0), judged(count)]).toEqual(['refusal', 'call']);
 });

@@ -1,4 +1,12 @@
-import { addCopy, addPlace, type Departure, newTally, type Tally } from './tally.ts';
+import {
+  addCopy,
+  addPlace,
+  type Departure,
+  newTally,
+  rowsOf,
+  type Tally,
+  talliesOf,
+} from './tally.ts';
 
 /** Posts whose tallies are stored together. */
 export const CHUNK_POSTS = 256;
@@ -27,9 +35,27 @@ export interface Chunk {
   readonly tallies: Map<number, Tally>;
 }
 
-interface Kept extends Chunk {
+/** Most chunks are never touched again. They rest as a text, which takes a fifth of the room. */
+class Kept implements Chunk {
+  readonly number: number;
   /** Since it was stored last. */
-  changed: boolean;
+  changed = false;
+  #tallies: Map<number, Tally> | string;
+
+  constructor({ number, tallies }: Chunk) {
+    this.number = number;
+    this.#tallies = tallies;
+  }
+
+  get tallies(): Map<number, Tally> {
+    if (typeof this.#tallies === 'string') this.#tallies = talliesOf(JSON.parse(this.#tallies));
+    return this.#tallies;
+  }
+
+  /** Tallies that it gave out before are no longer its own. */
+  rest(): void {
+    if (typeof this.#tallies !== 'string') this.#tallies = JSON.stringify(rowsOf(this.#tallies));
+  }
 }
 
 export interface Saved {
@@ -66,8 +92,7 @@ export class ReceiptLedger {
       this.#floor = Math.max(this.#floor, this.#holes.shift()?.[1] ?? 0);
     for (const chunk of saved.chunks) this.#newest = Math.max(this.#newest, chunk.number);
     for (const chunk of saved.chunks)
-      if (chunk.number > this.#newest - CHUNKS_MAX)
-        this.#chunks.set(chunk.number, { ...chunk, changed: false });
+      if (chunk.number > this.#newest - CHUNKS_MAX) this.#chunks.set(chunk.number, new Kept(chunk));
   }
 
   stored(post: PostPlace, storeSeq: number): void {
@@ -89,7 +114,7 @@ export class ReceiptLedger {
     tally.deadLettered = Math.max(0, tally.deadLettered - 1);
   }
 
-  /** `expired`: nobody can tell any more. `undefined`: nobody was stored a copy. */
+  /** Good until the next `changes`. `expired`: nobody can tell any more. `undefined`: nobody was stored a copy. */
   at(post: PostPlace): Readonly<Tally> | 'expired' | undefined {
     if (post.incarnation !== this.#incarnation || this.#isUncounted(post.seq)) return 'expired';
     return this.#chunks.get(numberOf(post.seq))?.tallies.get(post.seq);
@@ -101,6 +126,8 @@ export class ReceiptLedger {
    */
   changes(passed: PostPlace): Saved | undefined {
     if (passed.incarnation !== this.#incarnation) return undefined;
+    this.#last = undefined;
+    for (const chunk of this.#chunks.values()) if (!chunk.changed) chunk.rest();
     const changed = [...this.#chunks.values()].filter((chunk) => chunk.changed);
     if (changed.length === 0 && passed.seq === this.#savedSeq) return undefined;
     this.#savedSeq = passed.seq;
@@ -163,7 +190,7 @@ export class ReceiptLedger {
   }
 
   #open(number: number): Kept {
-    const chunk: Kept = { number, tallies: new Map(), changed: true };
+    const chunk = new Kept({ number, tallies: new Map() });
     this.#chunks.set(number, chunk);
     if (number <= this.#newest) return chunk;
     this.#newest = number;

@@ -115,23 +115,25 @@ export class Receipts {
     const tally = this.#book.ledger.at({ incarnation, seq });
     if (tally === 'expired' || Date.parse(stored.value.time) + KEPT_MS < Date.now())
       return no('expired', 'unknown: it is not counted any more');
+    if (tally === undefined) return yes({ channel, seq, ...NOBODY, asOf: Date.now() });
+    const tallyNow = (): Readonly<Tally> => {
+      const now = this.#book.ledger.at({ incarnation, seq });
+      return typeof now === 'object' ? now : tally;
+    };
     const caller = lifecycleKey(c.caller);
-    const shown =
-      tally === undefined
-        ? NOBODY
-        : await c.stepAside(
-            this.#turns.run(caller, () => this.#look(tally, { incarnation, seq }, untilMs)),
-          );
+    const shown = await c.stepAside(
+      this.#turns.run(caller, () => this.#look(tallyNow, { incarnation, seq }, untilMs)),
+    );
     if (shown === undefined) return no('resource-exhausted', 'too many ask; try again');
     return yes({ channel, seq, ...shown, asOf: Date.now() });
   }
 
   async #look(
-    tally: Readonly<Tally>,
+    tally: () => Readonly<Tally>,
     { incarnation, seq }: PostPlace,
     untilMs: number,
   ): Promise<Shown | undefined> {
-    if (remaining(tally) === 0) return this.#shown(tally, []);
+    if (remaining(tally()) === 0) return this.#shown(tally(), []);
     if (performance.now() > untilMs || this.#looks.size >= LOOKS_OPEN_MAX) return undefined;
     const look: Look = { removed: new Set() };
     this.#looks.add(look);
@@ -139,9 +141,9 @@ export class Receipts {
       entry.seq === seq && entry.incarnation === incarnation && this.#p.serves(entry.member);
     try {
       for (let again = false; ; again = true) {
-        const there = await this.#read(tally.runs, isMeant, untilMs);
+        const there = await this.#read(tally().runs, isMeant, untilMs);
         const shown = this.#shown(
-          tally,
+          tally(),
           there.filter((e) => !look.removed.has(e.storeSeq)),
         );
         const isLate = performance.now() + SECOND_LOOK_MS > untilMs;

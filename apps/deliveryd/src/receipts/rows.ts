@@ -1,12 +1,9 @@
 import { parseJson } from '@plane3/protocol';
 import * as z from 'zod';
 import { CHUNK_POSTS, type Chunk, type Head, HOLES_MAX } from './ledger.ts';
-import { RUNS_MAX, type Tally } from './tally.ts';
+import { type PostRow, RUNS_AT, RUNS_MAX, rowsOf, talliesOf } from './tally.ts';
 
 /** How tallies are stored: JSON, a post as one array of numbers. */
-
-/** Behind the sequence and four counts. */
-const RUNS_AT = 5;
 
 const count = z.number().int().nonnegative();
 const incarnation = z.string();
@@ -21,7 +18,7 @@ const chunkSchema = z.object({
   v: z.literal(1),
   incarnation,
   number: count,
-  posts: z.array(z.custom<readonly number[]>(isPost)).max(CHUNK_POSTS),
+  posts: z.array(z.custom<PostRow>(isPost)).max(CHUNK_POSTS),
 });
 
 /** By hand: a start reads up to 32,768 of them. */
@@ -34,17 +31,8 @@ const encode = (row: object): Uint8Array => new TextEncoder().encode(JSON.string
 
 export const encodeHead = (head: Head): Uint8Array => encode({ v: 1, ...head });
 
-export const encodeChunk = (of: string, { number, tallies }: Chunk): Uint8Array => {
-  const posts = [...tallies].map(([seq, t]) => [
-    seq,
-    t.stored,
-    t.confirmed,
-    t.disposed,
-    t.deadLettered,
-    ...t.runs,
-  ]);
-  return encode({ v: 1, incarnation: of, number, posts });
-};
+export const encodeChunk = (of: string, { number, tallies }: Chunk): Uint8Array =>
+  encode({ v: 1, incarnation: of, number, posts: rowsOf(tallies) });
 
 /** `undefined` for whatever is no row of ours; never throws. */
 export function decodeRow(
@@ -57,9 +45,5 @@ export function decodeRow(
   const chunk = chunkSchema.safeParse(json.value);
   if (!chunk.success) return undefined;
   const { number, posts } = chunk.data;
-  const tallies = posts.map((post): [number, Tally] => {
-    const [seq = 0, stored = 0, confirmed = 0, disposed = 0, deadLettered = 0] = post;
-    return [seq, { stored, confirmed, disposed, deadLettered, runs: post.slice(RUNS_AT) }];
-  });
-  return { chunk: { number, tallies: new Map(tallies) }, incarnation: chunk.data.incarnation };
+  return { chunk: { number, tallies: talliesOf(posts) }, incarnation: chunk.data.incarnation };
 }

@@ -24,6 +24,28 @@ export const newTally = (): Tally => ({
   runs: [],
 });
 
+/** A post as one array of numbers: its sequence, the four counts, the runs. */
+export type PostRow = readonly number[];
+export const RUNS_AT = 5;
+
+export const rowsOf = (tallies: ReadonlyMap<number, Tally>): PostRow[] =>
+  [...tallies].map(([seq, t]) => [
+    seq,
+    t.stored,
+    t.confirmed,
+    t.disposed,
+    t.deadLettered,
+    ...t.runs,
+  ]);
+
+export const talliesOf = (posts: readonly PostRow[]): Map<number, Tally> =>
+  new Map(
+    posts.map((post) => {
+      const [seq = 0, stored = 0, confirmed = 0, disposed = 0, deadLettered = 0] = post;
+      return [seq, { stored, confirmed, disposed, deadLettered, runs: post.slice(RUNS_AT) }];
+    }),
+  );
+
 /** Copies that nobody has seen leaving the store. */
 export const remaining = (t: Tally): number =>
   Math.max(0, t.stored - t.confirmed - t.disposed - t.deadLettered);
