@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { headers as createHeaders } from '@nats-io/transport-node';
-import { JetStreamApi, Link } from '@plane3/link';
+import { JetStreamApi, type Link } from '@plane3/link';
 import {
   chatFilter,
   directDurable,
@@ -15,6 +15,7 @@ import { readMeshRecord, TrustStore } from '@plane3/space';
 import { eventually, runProgram } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Mesh } from './cli.ts';
+import { peer } from './peer.ts';
 
 interface Status {
   readonly state: string;
@@ -26,23 +27,6 @@ interface Status {
 }
 const names = spaceNames('main');
 const BARE_AGENT = fileURLToPath(new URL('../../../examples/5-bare-agent.mjs', import.meta.url));
-
-/** A peer with an agent's own credential, that says whatever the broker lets it say. */
-async function peer(mesh: Mesh, name: string): Promise<{ link: Link; uid: string }> {
-  const record = readMeshRecord(mesh.root, 'main');
-  if (record === undefined) throw new Error('no mesh record');
-  const cotal = path.join(mesh.root, '.cotal');
-  const space = readdirSync(cotal).find((f) => f.startsWith('space.')) as string;
-  const folder = path.join(cotal, space, 'agents');
-  const file = readdirSync(folder).find((f) => f.startsWith(`local.${name}.`)) as string;
-  const link = await Link.open({
-    name: 'peer',
-    servers: [record.server],
-    transport: { kind: 'plain' },
-    credentials: () => readFileSync(path.join(folder, file)),
-  });
-  return { link, uid: file.split('.')[2] as string };
-}
 
 /** The broker's empty status at the end of a pull, aimed at a call of its own API. */
 async function aim(link: Link, uid: string, call: string): Promise<void> {

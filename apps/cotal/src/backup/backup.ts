@@ -133,16 +133,17 @@ async function copyTogether(
 ): Promise<StreamCopy[]> {
   const api = new JetStreamApi(await links.get('backup-vault'));
   const { dead } = mesh.names.streams;
+  const stateOf = async (stream: string) => proved(await api.streamInfo(stream)).state;
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-    const before = proved(await api.streamInfo(dead)).state;
+    const before = await stateOf(dead);
     const copy = (role: StreamRole) => copyOne(mesh, links, draft, 'vault', role);
-    const first = await copy('members');
-    const inbox = await copy('inbox');
     const members = await copy('members');
+    const inbox = await copy('inbox');
     const letters = await copy('dead');
-    const { messages, last_seq: lastSeq } = letters.head.state;
+    // Asked anew: a copy may hold more than its head says.
+    const { messages, last_seq: lastSeq } = await stateOf(dead);
     const isSame =
-      first.head.state.last_seq === members.head.state.last_seq &&
+      (await stateOf(members.name)).last_seq === members.head.state.last_seq &&
       before.last_seq - before.messages === lastSeq - messages;
     if (isSame) return [members, inbox, letters];
     mesh.out.note('memberships changed meanwhile: once more');

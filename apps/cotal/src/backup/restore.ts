@@ -130,8 +130,7 @@ async function bringBack(
   const done: Restored[] = [];
   for (const s of replace) {
     ctx.out.step(`putting back ${s.name}, which the broker then reads`);
-    await putBack(links, from, s);
-    done.push(told(s, 'restored'));
+    done.push(await putBack(links, from, s));
   }
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];
@@ -265,14 +264,16 @@ async function clear(links: AdminLinks, replace: readonly StreamCopy[]): Promise
   }
 }
 
-async function putBack(links: AdminLinks, folder: string, s: StreamCopy): Promise<void> {
+async function putBack(links: AdminLinks, folder: string, s: StreamCopy): Promise<Restored> {
   const link = await links.get(PROFILE[s.account]);
   const metadata = { ...(s.head.config['metadata'] as object), ...incarnationMark(s.incarnation) };
   const head = { ...s.head, config: { ...s.head.config, metadata } };
   const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
   const { last_seq: lastSeq, messages } = s.head.state;
-  // Rows that have an age may have ended since.
-  if (state.last_seq === lastSeq && state.messages <= messages) return;
+  // What was stored while it was copied may be in it; rows that have an age may have ended since.
+  const later = state.last_seq - lastSeq;
+  if (later >= 0 && state.messages <= messages + later)
+    return { ...told(s, 'restored'), messages: state.messages, last_seq: state.last_seq };
   throw new Plane3Error('failed-precondition', {
     detail: `${s.name} has ${state.messages} messages up to ${state.last_seq}, not ${messages} up to ${lastSeq}`,
     help: 'try again',

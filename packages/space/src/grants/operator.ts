@@ -159,7 +159,7 @@ export const backupLines = (
   ...keptStreams(names, account).flatMap((s) => [
     streamInfo(s, 'looks at what it copies'),
     pub(`$JS.API.STREAM.SNAPSHOT.${s}`, 'copies it out'),
-    pub(`$JS.SNAPSHOT.ACK.${s}.*`, 'takes a piece of the copy'),
+    pub(`$JS.SNAPSHOT.ACK.${s}.>`, 'takes a piece of the copy'),
   ]),
 ];
 

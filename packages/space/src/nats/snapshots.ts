@@ -18,7 +18,10 @@ export interface SnapshotHead {
   };
 }
 
-/** Copies a stream with its consumers out, piece by piece, at one moment of its life. What `write` throws ends it. */
+/**
+ * Copies a stream with its consumers out, piece by piece. The head is of the moment it began; some of
+ * what was stored meanwhile may be in the copy. What `write` throws ends it.
+ */
 export async function copyOut(
   link: Link,
   stream: string,
