@@ -184,9 +184,9 @@ export const MUTANTS = [
     ['the fire at which a durable stands is waited for', 'fireSeq <= (', 'fireSeq < ('],
   ]),
   ...of('reader', 'nats/end-guard.ts', [
-    ['an election raises no doubt', 'now.leadership !== this.#seen?.leadership', '!this.#seen'],
+    ['an election raises no doubt', 'leadership !== this.#seen?.leadership', '!this.#seen'],
     ['a silent durable is given up after a loss', 'doubt.isEndLost ||', ''],
-    ['copies go past a durable that is not set back', 'c.num_ack_pending > 0', 'false'],
+    ['one lost sequence is given out again', 'useUp(count)', 'useUp(count - 1)'],
   ]),
   ...of('observer-check', 'check.ts', [
     [

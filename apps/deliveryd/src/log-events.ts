@@ -49,8 +49,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'reader.dead-letters-full':
     'a member has as many dead letters as it may: what it refuses further stays in its store',
   'reader.durables-corrected': 'durables of members were missing or had other settings',
-  'reader.durables-set-back':
-    'durables of members stood beyond the end of the hand-over stream, as after a power cut',
+  'reader.end-lost':
+    'the hand-over stream had lost its end, as by a power cut; those sequences were used up',
   'reader.copies-held':
     'a cluster: nothing is handed over by durable until all durables are known to lie within their stream',
   'reader.durables-silent':

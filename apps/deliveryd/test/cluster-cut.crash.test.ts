@@ -94,22 +94,21 @@ async function askAgain(frames: readonly Frame[]): Promise<void> {
 test('no durable gives out the copies of another member, or passes over its own', async () => {
   const { handOver, hand } = await handOverAtHub();
   const at = (actor: string) => cluster.present(actor, { broker: 'hub' });
-  const [alice, bob, idle] = [await at('alice'), await at('bob'), await at('idle')];
+  const [alice, bob] = [await at('alice'), await at('bob')];
   await hand(alice, ['kept']);
   await answered(() => handOver.followed(lifecycleKey(alice.lifecycle)));
   const cut = await cluster.synced(NAMES.streams.dlv);
   await hand(alice, numbered('lost', LOST));
   const unconfirmed = await alice.take(1 + LOST);
-  for (const member of [bob, idle]) {
-    await hand(member, [member.lifecycle.actor]);
-    for (const f of await member.take(1)) await f.ack();
-  }
+  await hand(bob, ['before']);
+  for (const f of await bob.take(1)) await f.ack();
   await cut();
 
-  const ensured = answered(() => handOver.ensureDurable(lifecycleKey(idle.lifecycle)), ELECTED);
-  expect(await ensured).toBe('repaired');
   const secrets = numbered('secret', 2 * LOST);
   await hand(bob, secrets);
+  // Whatever a replica that comes back late remembers of a durable: there is no copy where it has been.
+  const first = await answered(() => handOver.nextCopy(lifecycleKey(bob.lifecycle), 1));
+  expect(first).toBeGreaterThan(unconfirmed.length + 2);
   await askAgain(unconfirmed);
   await hand(alice, ['next']);
   expect(textsOf(await alice.take(2))).toEqual(['kept', 'next']);

@@ -54,7 +54,7 @@ export class JetStreamApi implements ReplySink<Settle> {
   readonly #replies: Replies;
   readonly #privateHead: string;
   readonly #timeoutMs: number;
-  /** Last sequences that `consumerBringBack` asked for, by stream: a thousand idle consumers cost one call. */
+  /** Last sequences that `consumerIsBeyondEnd` asked for, by stream: a thousand idle consumers cost one call. */
   readonly #ends = new Map<string, { readonly seq: Promise<number>; readonly untilMs: number }>();
 
   constructor(link: Link, o: { readonly timeoutMs?: number } = {}) {
@@ -264,19 +264,17 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /**
-   * A consumer, as it was seen just now, that stands behind the end of its stream gives nothing out; an
-   * agent can move one there (ADR 37), and a cluster's power cut can leave it there (ADR 53). Nobody
-   * knows where it stood, so it gives out anew all from its beginning on,
-   * once `before` has said yes. False: it was not there.
+   * Whether a consumer, as it was seen just now, stands beyond the end of its stream, where it gives
+   * nothing out. An agent can move one there (ADR 37), and a power cut can leave it there (ADR 55).
    */
-  async consumerBringBack(
-    { stream_name: stream, name, delivered, config }: ConsumerInfo,
-    before: () => Promise<boolean> = async () => true,
-  ): Promise<Outcome<boolean, ApiRefusal>> {
-    const seq = config.opt_start_seq ?? 1;
-    // A move sets its own count back, too. What a power cut did, a single broker mends at its start.
-    const isSuspect = delivered.consumer_seq === 0 || this.#link.isClustered;
-    if (!isSuspect || delivered.stream_seq < seq) return done(false);
+  async consumerIsBeyondEnd({
+    stream_name: stream,
+    delivered,
+    config,
+  }: ConsumerInfo): Promise<Outcome<boolean, ApiRefusal>> {
+    // A move sets its own count back, too. What lies in a single broker's memory outlives no cut.
+    const isSuspect = delivered.consumer_seq === 0 || this.#link.isClustered || !config.mem_storage;
+    if (!isSuspect || delivered.stream_seq < (config.opt_start_seq ?? 1)) return done(false);
     // An end that another has asked for may be older than the look at this one: it can only acquit.
     const end = this.#ends.get(stream);
     const isKnown = end !== undefined && performance.now() < end.untilMs;
@@ -287,21 +285,27 @@ export class JetStreamApi implements ReplySink<Settle> {
       untilMs: performance.now() + END_KNOWN_MS,
     });
     const now = await asked;
-    if (now.kind !== 'done') return now;
-    if (delivered.stream_seq <= now.value.state.last_seq) return done(false);
-    if (!(await before())) return unknown('not to be brought back yet');
-    const reset = await this.call(`CONSUMER.RESET.${stream}.${name}`, { seq });
-    return reset.kind === 'done' ? done(true) : reset;
+    return now.kind === 'done' ? done(delivered.stream_seq > now.value.state.last_seq) : now;
   }
 
   /**
-   * For a consumer that is further on than `lastSeq`, where its stream ends after a power cut (ADR 55):
-   * it goes on behind what is acknowledged and still there. Answers that floor. Needs nats-server 2.14.
+   * One that is beyond the end gives out anew all from its beginning on, for nobody knows where it
+   * stood, once `before` has said yes. False: it was not there.
    */
-  async consumerSetBack(c: ConsumerInfo, lastSeq: number): Promise<Outcome<number, ApiRefusal>> {
-    const floor = Math.min(c.ack_floor.stream_seq, lastSeq);
-    const reset = await this.call(`CONSUMER.RESET.${c.stream_name}.${c.name}`, { seq: floor + 1 });
-    return reset.kind === 'done' ? done(floor) : reset;
+  async consumerBringBack(
+    c: ConsumerInfo,
+    before: () => Promise<boolean> = async () => true,
+  ): Promise<Outcome<boolean, ApiRefusal>> {
+    const beyond = await this.consumerIsBeyondEnd(c);
+    if (beyond.kind !== 'done' || !beyond.value) return beyond;
+    if (!(await before())) return unknown('not to be brought back yet');
+    const reset = await this.consumerReset(c, c.config.opt_start_seq ?? 1);
+    return reset.kind === 'done' ? done(true) : reset;
+  }
+
+  /** It goes on at `seq`, from nats-server 2.14. A replica that is away for long may not learn of it. */
+  consumerReset(c: ConsumerInfo, seq: number): Promise<Outcome<unknown, ApiRefusal>> {
+    return this.call(`CONSUMER.RESET.${c.stream_name}.${c.name}`, { seq });
   }
 
   /** False: there was none. */

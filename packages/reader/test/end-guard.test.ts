@@ -4,11 +4,10 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { EndGuard, type EndNews } from '../src/nats/end-guard.ts';
 
 const nameOf = (actor: string): string => `dlv_local-${actor}-${'a'.repeat(26)}`;
-const at = (seq: number, { name = nameOf('alice'), given = 1, unconfirmed = 1 } = {}) =>
+const at = (seq: number, { name = nameOf('alice'), given = 1 } = {}) =>
   ({
     name,
     delivered: { stream_seq: seq, consumer_seq: given },
-    num_ack_pending: unconfirmed,
   }) as ConsumerInfo;
 
 /** What the brokers say. `cluster-cut.crash.test.ts` of the daemon asks real ones. */
@@ -17,9 +16,10 @@ class Brokers {
   lastSeq = 10;
   durables: ConsumerInfo[] = [];
   silent: string[] = [];
-  canSetBack = true;
+  created = 'once';
+  canStore = true;
   lists = 0;
-  during: { list?: () => void; setBack?: () => void } = {};
+  during: { list?: () => void; fill?: () => void } = {};
   readonly news: EndNews[] = [];
   readonly guard = new EndGuard({
     link: { isClustered: true },
@@ -36,14 +36,18 @@ class Brokers {
     api: {
       streamInfo: async () => {
         const cluster = { leader: 'n0', leader_since: this.ledSince };
-        return done({ cluster, state: { last_seq: this.lastSeq } } as StreamInfo);
+        return done({
+          created: this.created,
+          cluster,
+          state: { last_seq: this.lastSeq },
+        } as StreamInfo);
       },
-      consumerSetBack: async (c, lastSeq) => {
-        this.during.setBack?.();
-        if (!this.canSetBack) return unknown('timeout');
-        this.durables = this.durables.filter((d) => d !== c);
-        return done(lastSeq);
-      },
+    },
+    useUp: async (count) => {
+      this.during.fill?.();
+      if (!this.canStore) return unknown('timeout');
+      this.lastSeq += count;
+      return done(undefined);
     },
   });
 
@@ -63,18 +67,33 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-test('just the durables of members that are beyond the end are set back', async () => {
-  const others = [at(10), at(11, { name: 'sentinel_1' })];
-  b.durables = [at(11), ...others];
+test('the stream is taken as far as any durable of a member has really been', async () => {
+  b.durables = [at(13), at(11), at(20, { name: 'sentinel_1' }), at(30, { given: 0 }), at(1e12)];
   b.silent = ['sentinel_2'];
   expect(await b.provedAfter()).toBe(true);
-  expect(b.durables).toEqual(others);
-  expect(b.news).toEqual([{ kind: 'durables-set-back', count: 1 }]);
+  expect(b.lastSeq).toBe(13);
+  expect(b.news).toEqual([{ kind: 'end-lost', count: 3 }]);
+});
+
+test('and as far as it was seen itself, which a replica of some durable may remember', async () => {
+  await b.provedAfter();
+  b.lastSeq = 4;
+  expect(await b.provedAfter()).toBe(true);
+  expect(b.lastSeq).toBe(10);
+});
+
+test('a durable that is met beyond the end later ends the proof at once', async () => {
+  await b.provedAfter();
+  b.durables = [at(12)];
+  b.guard.doubt();
+  expect(await b.provedAfter(0)).toBe(true);
+  expect(b.lastSeq).toBe(12);
 });
 
 test.each([
   { change: { lastSeq: 11 }, lists: 1 },
   { change: { lastSeq: 9 }, lists: 2 },
+  { change: { lastSeq: 0, created: 'anew' }, lists: 1 },
   { change: { lastSeq: 11, ledSince: 'second' }, lists: 2 },
 ])('after $change the durables have been listed $lists times', async ({ change, lists }) => {
   await b.provedAfter();
@@ -100,7 +119,7 @@ test('what another shard stores during the list is no loss', async () => {
   expect(b.news).toEqual([]);
 });
 
-test.each(['list', 'setBack'] as const)('an election during the %s voids it', async (step) => {
+test.each(['list', 'fill'] as const)('an election during the %s voids it', async (step) => {
   b.durables = [at(11)];
   b.during[step] = () => Object.assign(b, { ledSince: 'second' });
   expect(await b.provedAfter()).toBe(false);
@@ -108,15 +127,11 @@ test.each(['list', 'setBack'] as const)('an election during the %s voids it', as
   expect(b.lists).toBe(2);
 });
 
-test.each([0, 1])(
-  'one that cannot be set back holds copies if it would repeat any: %d',
-  async (unconfirmed) => {
-    Object.assign(b, { durables: [at(11, { unconfirmed })], canSetBack: false });
-    await b.provedAfter();
-    expect(await b.provedAfter(3_600_000)).toBe(unconfirmed === 0);
-    expect(b.news.map((n) => n.kind)).toEqual(Array(unconfirmed).fill('copies-held'));
-  },
-);
+test('copies are held for as long as the lost sequences cannot be used up, which is told once', async () => {
+  Object.assign(b, { durables: [at(11)], canStore: false });
+  expect([await b.provedAfter(), await b.provedAfter(3_600_000)]).toEqual([false, false]);
+  expect(b.news).toEqual([{ kind: 'copies-held', why: 'timeout' }]);
+});
 
 test.each([
   { sign: 'none', change: {}, isBounded: true },

@@ -242,13 +242,12 @@ export class Reconciler {
     const asked = positions.get(instanceId) ?? session.schedules.passedThrough(instanceId);
     positions.set(instanceId, asked);
     const passed = await asked;
-    if (passed.kind === 'unknown') {
+    if (passed.kind !== 'done') {
       // Not an outage: one durable that is silent must not end the pass for all other timers.
       this.#fail(failureOf('durable of fires', passed));
-      return { kind: 'retry', why: passed.cause, blame: 'request' };
+      return { kind: 'retry', why: causeOf(passed), blame: 'request' };
     }
-    // Refused: as with a credential from before this was granted.
-    if (passed.kind === 'refused' || fireSeq > passed.value) return { kind: 'already-fired' };
+    if (fireSeq > passed.value) return { kind: 'already-fired' };
     return arming.review(timer, { isHearsay: false, passedThroughSeq: passed.value });
   }
 

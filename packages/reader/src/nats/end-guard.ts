@@ -1,4 +1,4 @@
-import type { ConsumerInfo, JetStreamApi, Link, StreamInfo } from '@plane3/link';
+import type { JetStreamApi, Link } from '@plane3/link';
 import { causeOf, done, type Outcome, unknown } from '@plane3/protocol';
 import { memberOfDurable } from './confirmations.ts';
 
@@ -6,11 +6,13 @@ import { memberOfDurable } from './confirmations.ts';
 const PROOF_HOLDS_MS = 1_000;
 /** Three elections. A durable in memory may elect nobody for as long as one broker is gone (ADR 53). */
 const SILENT_WAIT_MS = 30_000;
+/** More than a cluster stores between two syncs: a durable that is further on was put there. */
+const LOST_MAX = 1_000_000;
 
 /** What the operator should know of the hand-over stream's end. */
 export type EndNews =
-  /** So many durables had been further on than the stream now ends. */
-  | { readonly kind: 'durables-set-back'; readonly count: number }
+  /** So many sequences had been given out and were lost; they are used up now. */
+  | { readonly kind: 'end-lost'; readonly count: number }
   /** No copy is stored until this is over; told once for each reason. */
   | { readonly kind: 'copies-held'; readonly why: string }
   /** So many did not say where they stand; copies are stored all the same. */
@@ -18,17 +20,26 @@ export type EndNews =
 
 export interface EndGuardOptions {
   readonly link: Pick<Link, 'isClustered'>;
-  readonly api: Pick<JetStreamApi, 'streamInfo' | 'consumerSetBack'>;
+  readonly api: Pick<JetStreamApi, 'streamInfo'>;
   /** With the patience that a list needs. */
   readonly lists: Pick<JetStreamApi, 'consumerList'>;
   readonly stream: string;
+  /** Stores so many messages that say nothing. */
+  readonly useUp: (count: number) => Promise<Outcome<void, string>>;
   readonly onNews: (news: EndNews) => void;
+}
+
+/** The stream, by its leader. */
+interface End {
+  readonly created: string;
+  readonly leadership: string;
+  readonly lastSeq: number;
 }
 
 /** Lasts until all durables are known to lie within the stream. */
 interface Doubt {
-  /** Something showed that the end was lost: then a silent durable is waited for without limit. */
-  isEndLost: boolean;
+  /** Then a silent durable is waited for without limit. */
+  isEndLost?: true;
   silent?: { readonly sinceMs: number; readonly leadership: string };
   told?: string;
 }
@@ -36,11 +47,13 @@ interface Doubt {
 /**
  * A cluster that lost power may give sequences out a second time, and a broker repeats an unconfirmed
  * message by its sequence, whatever the filter: a durable would give out the copies of other members
- * (ADR 55). So no copy is stored under a leader of the stream until no durable stands beyond its end.
+ * (ADR 55). So no copy is stored under a leader of the stream until it ends beyond every durable.
  */
 export class EndGuard {
   readonly #o: EndGuardOptions;
-  #seen: { readonly leadership: string; readonly lastSeq: number } | undefined;
+  #seen: End | undefined;
+  /** The highest sequence that the stream or a durable is known to have reached. */
+  #reachedSeq = 0;
   #doubt: Doubt | undefined;
   #provedUntilMs = 0;
   #returns = 0;
@@ -50,8 +63,9 @@ export class EndGuard {
     this.#o = o;
   }
 
-  /** A copy may be sent now. A single broker sets its durables back by itself, before it listens. */
+  /** A copy may be sent now. On a single broker our durables lie in memory, and end with it. */
   get isProved(): boolean {
+    if (this.#doubt !== undefined) return false;
     return !this.#o.link.isClustered || performance.now() < this.#provedUntilMs;
   }
 
@@ -59,6 +73,11 @@ export class EndGuard {
   returned(): void {
     this.#returns++;
     this.#provedUntilMs = 0;
+  }
+
+  /** Somebody has met a durable beyond the end. */
+  doubt(): void {
+    this.#doubt ??= {};
   }
 
   /** One try, shared by all who ask meanwhile. Under the same leader as before it is one request. */
@@ -70,11 +89,11 @@ export class EndGuard {
   }
 
   async #prove(): Promise<Outcome<void, string>> {
-    const before = await this.#look();
-    if (before.kind !== 'done') return before;
+    const end = await this.#look();
+    if (end.kind !== 'done') return end;
     const doubt = this.#doubt;
     if (doubt !== undefined) {
-      const settled = await this.#settle(doubt, before.value.leadership);
+      const settled = await this.#settle(doubt, end.value);
       if (settled.kind !== 'done') {
         const why = causeOf(settled);
         if (why !== doubt.told) this.#o.onNews({ kind: 'copies-held', why });
@@ -82,45 +101,51 @@ export class EndGuard {
         return settled;
       }
       this.#doubt = undefined;
-      const after = await this.#look();
-      if (after.kind !== 'done') return after;
-      if (this.#doubt !== undefined) return unknown('the stream has another leader');
     }
     this.#provedUntilMs = performance.now() + PROOF_HOLDS_MS;
     return done(undefined);
   }
 
-  /** Asks the stream's leader; whatever is not as it was raises a doubt. */
-  async #look(): Promise<Outcome<{ leadership: string; lastSeq: number }, string>> {
+  /** Whatever is not as it was raises a doubt. */
+  async #look(): Promise<Outcome<End, string>> {
     const info = await this.#o.api.streamInfo(this.#o.stream);
     if (info.kind !== 'done') return info;
-    const now = { leadership: this.#leadershipOf(info.value), lastSeq: info.value.state.last_seq };
-    if (now.lastSeq < (this.#seen?.lastSeq ?? 0)) this.#doubt = { isEndLost: true };
-    else if (now.leadership !== this.#seen?.leadership) this.#doubt ??= { isEndLost: false };
-    this.#seen = now;
-    return done(now);
+    const { created, cluster, state } = info.value;
+    // Where a broker does not say since when it leads, each return may be one from its restart.
+    const leadership = `${cluster?.leader} ${cluster?.leader_since ?? this.#returns}`;
+    if (created !== this.#seen?.created) this.#reachedSeq = 0;
+    if (leadership !== this.#seen?.leadership || state.last_seq < this.#reachedSeq) this.doubt();
+    this.#reachedSeq = Math.max(this.#reachedSeq, state.last_seq);
+    this.#seen = { created, leadership, lastSeq: state.last_seq };
+    return done(this.#seen);
   }
 
-  /** Where a broker does not say since when it leads, each return may be one from its restart. */
-  #leadershipOf({ cluster }: StreamInfo): string {
-    return `${cluster?.leader} ${cluster?.leader_since ?? this.#returns}`;
-  }
-
-  async #settle(doubt: Doubt, leadership: string): Promise<Outcome<void, string>> {
-    const beyond: ConsumerInfo[] = [];
-    const listed = await this.#o.lists.consumerList(this.#o.stream, (c) => {
-      if (isOfMember(c.name) && c.delivered.stream_seq > (this.#seen?.lastSeq ?? 0)) beyond.push(c);
+  async #settle(doubt: Doubt, before: End): Promise<Outcome<void, string>> {
+    const { lists, stream, useUp, onNews } = this.#o;
+    const listed = await lists.consumerList(stream, ({ name, delivered }) => {
+      // One that an agent has moved (ADR 37) has given out nothing since.
+      const isReal =
+        delivered.consumer_seq > 0 && delivered.stream_seq <= before.lastSeq + LOST_MAX;
+      if (isOfMember(name) && isReal)
+        this.#reachedSeq = Math.max(this.#reachedSeq, delivered.stream_seq);
     });
     if (listed.kind !== 'done') return listed;
     // Once more: the daemon of another shard may have stored what they have given out.
-    const end = await this.#look();
+    let end = await this.#look();
+    if (end.kind === 'done' && end.value.lastSeq < this.#reachedSeq) {
+      doubt.isEndLost = true;
+      const count = this.#reachedSeq - end.value.lastSeq;
+      const used = await useUp(count);
+      if (used.kind !== 'done') return used;
+      onNews({ kind: 'end-lost', count });
+      end = await this.#look();
+    }
     if (end.kind !== 'done') return end;
-    if (this.#doubt !== doubt || end.value.leadership !== leadership)
-      return unknown('the stream has another leader');
-    const back = await this.#setBack(doubt, beyond, end.value.lastSeq);
-    if (back.kind !== 'done') return back;
+    if (end.value.leadership !== before.leadership) return unknown('the stream has another leader');
+    return this.#waitFor(listed.value.silent.filter(isOfMember), doubt, before.leadership);
+  }
 
-    const silent = listed.value.silent.filter(isOfMember);
+  #waitFor(silent: string[], doubt: Doubt, leadership: string): Outcome<void, string> {
     if (silent.length === 0) return done(undefined);
     const nowMs = performance.now();
     if (doubt.silent?.leadership !== leadership) doubt.silent = { sinceMs: nowMs, leadership };
@@ -128,25 +153,6 @@ export class EndGuard {
       return unknown(`${silent.sort()[0]} does not say where it stands`);
     this.#o.onNews({ kind: 'durables-silent', count: silent.length });
     return done(undefined);
-  }
-
-  async #setBack(
-    doubt: Doubt,
-    durables: readonly ConsumerInfo[],
-    lastSeq: number,
-  ): Promise<Outcome<void, string>> {
-    let count = 0;
-    let answer: Outcome<void, string> = done(undefined);
-    for (const c of durables) {
-      if (c.delivered.stream_seq <= lastSeq) continue;
-      // An agent can move one there (ADR 37), which sets this count back.
-      if (c.delivered.consumer_seq > 0) doubt.isEndLost = true;
-      const o = await this.#o.api.consumerSetBack(c, lastSeq);
-      if (o.kind === 'done') count++;
-      else if (c.num_ack_pending > 0) answer = unknown(`${c.name} is not set back: ${causeOf(o)}`);
-    }
-    if (count > 0) this.#o.onNews({ kind: 'durables-set-back', count });
-    return answer;
   }
 }
 

@@ -1,5 +1,4 @@
 import {
-  CONSUMER_LIST_TIMEOUT_MS,
   type ConsumerInfo,
   type HeaderList,
   JetStreamApi,
@@ -53,7 +52,8 @@ const RENEWALS_MAX = 8;
  */
 const REMOVALS_OPEN_MAX = 1_024;
 /** For the proof of the stream's end. Brokers take four seconds to list consumers while one of them is gone. */
-const HELD_MS_MAX = 5_000;
+const HELD_MS_MAX = 6_000;
+const BLANKS_AT_ONCE = 512;
 
 const NOTHING = new Uint8Array(0);
 
@@ -72,7 +72,7 @@ export interface NatsHandOverOptions {
    * successor's doing; `undefined`: the refusal stands.
    */
   readonly renewFence?: (refused: number) => Promise<number | undefined>;
-  /** For the log; only a cluster has any. */
+  /** For the log. */
   readonly onEndNews?: (news: EndNews) => void;
 }
 
@@ -120,12 +120,13 @@ export class NatsHandOver implements HandOver {
     this.#guard = new EndGuard({
       link: o.link,
       api: this.#api,
-      lists: new JetStreamApi(o.link, { timeoutMs: CONSUMER_LIST_TIMEOUT_MS }),
+      lists: new JetStreamApi(o.link, { timeoutMs: HELD_MS_MAX }),
       stream: this.#stream,
+      useUp: (count) => this.#useUp(count),
       onNews: (news) => {
         o.onEndNews?.(news);
         // The broker of this connection may have stayed up.
-        if (news.kind === 'durables-set-back') for (const listener of this.#returns) listener();
+        if (news.kind === 'end-lost') for (const listener of this.#returns) listener();
       },
     });
     this.#head = `${o.names.prefix}.dlv.`;
@@ -216,10 +217,14 @@ export class NatsHandOver implements HandOver {
     else this.#lane.publish(`${this.#head}${entry.entry.member}`, entry.body, shared, own, open);
   }
 
+  async #isProved(): Promise<boolean> {
+    return (await within(HELD_MS_MAX, this.#guard.prove()))?.kind === 'done';
+  }
+
   async #sendHeld(): Promise<void> {
-    const proof = await within(HELD_MS_MAX, this.#guard.prove());
+    const isProved = await this.#isProved();
     for (const open of this.#held.splice(0))
-      if (proof?.kind === 'done' && !this.#closed) this.#send(open);
+      if (isProved && !this.#closed) this.#send(open);
       else open.onAnswer(unknown('a durable may stand beyond the end of the stream'));
   }
 
@@ -234,6 +239,20 @@ export class NatsHandOver implements HandOver {
     if (o.kind !== 'done') return onAnswer(notWritten(o));
     if (!o.value.duplicate) void this.removeCopy(o.value.seq);
     onAnswer(done({ copySeq: o.value.seq, duplicate: true }));
+  }
+
+  /** With blanks, which go again at once: a durable repeats no message that is gone. */
+  async #useUp(count: number): Promise<Outcome<void, string>> {
+    const subject = handOverBlankSubject(this.#o.names.prefix);
+    const blank = () => this.#o.publisher.publish(subject, NOTHING, this.#ttl);
+    for (let left = count; left > 0; left -= BLANKS_AT_ONCE) {
+      if (this.#closed) return unknown('closed');
+      const all = await Promise.all(Array.from({ length: Math.min(left, BLANKS_AT_ONCE) }, blank));
+      const failed = all.find((o) => o.kind !== 'done');
+      if (failed !== undefined) return failed;
+    }
+    await this.#api.purge(this.#stream, { subject });
+    return done(undefined);
   }
 
   #notStored(open: Open, why: NotStored): void {
@@ -342,8 +361,15 @@ export class NatsHandOver implements HandOver {
     durable: ConsumerInfo,
     before: () => Promise<boolean>,
   ): Promise<Outcome<'present' | 'repaired', StoreRefusal>> {
-    const o = await this.#api.consumerBringBack(durable, before);
-    return o.kind === 'done' ? done(o.value ? 'repaired' : 'present') : inOurWords(o);
+    const isMoved = durable.delivered.consumer_seq === 0;
+    const o = await (isMoved
+      ? this.#api.consumerBringBack(durable, before)
+      : this.#api.consumerIsBeyondEnd(durable));
+    if (o.kind !== 'done') return inOurWords(o);
+    if (!o.value) return done('present');
+    // Where a power cut has left one, it has to stay: that tells how far the stream must be taken.
+    if (!isMoved) this.#guard.doubt();
+    return isMoved || (await this.#isProved()) ? done('repaired') : unknown('beyond the end');
   }
 
   async incarnation(): Promise<Outcome<string, StoreRefusal>> {

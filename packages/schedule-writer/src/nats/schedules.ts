@@ -61,8 +61,11 @@ export class NatsSchedules implements Schedules {
     if (stream.kind !== 'done') return stream;
     const { delivered, ack_floor, num_ack_pending } = durable.value;
     const lastSeq = stream.value.state.last_seq;
-    if (delivered.stream_seq > lastSeq) return this.#api.consumerSetBack(durable.value, lastSeq);
-    return done((num_ack_pending === 0 ? delivered : ack_floor).stream_seq);
+    if (delivered.stream_seq <= lastSeq)
+      return done((num_ack_pending === 0 ? delivered : ack_floor).stream_seq);
+    const floor = Math.min(ack_floor.stream_seq, lastSeq);
+    const reset = await this.#api.consumerReset(durable.value, floor + 1);
+    return reset.kind === 'done' ? done(floor) : reset;
   }
 
   async arm(order: ArmOrder): Promise<Outcome<number, ArmRefusal>> {

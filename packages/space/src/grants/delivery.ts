@@ -63,7 +63,7 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     streamInfo(dlv, 'looks whether it is still the same one'),
     leaderRead(dlv, 'reads the fence and stored copies, and that nothing else lies there'),
     deleteBySequence(dlv, 'takes copies away'),
-    purge(dlv, 'part of the profile by the wire contract; this daemon removes copies by sequence'),
+    purge(dlv, 'takes blanks away; copies are removed by sequence'),
     consumerCreate(
       dlv,
       '*',

@@ -38,7 +38,8 @@ export async function makeDurables(
   const wanted = handOverDurableConfig(names, member, undefined, link.isClustered);
   const cleared = await clearWrong(links, api, member, wanted);
   if (cleared.kind !== 'done') return cleared;
-  const dlv = await ensureDurable(api, names.streams.dlv, wanted);
+  // Where it stands tells the daemon what a power cut took (ADR 55).
+  const dlv = await ensureDurable(api, names.streams.dlv, wanted, { bringsBack: false });
   if (dlv.kind !== 'done') return dlv;
   const frontier = await api.streamInfo(names.streams.dm);
   if (frontier.kind !== 'done') return frontier;
@@ -103,9 +104,11 @@ async function ensureDurable(
   api: JetStreamApi,
   stream: string,
   config: DurableConfig,
+  { bringsBack = true } = {},
 ): Promise<Outcome<void, ApiRefusal>> {
   const known = await api.consumerInfo(stream, config.durable_name);
   if (known.kind === 'done') {
+    if (!bringsBack) return done(undefined);
     const back = await api.consumerBringBack(known.value);
     return back.kind === 'done' ? done(undefined) : back;
   }
