@@ -245,7 +245,9 @@ export class Reconciler {
     if (passed.kind !== 'done') {
       // Not an outage: one durable that is silent must not end the pass for all other timers.
       this.#fail(failureOf('durable of fires', passed));
-      return { kind: 'retry', why: causeOf(passed), blame: 'request' };
+      // As with an older credential: to ask again soon would not help.
+      if (passed.kind === 'refused') return { kind: 'already-fired' };
+      return { kind: 'retry', why: passed.cause, blame: 'request' };
     }
     if (fireSeq > passed.value) return { kind: 'already-fired' };
     return arming.review(timer, { isHearsay: false, passedThroughSeq: passed.value });

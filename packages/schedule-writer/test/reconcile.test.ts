@@ -273,6 +273,15 @@ describe('a fire that the durable of its run has passed over', () => {
     expect(firesOf(r, 't1')).toEqual([1, 1]);
   });
 
+  it('counts as unanswered where the credential may not look at the durable, which is told', async () => {
+    const r = await passedFirst();
+    const denied = { kind: 'refused', reason: 'permission-denied' } as const;
+    r.world.inject({ on: 'passed', times: 1_000, with: denied });
+    await r.pass(3 * MINUTE);
+    expect(r.writer.status().timers).toMatchObject({ unanswered: 2 });
+    expect(r.events.filter((e) => e.event === 'timers.not-compared')).toHaveLength(1);
+  });
+
   it('keeps no lost schedule from being armed while its durable is silent', async () => {
     const fired = Array.from({ length: 200 }, (_, i) => [`t${i}`, 10_000]);
     const r = await armed({ ...Object.fromEntries(fired), lost: 60 * MINUTE });

@@ -322,8 +322,10 @@ export class MemoryWorld implements Sessions {
         const { seq, generation, deadlineMs } = last;
         return { kind: 'fired', seq, generation, deadlineMs };
       },
-      passedThrough: async () =>
-        this.#fault('passed') === undefined ? done(this.passedThroughSeq) : unknown('planted'),
+      passedThrough: async () => {
+        const failed = this.#fault('passed');
+        return typeof failed === 'object' ? failed : done(this.passedThroughSeq);
+      },
       arm: async (order) => {
         const underWayMs = this.armingTakesMs.shift() ?? 0;
         if (underWayMs > 0) await new Promise<void>((ok) => this.timers.after(underWayMs, ok));

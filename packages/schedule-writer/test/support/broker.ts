@@ -60,7 +60,7 @@ export function writerGrants(names: SpaceNames): Grants {
       `$JS.API.CONSUMER.CREATE.${timerRequests}.*.${ept}.schedule`,
       `$JS.API.CONSUMER.MSG.NEXT.${timerRequests}.*`,
       ...['armed', 'fire'].map((v) => `$JS.API.CONSUMER.CREATE.${timers}.*.${ept}.${v}`),
-      `$JS.API.CONSUMER.MSG.NEXT.${timers}.*`,
+      ...['MSG.NEXT', 'INFO', 'RESET'].map((verb) => `$JS.API.CONSUMER.${verb}.${timers}.*`),
       `$JS.ACK.${durable}.>`,
       `${ept}.armed`,
     ],
