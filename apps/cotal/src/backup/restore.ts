@@ -130,7 +130,13 @@ async function bringBack(
   const done: Restored[] = [];
   for (const s of replace) {
     ctx.out.step(`putting back ${s.name}, which the broker then reads`);
-    done.push(await putBack(links, from, s));
+    const back = await putBack(links, from, s);
+    done.push(back);
+    // The broker may have taken the old row away and put the new one where the copy did not reach.
+    if (s.name.startsWith(bucketStream('')) && back.last_seq > s.head.state.last_seq)
+      ctx.out.warn(
+        `${s.name} was written to while it was copied, so rows may be missing: it has ${back.messages} and had ${s.head.state.messages}`,
+      );
   }
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];
