@@ -1,4 +1,4 @@
-import { type LifecycleKey, lifecycleKey, MENTION_GENERATION, parseChat } from '@plane3/protocol';
+import { lifecycleKey, MENTION_GENERATION, parseChat } from '@plane3/protocol';
 import { isOwn } from './copy.ts';
 import { judge } from './judge.ts';
 import type { MentionBudget } from './mention-budget.ts';
@@ -13,12 +13,7 @@ export interface DecideContext {
   readonly directory: Directory;
   readonly budget: MentionBudget;
   /** Whether the member's part of the store has room for one more such copy. */
-  readonly hasRoom: (
-    member: LifecycleKey,
-    channel: string,
-    bytes: number,
-    kind: Owed['kind'],
-  ) => boolean;
+  readonly hasRoom: (owed: Owed, post: SoundPost) => boolean;
   /** Signs a post once for all its copies; absent: no signature. */
   readonly sign?: (post: SoundPost) => string;
 }
@@ -66,12 +61,10 @@ function durableChannelOf(post: Post, { prefix, directory }: DecideContext): str
 /** On a durable channel: each member at that sequence but the sender's own principal. */
 function memberCopies(post: SoundPost, { directory, hasRoom }: DecideContext): Owed[] {
   const copies: Owed[] = [];
-  const bytes = post.frame.length;
   for (const { member, generation } of directory.membersOf(post.channel, post.seq)) {
     if (isOwn(member, post.from)) continue;
-    if (hasRoom(member, post.channel, bytes, 'durable'))
-      copies.push({ member, generation, kind: 'durable' });
-    else copies.push({ member, generation, kind: 'durable', over: true });
+    const owed = { member, generation, kind: 'durable' } as const;
+    copies.push(hasRoom(owed, post) ? owed : { over: true, ...owed });
   }
   return copies;
 }
@@ -95,8 +88,7 @@ function withMentions(
     if (!directory.mayRead(member, post.channel)) return 'unauthorised';
     if (!budget.charge(post.from, post.seq, post.storedAtMs)) return 'over-budget';
     const owed = { member, generation: MENTION_GENERATION, kind: 'mention' } as const;
-    const fits = hasRoom(member, post.channel, post.frame.length, 'mention');
-    copies.push(fits ? owed : { over: true, ...owed });
+    copies.push(hasRoom(owed, post) ? owed : { over: true, ...owed });
     return 'copied';
   };
   const mentions = post.mentions.slice(0, MENTIONS_LOOKED_AT_MAX).map(one);

@@ -16,6 +16,7 @@ import type {
   Decision,
   Event,
   FanOutCursor,
+  Owed,
   Post,
   PostInWork,
   Reason,
@@ -30,6 +31,8 @@ import { STORE_LIMITS, StoreLevels, WITHHELD_PART } from './store-levels.ts';
 export interface Term {
   readonly writer: string;
   readonly dispatch: (event: Event) => void;
+  /** The last recovery found this copy, and counted it in the member's level. */
+  readonly isFound: (owed: Owed, seq: number) => boolean;
   over: boolean;
 }
 
@@ -168,7 +171,9 @@ export class Performer {
       prefix: this.settings.prefix,
       directory,
       budget: this.budget,
-      hasRoom: (member, channel, bytes, kind) => this.hasRoom(member, channel, bytes, kind, nowMs),
+      hasRoom: (owed, { seq, channel, frame }) =>
+        term.isFound(owed, seq) ||
+        this.hasRoom(owed.member, channel, frame.length, owed.kind, nowMs),
       ...(sign === undefined ? {} : { sign }),
     });
     term.dispatch({ kind: 'decided', plan });

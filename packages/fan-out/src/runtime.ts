@@ -13,7 +13,7 @@ import { DEFAULT_LIMITS, initial, step } from './machine.ts';
 import type { Event, FanOutCursor, Limits, StartOptions, State } from './model.ts';
 import { Performer, type Term } from './perform.ts';
 import type { Found } from './recovery-reads.ts';
-import { isClosed } from './taking.ts';
+import { foundFor, isClosed } from './taking.ts';
 
 interface OpenCatchUp {
   readonly member: LifecycleKey;
@@ -72,7 +72,12 @@ export class FanOut {
       if (!this.hasEnded(this.term)) return refused('already-started', this.state.phase);
       this.term.over = true;
     }
-    const term: Term = { writer: o.incarnation, dispatch: (e) => this.dispatch(e), over: false };
+    const term: Term = {
+      writer: o.incarnation,
+      dispatch: (e) => this.dispatch(e),
+      isFound: (owed, seq) => foundFor(this.state, owed, seq) !== undefined,
+      over: false,
+    };
     this.term = term;
     this.state = initial(this.limits, this.state.counters);
     this.ports.store.useFence(o.fenceSeq);

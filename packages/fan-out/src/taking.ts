@@ -7,7 +7,9 @@ import type {
   Copy,
   Decision,
   Event,
+  FoundCopy,
   OpenCopies,
+  Owed,
   Plan,
   PostInWork,
   State,
@@ -149,10 +151,7 @@ function takeUp(
 ): void {
   const { seq, incarnation } = work;
   const { member, generation, kind } = owed;
-  const found =
-    s.slots.size === 0
-      ? undefined
-      : s.slots.get(slotOf({ member, incarnation, seq }))?.find((f) => standsFor(f, owed));
+  const found = foundFor(s, owed, seq);
   if (found === undefined && owed.over === true) {
     const channel = work.plan.sound?.channel;
     losses.push({ incarnation, channel, member, from: seq, to: seq, reason: 'store-limit' });
@@ -205,4 +204,16 @@ export function onRechecked(s: State, copy: Copy, owed: boolean, out: Decision[]
   if (at.next >= at.work.copies.length) s.issuing = undefined;
   advance(s, out);
   pump(s, out);
+}
+
+/** The copy that the last recovery found in the place of this one. */
+export function foundFor(
+  { slots, incarnation }: State,
+  owed: Owed,
+  seq: number,
+): FoundCopy | undefined {
+  if (slots.size === 0) return undefined;
+  return slots
+    .get(slotOf({ member: owed.member, incarnation, seq }))
+    ?.find((f) => standsFor(f, owed));
 }

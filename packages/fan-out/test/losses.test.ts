@@ -161,6 +161,34 @@ describe('S149 the limit of a member’s part of the store', () => {
     return w;
   }
 
+  test.each([
+    ['team', { entriesMax: 10 }],
+    ['team', { bytesMax: 100_000 }],
+    ['live', { entriesMax: 20 }],
+    ['live', { bytesMax: 200_000 }],
+  ])(
+    'copies that a recovery finds above the cursor take their room once: %s, %o',
+    async (channel, storeLimits) => {
+      const w = bobMentionable();
+      const post = () =>
+        w.post({ from: 'eve', channel, text: 'x'.repeat(9_000), mentions: ['bob'] });
+      const f = await w.started({ settings: { storeLimits } });
+      const { writeCursor } = w.store;
+      w.store.writeCursor = () => new Promise(() => {});
+      for (let i = 0; i < 8; i++) post();
+      await w.settle(f);
+      f['term'].over = true;
+      w.store.writeCursor = writeCursor;
+      const g = await w.started({ settings: { storeLimits } });
+      for (let i = 0; i < 2; i++) {
+        await w.settle(g);
+        post();
+      }
+      await w.settle(g);
+      expect(w.copies().filter((c) => c.includes(BOB))).toHaveLength(10);
+    },
+  );
+
   test.each([{ entriesMax: 10 }, { bytesMax: 100_000 }])(
     'I14 mentions leave half of it to durable posts: %o',
     async (storeLimits) => {
