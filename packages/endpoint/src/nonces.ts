@@ -10,7 +10,7 @@ const DIGEST_BYTES = 6;
 /**
  * Remembers the nonces of accepted requests, bounded in number and age. Time is an input.
  *
- * Claims are numbered from 1 and lie in a ring, outside the heap: as a `Map` they were a fifth of a
+ * Claims are numbered from 1 and lie in a ring, outside the heap: as a `Map` they were 15 % of a
  * daemon's. Those of one bucket form a chain from new to old, which ends where the ring has come round.
  */
 export class NonceCache {

@@ -93,6 +93,7 @@ export class Reconciler {
       await this.#recaller.recall(desk, (e) => these.has(e.storeSeq), 'unheard');
       return;
     }
+    await this.#recallLost(desk, returnedMs);
     const { handOver } = this.#term.ports;
     const floor = await handOver.floorOf(desk.member);
     if (floor.kind !== 'done' || floor.value === undefined) return;
@@ -110,6 +111,22 @@ export class Reconciler {
       if (kept.value?.payload === 'ack') this.#term.counters.confirmedUnheard++;
       this.#listener.makeUp(still.value, kept.value, floor.value.floor);
     }
+  }
+
+  /**
+   * A power cut takes the youngest copies, which would fill the member's window until they are old.
+   * One whose sequence another copy has by now is left to that: its removal would hit the other.
+   */
+  async #recallLost(desk: Desk, returnedMs: number): Promise<void> {
+    const lost = new Set<number>();
+    const youngestFirst = this.#doubted(desk, returnedMs).sort((a, b) => b.copySeq - a.copySeq);
+    for (const { copySeq, facts } of youngestFirst) {
+      const there = await this.#term.ports.handOver.readCopy(copySeq);
+      if (this.#term.ended || there.kind !== 'done') return;
+      if (there.value !== undefined) break;
+      lost.add(facts.storeSeq);
+    }
+    if (lost.size > 0) await this.#recaller.recall(desk, (e) => lost.has(e.storeSeq), 'unheard');
   }
 
   #issuing(): Issuing[] {

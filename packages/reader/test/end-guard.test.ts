@@ -21,8 +21,9 @@ class Brokers {
   lists = 0;
   during: { list?: () => void; fill?: () => void } = {};
   readonly news: EndNews[] = [];
+  readonly link = { isClustered: true, generation: 1 };
   readonly guard = new EndGuard({
-    link: { isClustered: true },
+    link: this.link,
     stream: 'DLV',
     onNews: (n) => this.news.push(n),
     lists: {
@@ -108,7 +109,7 @@ test.each([
 ])('a return ends the proof at once; led since $ledSince', async ({ ledSince, lists }) => {
   b.ledSince = ledSince;
   await b.provedAfter();
-  b.guard.returned();
+  b.link.generation++;
   expect(await b.provedAfter(0)).toBe(true);
   expect(b.lists).toBe(lists);
 });

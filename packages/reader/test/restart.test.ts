@@ -162,6 +162,22 @@ test.each(['no daemon listened', 'the connection was away'])(
   },
 );
 
+test.each([0, 1, 3])(
+  'the last %i copies, which the broker has lost, come again at its return',
+  async (count) => {
+    w.handOver.makeDurable(bob);
+    await w.attach(bob);
+    const posts = Array.from({ length: 3 }, () => w.post(bob).entryId);
+    await w.time.settle();
+    for (const c of w.handOver.of(bob).slice(posts.length - count))
+      w.handOver.copies.delete(c.copySeq);
+    w.handOver.comesBack();
+    await w.time.advance(1_000);
+    expect(w.handOver.of(bob).map((c) => c.entryId)).toEqual(posts);
+    expect(w.handOver.history).toHaveLength(posts.length + count);
+  },
+);
+
 test('what is refused while a daemon starts is refused, though the broker has not noted it yet', async () => {
   w.handOver.makeDurable(bob);
   await w.attach(bob);

@@ -19,7 +19,7 @@ export type EndNews =
   | { readonly kind: 'durables-silent'; readonly count: number };
 
 export interface EndGuardOptions {
-  readonly link: Pick<Link, 'isClustered'>;
+  readonly link: Pick<Link, 'isClustered' | 'generation'>;
   readonly api: Pick<JetStreamApi, 'streamInfo'>;
   /** With the patience that a list needs. */
   readonly lists: Pick<JetStreamApi, 'consumerList'>;
@@ -55,8 +55,8 @@ export class EndGuard {
   /** The highest sequence that the stream or a durable is known to have reached. */
   #reachedSeq = 0;
   #doubt: Doubt | undefined;
-  #provedUntilMs = 0;
-  #returns = 0;
+  /** It ends with the connection, too. */
+  #proof = { untilMs: 0, generation: 0 };
   #proving: Promise<Outcome<void, string>> | undefined;
 
   constructor(o: EndGuardOptions) {
@@ -66,13 +66,11 @@ export class EndGuard {
   /** A copy may be sent now. On a single broker our durables lie in memory, and end with it. */
   get isProved(): boolean {
     if (this.#doubt !== undefined) return false;
-    return !this.#o.link.isClustered || performance.now() < this.#provedUntilMs;
-  }
-
-  /** The connection is back, from whatever has happened. */
-  returned(): void {
-    this.#returns++;
-    this.#provedUntilMs = 0;
+    const { isClustered, generation } = this.#o.link;
+    return (
+      !isClustered ||
+      (generation === this.#proof.generation && performance.now() < this.#proof.untilMs)
+    );
   }
 
   /** Somebody has met a durable beyond the end. */
@@ -102,7 +100,10 @@ export class EndGuard {
       }
       this.#doubt = undefined;
     }
-    this.#provedUntilMs = performance.now() + PROOF_HOLDS_MS;
+    this.#proof = {
+      untilMs: performance.now() + PROOF_HOLDS_MS,
+      generation: this.#o.link.generation,
+    };
     return done(undefined);
   }
 
@@ -112,7 +113,7 @@ export class EndGuard {
     if (info.kind !== 'done') return info;
     const { created, cluster, state } = info.value;
     // Where a broker does not say since when it leads, each return may be one from its restart.
-    const leadership = `${cluster?.leader} ${cluster?.leader_since ?? this.#returns}`;
+    const leadership = `${cluster?.leader} ${cluster?.leader_since ?? this.#o.link.generation}`;
     if (created !== this.#seen?.created) this.#reachedSeq = 0;
     if (leadership !== this.#seen?.leadership || state.last_seq < this.#reachedSeq) this.doubt();
     this.#reachedSeq = Math.max(this.#reachedSeq, state.last_seq);

@@ -100,7 +100,6 @@ export class NatsHandOver implements HandOver {
   /** They wait for the guard, in order; no more than the caller has publishes open. */
   readonly #held: Open[] = [];
   readonly #returns = new Set<() => void>();
-  #offRestored: () => void = () => {};
   #fence = 0;
   /** The header by which a message expires; none where the stream does not allow it. */
   #ttl: HeaderList = [];
@@ -154,8 +153,6 @@ export class NatsHandOver implements HandOver {
   async open(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
     this.#closed = false;
     this.#barrier.open();
-    this.#offRestored();
-    this.#offRestored = this.#o.link.onRestored(() => this.#guard.returned());
     const info = await this.#api.streamInfo(this.#stream);
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
@@ -177,7 +174,6 @@ export class NatsHandOver implements HandOver {
     this.#closed = true;
     this.#tap.close();
     this.#barrier.close();
-    this.#offRestored();
   }
 
   onReturn(listener: () => void): () => void {
@@ -361,15 +357,17 @@ export class NatsHandOver implements HandOver {
     durable: ConsumerInfo,
     before: () => Promise<boolean>,
   ): Promise<Outcome<'present' | 'repaired', StoreRefusal>> {
-    const isMoved = durable.delivered.consumer_seq === 0;
-    const o = await (isMoved
-      ? this.#api.consumerBringBack(durable, before)
-      : this.#api.consumerIsBeyondEnd(durable));
-    if (o.kind !== 'done') return inOurWords(o);
-    if (!o.value) return done('present');
-    // Where a power cut has left one, it has to stay: that tells how far the stream must be taken.
-    if (!isMoved) this.#guard.doubt();
-    return isMoved || (await this.#isProved()) ? done('repaired') : unknown('beyond the end');
+    const beyond = await this.#api.consumerIsBeyondEnd(durable);
+    if (beyond.kind !== 'done') return inOurWords(beyond);
+    if (!beyond.value) return done('present');
+    // Where a power cut has left one, it tells how far the stream must be taken.
+    if (durable.delivered.consumer_seq > 0) {
+      this.#guard.doubt();
+      if (!(await this.#isProved())) return unknown('beyond the end');
+    }
+    // What is beyond it still was moved there.
+    const back = await this.#api.consumerBringBack(durable, before);
+    return back.kind === 'done' ? done('repaired') : inOurWords(back);
   }
 
   async incarnation(): Promise<Outcome<string, StoreRefusal>> {
