@@ -6,8 +6,8 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { streamIncarnation } from '@plane3/protocol';
+import { cursorsOf } from './backup/cursors.ts';
 import type { Cursor } from './backup/plan.ts';
-import { cursorsOf } from './backup/restore.ts';
 import { type MeshContext, withAdmin } from './context.ts';
 import { proved } from './proved.ts';
 
@@ -23,7 +23,10 @@ export const goOnBehindLostEnd = (mesh: MeshContext): Promise<void> =>
     const posts = new JetStreamApi(await links.get('delivery'));
     const info = proved(await posts.streamInfo(chat));
     const incarnation = incarnationOf(info);
-    const cursors = (await cursorsOf(links)).filter((c) => c.incarnation === incarnation);
+    const vault = new JetStreamApi(await links.get('backup-vault'));
+    const cursors = (await cursorsOf(vault, mesh.names)).filter(
+      (c) => c.incarnation === incarnation,
+    );
     const [newest] = cursors.sort((a, b) => b.seq - a.seq);
     const left = newest === undefined ? 0 : await lastLeft(posts, info, newest);
 

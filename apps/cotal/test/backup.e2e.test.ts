@@ -1,51 +1,115 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
+import { statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { spaceNames } from '@plane3/protocol';
+import { Bucket, Link, Publisher } from '@plane3/link';
+import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
+import { mint, readBackupSet, readMeshRecord, TrustStore, writeBackupSet } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
+import { proved } from '../src/proved.ts';
 import { Mesh } from './cli.ts';
 import { peer } from './peer.ts';
 
-const { prefix, streams } = spaceNames('main');
+const names = spaceNames('main');
+const { prefix, streams } = names;
 /** 20 MB that cannot be packed: the broker sends 8 before it waits for the first answer. */
 const LARGE = { posts: 100, bytes: 200_000 };
 /** It keeps up to 1,000 of one sender on a channel. */
 const SMALL = { postsMax: 880, bytes: 100, everyMs: 3 };
 const CHANNELS = ['a', 'b', 'c'];
 
-it('a backup of large streams that are being written to brings back a copy of each of its posts', async () => {
+/** The broker gives a copy up after five seconds without an answer. */
+const STALL_MS = 7_000;
+
+/** One that runs, and an empty root for its backup. */
+async function meshes() {
   const [mesh, other] = [new Mesh(), new Mesh()];
   for (const m of [mesh, other]) onTestFinished(() => m.end());
   await mesh.ok('up');
+  return { mesh, other, folder: path.join(mesh.root, 'backup') };
+}
+
+/** Alice posts on channels of which Bob is a member. */
+async function posterOf(mesh: Mesh) {
   for (const name of ['alice', 'bob'])
     await mesh.ok('agent', 'add', name, '--read', '>', '--write', '>');
   for (const channel of CHANNELS) await mesh.ok('join', channel, '--as', 'bob');
   const { link } = await peer(mesh, 'alice');
   onTestFinished(() => link.close());
   let posted = 0;
-  const post = (bytes: number) => {
-    const channel = CHANNELS[++posted % CHANNELS.length];
-    const from = { id: 'local.alice', name: 'alice' };
-    const parts = [{ kind: 'text', text: randomBytes(bytes).toString('base64') }];
-    const body = JSON.stringify({
-      id: `p${posted}`,
-      ts: Date.now(),
-      space: 'main',
-      from,
-      channel,
-      parts,
-    });
-    return link.nc.request(`${prefix}.chat.local.alice.${channel}`, body, { timeout: 30_000 });
+  return async (bytes: number, count = 1, channels = CHANNELS) => {
+    for (let i = 0; i < count; i++) {
+      const channel = channels[++posted % channels.length];
+      const from = { id: 'local.alice', name: 'alice' };
+      const parts = [{ kind: 'text', text: randomBytes(bytes).toString('base64') }];
+      const body = JSON.stringify({
+        id: `p${posted}`,
+        ts: Date.now(),
+        space: 'main',
+        from,
+        channel,
+        parts,
+      });
+      await link.nc.request(`${prefix}.chat.local.alice.${channel}`, body, { timeout: 30_000 });
+    }
   };
-  while (posted < LARGE.posts) await post(LARGE.bytes);
+}
 
-  const folder = path.join(mesh.root, 'backup');
+async function recordsOf({ root }: Mesh): Promise<Bucket> {
+  const trust = new TrustStore(root).open('main');
+  const { creds } = await mint({ trust, names, profile: 'record-writer', args: { endpoint: 'e' } });
+  const link = await Link.open({
+    name: 'records',
+    servers: [String(readMeshRecord(root, 'main')?.server)],
+    transport: { kind: 'plain' },
+    credentials: () => Buffer.from(creds),
+  });
+  onTestFinished(() => link.close());
+  return new Bucket(link, new Publisher(link, { timeoutMs: 30_000 }), names.buckets.records);
+}
+
+/** A backup that stands still for `meanwhile` once it has the first piece of that file. */
+async function backupAround(
+  mesh: Mesh,
+  folder: string,
+  file: string,
+  meanwhile: () => Promise<void>,
+) {
+  const backup = mesh.start('backup', folder);
+  const isBegun = () =>
+    [`${folder}.unfinished`, folder].some(
+      (f) => statSync(path.join(f, file), { throwIfNoEntry: false })?.size,
+    );
+  await expect.poll(isBegun, { interval: 2 }).toBe(true);
+  process.kill(backup.pid, 'SIGSTOP');
+  await meanwhile().finally(() => process.kill(backup.pid, 'SIGCONT'));
+  expect(await backup.exit(), backup.stderr).toMatchObject({ code: 0 });
+}
+
+/** It ends when the copy of the records is back and none of their later rows. */
+async function restoreCutOff(mesh: Mesh, folder: string): Promise<void> {
+  const set = readBackupSet(folder);
+  const later = {
+    file: 'no-row',
+    bytes: 1,
+    sha256: createHash('sha256').update('\n').digest('hex'),
+  };
+  writeFileSync(path.join(folder, later.file), '\n');
+  const streams = set.streams.map((s) => (s.role === 'records' ? { ...s, later } : s));
+  writeBackupSet(folder, { ...set, streams });
+  expect((await mesh.run('restore', folder)).code).not.toBe(0);
+  writeBackupSet(folder, set);
+}
+
+it('a backup of large streams that are being written to brings back a copy of each of its posts', async () => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await post(LARGE.bytes, LARGE.posts);
   const taken = mesh.ok('backup', folder);
-  while (
-    posted < SMALL.postsMax * CHANNELS.length &&
-    !(await Promise.race([taken, sleep(SMALL.everyMs)]))
-  )
+  for (let left = SMALL.postsMax * CHANNELS.length; left > 0; left--) {
+    if (await Promise.race([taken, sleep(SMALL.everyMs)])) break;
     await post(SMALL.bytes);
+  }
   await taken;
   await mesh.ok('down');
 
@@ -54,4 +118,62 @@ it('a backup of large streams that are being written to brings back a copy of ea
   expect(pending).toBeGreaterThan(LARGE.posts);
   await other.ok('up');
   await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending });
+});
+
+it.each([
+  ['most rows of some blocks are replaced', (i: number) => i >= 250 && i % 10 > 0, 0],
+  ['all rows of some blocks are replaced', (i: number) => i >= 250, 0],
+  ['the backup stalls', () => false, STALL_MS],
+])(
+  'every row of a bucket comes back, though %s during its copy',
+  async (_, isReplaced, stallMs) => {
+    const { mesh, other, folder } = await meshes();
+    const records = await recordsOf(mesh);
+    const keys = Array.from({ length: 400 }, (_, i) => checkpointStatusKey('e', `c${i}`));
+    const written = new Set<string>();
+    const put = async (these: string[]) => {
+      for (const key of these) {
+        const value = randomBytes(100_000);
+        proved(await records.put(key, value));
+        written.add(`${key} ${value.subarray(0, 8).join()}`);
+      }
+    };
+    await put(keys);
+    await backupAround(mesh, folder, 'vault.records.copy', async () => {
+      const replaced = keys.filter((_, i) => isReplaced(i));
+      await put([...replaced, ...replaced.slice(-5)]);
+      await sleep(stallMs);
+    });
+    await mesh.ok('down');
+
+    await restoreCutOff(other, folder);
+    await other.ok('restore', folder);
+    expect((await other.run('restore', folder)).stdout).toContain('nothing to do');
+    await other.ok('up');
+    const back = await recordsOf(other);
+    for (const key of keys) {
+      const row = proved(await back.get(key));
+      expect(written).toContain(`${key} ${row?.value.subarray(0, 8).join()}`);
+    }
+  },
+);
+
+it('what was confirmed before a backup does not come again, though the block of the cursor was cleared during it', async () => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('agent', 'add', 'carol', '--read', 'd');
+  await mesh.ok('join', 'd', '--as', 'carol');
+  await post(SMALL.bytes, 3);
+  await mesh.mail('bob');
+  await post(LARGE.bytes, 160);
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 160 });
+  await backupAround(mesh, folder, 'vault.inbox.copy', async () => {
+    await post(LARGE.bytes, 32, ['d']);
+    await mesh.mail('carol');
+  });
+  await mesh.ok('down');
+  await other.ok('restore', folder);
+  await other.ok('up');
+  await other.ok('post', 'a', 'last', '--as', 'alice');
+  await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 161 });
 });

@@ -62,3 +62,15 @@ test('the older state is had whole when it is wanted, but for rights and the lea
   expect(plan({}, { older: true })).toEqual(all.filter((r) => r !== 'acl' && r !== 'lease'));
   expect(plan({ chat: undefined, acl: undefined }, { older: true })).toContain('acl');
 });
+
+test('a restore that was cut off goes on, though a stream came back with more than its head said', () => {
+  const copies = COPIES.map((c) => ({ ...c, lastSeqMax: 12 }));
+  const withEntriesUpTo = (lastSeq: number) =>
+    planRestore(
+      copies,
+      { streams: new Map([['vault inbox', standing({ lastSeq })]]), cursors: [] },
+      false,
+    );
+  expect(withEntriesUpTo(12)).toMatchObject({ keep: [{ role: 'inbox' }] });
+  expect(withEntriesUpTo(13)).toMatch(/unseen/);
+});

@@ -1,7 +1,7 @@
 import { Bucket, JetStreamApi, type Link } from '@plane3/link';
 import {
   done,
-  inboxCursorSubject,
+  inboxCursorFilter,
   type Outcome,
   Plane3Error,
   parseRecord,
@@ -55,7 +55,7 @@ export async function shardCount(
 
 /** The shards that were served already each have a cursor; answers the highest number and one. */
 async function servedShards(vault: Link, names: SpaceNames): Promise<number> {
-  const subjectsFilter = inboxCursorSubject(names.prefix, 0).replace(/0$/, '*');
+  const subjectsFilter = inboxCursorFilter(names.prefix);
   const { inbox } = names.streams;
   const info = must('cursors', await new JetStreamApi(vault).streamInfo(inbox, { subjectsFilter }));
   const served = Object.keys(info.state.subjects ?? {}).map((s) => Number(s.split('.').at(-1)));

@@ -150,6 +150,7 @@ export {
   handOverSubject,
   handSubject,
   historyDurable,
+  inboxCursorFilter,
   inboxCursorSubject,
   inboxFenceSubject,
   inboxSubject,

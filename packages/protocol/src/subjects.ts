@@ -34,6 +34,8 @@ export const inboxFenceSubject = (prefix: string, shard: number): string =>
   `${prefix}.dinbox._fence.${shard}`;
 export const inboxCursorSubject = (prefix: string, shard: number): string =>
   `${prefix}.dinbox._cursor.${shard}`;
+/** The cursors of all shards. */
+export const inboxCursorFilter = (prefix: string): string => `${prefix}.dinbox._cursor.*`;
 export const handOverSubject = (prefix: string, member: Lifecycle): string =>
   `${prefix}.dlv.${lifecycleKey(member)}`;
 export const handOverFenceSubject = (prefix: string, shard: number): string =>

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { Plane3Error, parseJson } from '@plane3/protocol';
 import * as z from 'zod';
@@ -9,14 +9,26 @@ import { meshRecordSchema } from './layout.ts';
 const MANIFEST = 'backup.json';
 const PIECE_BYTES = 128 << 10;
 
-const streamCopySchema = z.strictObject({
-  account: z.enum(['space', 'vault']),
-  role: z.string(),
-  name: z.string(),
+const backupFileSchema = z.strictObject({
   /** Beside the manifest. */
   file: z.string().regex(/^[\w.-]+$/),
   bytes: z.number().int().nonnegative(),
   sha256: z.string(),
+});
+export type BackupFile = z.infer<typeof backupFileSchema>;
+
+const savedRowSchema = z.strictObject({
+  subject: z.string(),
+  headers: z.array(z.tuple([z.string(), z.string()])),
+  base64: z.string(),
+});
+/** One message of a stream, kept beside the broker's copy of it. */
+export type SavedRow = z.infer<typeof savedRowSchema>;
+
+const streamCopySchema = backupFileSchema.extend({
+  account: z.enum(['space', 'vault']),
+  role: z.string(),
+  name: z.string(),
   /** In which its sequences count. */
   incarnation: z.string(),
   /** As the broker told it, and wants it back. */
@@ -24,6 +36,12 @@ const streamCopySchema = z.strictObject({
     config: z.record(z.string(), z.unknown()),
     state: z.looseObject({ messages: z.number().int(), last_seq: z.number().int() }),
   }),
+  /** Where the stream ended when it had been copied. Older backups do not say. */
+  lastSeqMax: z.number().int().optional(),
+  /** Of a busy bucket: the rows behind the head, one a line. */
+  later: backupFileSchema.optional(),
+  /** Of the member store: each shard's cursor of before the copy, which may have none. */
+  cursors: z.array(savedRowSchema).optional(),
 });
 export type StreamCopy = z.infer<typeof streamCopySchema>;
 
@@ -54,7 +72,7 @@ export function readBackupSet(folder: string): BackupSet {
       detail: `${folder} is no whole backup: ${text === undefined ? `it has no ${MANIFEST}` : `${MANIFEST} is damaged`}`,
       help: 'take another one',
     });
-  for (const s of set.data.streams) {
+  for (const s of set.data.streams.flatMap((c) => (c.later ? [c, c.later] : [c]))) {
     const hash = createHash('sha256');
     for (const piece of piecesOf(folder, s)) hash.update(piece);
     if (hash.digest('hex') !== s.sha256)
@@ -66,8 +84,18 @@ export function readBackupSet(folder: string): BackupSet {
   return set.data;
 }
 
+/** What is kept as `later`, a row at a time. */
+export async function* rowsOf(folder: string, { file }: BackupFile): AsyncGenerator<SavedRow> {
+  let rest = '';
+  for await (const piece of createReadStream(join(folder, file), 'utf8')) {
+    const lines = `${rest}${piece}`.split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) yield savedRowSchema.parse(JSON.parse(line));
+  }
+}
+
 /** The bytes of one stream, a piece at a time. */
-export function* piecesOf(folder: string, { file }: StreamCopy): Generator<Uint8Array> {
+export function* piecesOf(folder: string, { file }: BackupFile): Generator<Uint8Array> {
   const fd = openSync(join(folder, file), 'r');
   try {
     for (;;) {

@@ -5,9 +5,12 @@ export {
   type RightsChange,
 } from './agents.ts';
 export {
+  type BackupFile,
   type BackupSet,
   piecesOf,
   readBackupSet,
+  rowsOf,
+  type SavedRow,
   type StreamCopy,
   writeBackupSet,
 } from './backup-set.ts';
@@ -26,6 +29,7 @@ export {
   KEPT_ROLES,
   MANAGER_LEASE_FAMILY,
   OPERATOR_COMMANDS,
+  REPLAYED_ROLES,
 } from './grants/operator.ts';
 export { enforceable } from './grants/patterns.ts';
 export {

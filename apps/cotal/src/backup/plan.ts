@@ -74,7 +74,7 @@ function lossOf({ keep, replace }: Plan, { streams, cursors }: Found): string | 
     const beyond = keep.filter(
       (c) =>
         COUNT_IN_CHAT.includes(c.role) &&
-        (streams.get(placeOf(c))?.lastSeq ?? 0) > c.head.state.last_seq,
+        (streams.get(placeOf(c))?.lastSeq ?? 0) > (c.lastSeqMax ?? c.head.state.last_seq),
     );
     if (beyond.length > 0)
       return `the channel stream is lost, and ${beyond.map((c) => c.name).join(', ')} may count in it beyond the end of the backup: what is posted next would be passed unseen`;

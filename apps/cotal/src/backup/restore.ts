@@ -1,20 +1,12 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
-import { areRightsMissed, newestCursor } from '@plane3/deliveryd';
-import {
-  earlierLifeOf,
-  incarnationMark,
-  incarnationOf,
-  JetStreamApi,
-  readBucket,
-} from '@plane3/link';
+import { areRightsMissed } from '@plane3/deliveryd';
+import { earlierLifeOf, incarnationOf, JetStreamApi, readBucket } from '@plane3/link';
 import {
   bucketStream,
-  inboxCursorSubject,
   leaseRowSchema,
   Plane3Error,
-  parseJson,
   parseRecord,
   type SpaceNames,
 } from '@plane3/protocol';
@@ -22,21 +14,22 @@ import {
   type BackupSet,
   COTAL_FOLDER,
   type MeshRecord,
-  piecesOf,
   readBackupSet,
   readMeshRecord,
   type StreamCopy,
   TrustStore,
   writeSecretFile,
 } from '@plane3/space';
-import { type AdminLinks, copyIn } from '@plane3/space/nats';
+import type { AdminLinks } from '@plane3/space/nats';
 import { ensureBroker, HOST } from '../broker-step.ts';
 import { type Context, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
-import { type Cursor, type Found, placeOf, planRestore, type Standing } from './plan.ts';
+import { cursorsOf } from './cursors.ts';
+import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
+import { markFinished, putBack } from './put-back.ts';
 
 const PROFILE = { space: 'restorer', vault: 'restorer-vault' } as const;
 /** Exit code: nothing of what was asked was needed. */
@@ -130,14 +123,14 @@ async function bringBack(
   const done: Restored[] = [];
   for (const s of replace) {
     ctx.out.step(`putting back ${s.name}, which the broker then reads`);
-    const back = await putBack(links, from, s);
-    done.push(back);
-    // The broker may have taken the old row away and put the new one where the copy did not reach.
-    if (s.name.startsWith(bucketStream('')) && back.last_seq > s.head.state.last_seq)
-      ctx.out.warn(
-        `${s.name} was written to while it was copied, so rows may be missing: it has ${back.messages} and had ${s.head.state.messages}`,
-      );
+    const { messages, last_seq } = await putBack(await links.get(PROFILE[s.account]), from, s);
+    done.push({ ...told(s, 'restored'), messages, last_seq });
+    // Nothing removes a row of these, but an older backup may lack those that were replaced meanwhile.
+    const { config, state } = s.head;
+    if (config['deny_purge'] && !config['allow_msg_ttl'] && messages < state.messages)
+      ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
   }
+  for (const s of replace) await markFinished(await apiOf(links, s.account), s);
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];
 }
@@ -154,7 +147,7 @@ function report(ctx: Context, set: BackupSet, streams: readonly Restored[]): num
       changed.length === 0
         ? 'nothing to do: the mesh has all of it, as new or newer. To go back all the same: cotal restore DIR --older'
         : `${isDone ? 'brought back' : 'would bring back'} ${what} as of ${when}` +
-            (isDone ? '\neach was read back and is whole; now: cotal up' : ''),
+            (isDone ? '\neach was read back; now: cotal up' : ''),
     ),
   );
   return changed.length === 0 ? NOTHING_DONE : 0;
@@ -252,7 +245,7 @@ async function lookAt(links: AdminLinks, set: BackupSet): Promise<Found> {
       messages: now.state.messages,
     });
   }
-  return { streams, cursors: await cursorsOf(links) };
+  return { streams, cursors: await cursorsOf(await apiOf(links, 'vault'), links.names) };
 }
 
 /**
@@ -270,43 +263,11 @@ async function clear(links: AdminLinks, replace: readonly StreamCopy[]): Promise
   }
 }
 
-async function putBack(links: AdminLinks, folder: string, s: StreamCopy): Promise<Restored> {
-  const link = await links.get(PROFILE[s.account]);
-  const metadata = { ...(s.head.config['metadata'] as object), ...incarnationMark(s.incarnation) };
-  const head = { ...s.head, config: { ...s.head.config, metadata } };
-  const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
-  const { last_seq: lastSeq, messages } = s.head.state;
-  // What was stored while it was copied may be in it; rows that have an age may have ended since.
-  const later = state.last_seq - lastSeq;
-  if (later >= 0 && state.messages <= messages + later)
-    return { ...told(s, 'restored'), messages: state.messages, last_seq: state.last_seq };
-  throw new Plane3Error('failed-precondition', {
-    detail: `${s.name} has ${state.messages} messages up to ${state.last_seq}, not ${messages} up to ${lastSeq}`,
-    help: 'try again',
-  });
-}
-
-/** Up to where each shard has copied posts. */
-export async function cursorsOf(links: AdminLinks): Promise<Cursor[]> {
-  const { names } = links;
-  const { inbox } = names.streams;
-  const api = await apiOf(links, 'vault');
-  const subjectsFilter = inboxCursorSubject(names.prefix, 0).replace(/0$/, '*');
-  const info = await api.streamInfo(inbox, { subjectsFilter });
-  if (info.kind === 'refused' && info.reason === 'not-found') return [];
-  const cursors: Cursor[] = [];
-  for (const subject of Object.keys(proved(info).state.subjects ?? {})) {
-    const json = parseJson(proved(await newestCursor(api, inbox, subject))?.body ?? '');
-    if (json.ok) cursors.push(json.value as Cursor);
-  }
-  return cursors;
-}
-
 /** The proof that no post will be passed unseen: each stored position lies within the channel stream. */
 async function requireCursorsWithin(links: AdminLinks, names: SpaceNames): Promise<void> {
   const chat = proved(await (await apiOf(links, 'space')).streamInfo(names.streams.chat));
   const end = chat.state.last_seq;
-  const beyond = (await cursorsOf(links)).find(
+  const beyond = (await cursorsOf(await apiOf(links, 'vault'), names)).find(
     (c) => c.incarnation !== incarnationOf(chat) || c.seq > end,
   );
   if (beyond === undefined) return;

@@ -5,10 +5,11 @@ import {
   checkpointSpecKey,
   checkpointStatusKey,
   fireDurable,
+  inboxCursorFilter,
   type Lifecycle,
   type SpaceNames,
 } from '@plane3/protocol';
-import { type StreamRole, streamSpecs } from '../streams.ts';
+import { type StreamConfig, type StreamRole, streamSpecs } from '../streams.ts';
 import {
   accountInfo,
   bucketRead,
@@ -121,7 +122,7 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
     consumerInfo(streams.dm, '*', 'reads it back'),
     consumerCreate(streams.task, '*', `${P}.svc.*.*.*`, 'makes the durable of a role'),
     consumerInfo(streams.task, '*', 'reads it back'),
-    ...[streams.dlv, streams.dm, streams.task].map(consumerRewind),
+    ...[streams.dm, streams.task].map(consumerRewind),
   ];
 }
 
@@ -144,6 +145,12 @@ export const KEPT_ROLES: Readonly<Record<'space' | 'vault', readonly StreamRole[
   space: ['dm', 'task', 'timer-requests', 'timers', 'contracts', 'channels-display', 'chat'],
 };
 
+/** Buckets of the vault that may never stand still: what is written during their copy is kept beside it. */
+export const REPLAYED_ROLES: readonly StreamRole[] = ['state', 'records'];
+
+const replayed = (names: SpaceNames): StreamConfig[] =>
+  streamSpecs(names).flatMap((s) => (REPLAYED_ROLES.includes(s.role) ? [s.config] : []));
+
 const keptStreams = (names: SpaceNames, account: 'space' | 'vault'): string[] =>
   streamSpecs(names)
     .filter((s) => s.account === account && KEPT_ROLES[account].includes(s.role))
@@ -161,6 +168,14 @@ export const backupLines = (
     pub(`$JS.API.STREAM.SNAPSHOT.${s}`, 'copies it out'),
     pub(`$JS.SNAPSHOT.ACK.${s}.>`, 'takes a piece of the copy'),
   ]),
+  ...(account === 'vault'
+    ? [
+        leaderRead(names.streams.inbox, 'reads how far posts were copied'),
+        ...replayed(names).map((s) =>
+          leaderRead(s.name, 'reads the rows that were written meanwhile'),
+        ),
+      ]
+    : []),
 ];
 
 /** Puts whole streams in the place of those that are there. */
@@ -177,7 +192,14 @@ export const restorerLines = (
     pub(`$JS.SNAPSHOT.RESTORE.${s}.*`, 'sends a piece of the copy'),
   ]),
   ...(account === 'vault'
-    ? [leaderRead(names.streams.inbox, 'reads how far posts were copied')]
+    ? [
+        leaderRead(names.streams.inbox, 'reads how far posts were copied'),
+        pub(inboxCursorFilter(names.prefix), 'puts back a cursor that the copy lacks'),
+        ...replayed(names).flatMap(({ name, subjects }) => [
+          ...subjects.map((s) => pub(s, 'puts back the rows that were written during the copy')),
+          pub(`$JS.API.STREAM.UPDATE.${name}`, 'marks it as finished'),
+        ]),
+      ]
     : [
         streamInfo(names.streams.dlv, 'looks whether it is there'),
         pub(`$JS.API.STREAM.DELETE.${names.streams.dlv}`, 'ends hand-overs of another time'),

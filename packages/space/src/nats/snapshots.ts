@@ -19,8 +19,9 @@ export interface SnapshotHead {
 }
 
 /**
- * Copies a stream with its consumers out, piece by piece. The head is of the moment it began; some of
- * what was stored meanwhile may be in the copy. What `write` throws ends it.
+ * Copies a stream with its consumers out, piece by piece. The head is of the moment it began.
+ * What is stored or removed meanwhile may or may not be in the copy, so a row that is replaced may be
+ * missing altogether: see `readLaterRows`. What `write` throws ends it.
  */
 export async function copyOut(
   link: Link,
@@ -45,7 +46,9 @@ export async function copyOut(
     if (m.data.length === 0) {
       const status = m.headers?.code ?? 0;
       settle(
-        status >= ERROR_STATUS_MIN ? unknown(`the copy ended with ${status}`) : done(undefined),
+        status >= ERROR_STATUS_MIN
+          ? unknown(`the copy ended with ${status} ${m.headers?.description}`)
+          : done(undefined),
       );
       return;
     }
@@ -59,10 +62,13 @@ export async function copyOut(
   });
   if (pieces.kind !== 'done') return pieces;
   try {
-    const head = await new JetStreamApi(link).call<SnapshotHead>(`STREAM.SNAPSHOT.${stream}`, {
-      deliver_subject: subject,
-      chunk_size: PIECE_BYTES,
-    });
+    const head = await new JetStreamApi(link, { timeoutMs: SILENCE_MS }).call<SnapshotHead>(
+      `STREAM.SNAPSHOT.${stream}`,
+      {
+        deliver_subject: subject,
+        chunk_size: PIECE_BYTES,
+      },
+    );
     if (head.kind !== 'done') return head;
     heard();
     const end = await whole;

@@ -1,0 +1,45 @@
+import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
+import { Plane3Error, streamIncarnation } from '@plane3/protocol';
+import { piecesOf, rowsOf, type StreamCopy } from '@plane3/space';
+import { copyIn, putRows } from '@plane3/space/nats';
+import { proved } from '../proved.ts';
+
+const configAs = ({ head: { config } }: StreamCopy, incarnation: string) => ({
+  ...config,
+  metadata: { ...(config['metadata'] as object), ...incarnationMark(incarnation) },
+});
+
+/**
+ * Makes one stream of a backup, with what was kept beside its copy; answers what the broker has then.
+ * One with later rows counts as another stream until `markFinished`: a restore that follows one that was
+ * cut off replaces it.
+ */
+export async function putBack(
+  link: Link,
+  folder: string,
+  s: StreamCopy,
+): Promise<StreamInfo['state']> {
+  const incarnation = s.later?.bytes ? streamIncarnation(new Date().toISOString()) : s.incarnation;
+  const head = { ...s.head, config: configAs(s, incarnation) };
+  const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
+  const { last_seq: lastSeq, messages } = s.head.state;
+  // What was stored while it was copied may be in it; rows that have an age may have ended since.
+  const more = state.last_seq - lastSeq;
+  if (more < 0 || state.messages > messages + more)
+    throw new Plane3Error('failed-precondition', {
+      detail: `${s.name} has ${state.messages} messages up to ${state.last_seq}, not ${messages} up to ${lastSeq}`,
+      help: 'try again',
+    });
+  if (s.later) proved(await putRows(link, rowsOf(folder, s.later)));
+  const api = new JetStreamApi(link);
+  // Without its cursor a shard would copy all posts again, however long ago they were confirmed.
+  for (const cursor of s.cursors ?? [])
+    if (proved(await api.lastOf(s.name, cursor.subject)) === undefined)
+      proved(await putRows(link, [cursor]));
+  return proved(await api.streamInfo(s.name)).state;
+}
+
+/** Once all streams are back. */
+export async function markFinished(api: JetStreamApi, s: StreamCopy): Promise<void> {
+  if (s.later?.bytes) proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
+}
