@@ -33,15 +33,21 @@ export interface Level {
   readonly bytes: number;
   /** Of all that was removed. Only grows: `bytes` hides what left behind what came, and ends at 0. */
   readonly leftBytes: number;
+  readonly leftEntries: number;
 }
 
 interface MemberLevel {
   entries: number;
   bytes: number;
   leftBytes: number;
+  leftEntries: number;
+  /** By so much the level may be too high: what came or left during a measurement is in it or not. */
+  doubtEntries: number;
+  doubtBytes: number;
   /** Of `bytes`: by the mean of the store, with changes during the read or removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
-  /** What was read, less all that left since. */
+  /** What was counted and what was read, less all that left since. */
+  provenEntries: number;
   provenBytes: number;
   /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
   overrun: number;
@@ -99,22 +105,15 @@ export class StoreLevels {
       level = fresh(0, 0);
       this.#levels.set(member, level);
     }
-    const { entriesMax, bytesMax } = this.limits;
-    const hasEntries = level.entries < entriesMax * part;
-    const fits = hasEntries && level.bytes + bytes <= bytesMax * part;
-    if (!fits && hasEntries && level.provenBytes + bytes < bytesMax * part * PROVEN_PART)
-      level.readAtMs = undefined;
-    const known = hasEntries ? level.readAtMs : level.measuredAtMs;
-    if (!fits && known !== undefined) {
-      const again = !level.measuring && nowMs - (level.measuredAtMs ?? 0) >= MEASURE_EVERY_MS;
-      if (again) level.measuring = true;
-      return again ? 'no-measure' : 'no';
-    }
+    const entriesMax = this.limits.entriesMax * part;
+    const bytesMax = this.limits.bytesMax * part;
+    const fits = level.entries < entriesMax && level.bytes + bytes <= bytesMax;
+    const admission = fits ? 'yes' : atLimit(level, bytes, { entriesMax, bytesMax }, nowMs);
+    if (admission === 'measure' || admission === 'no-measure') level.measuring = true;
+    if (admission === 'no' || admission === 'no-measure') return admission;
     level.entries++;
     level.bytes += bytes;
-    if (fits || level.measuring) return 'yes';
-    level.measuring = true;
-    return 'measure';
+    return admission;
   }
 
   /** As {@link admit}, within the part of mentions, and not without bound while it is measured. */
@@ -131,7 +130,10 @@ export class StoreLevels {
     // A stranger's mentions may weigh far more than the mean that a recovery took them for.
     if (level.weight === 'guessed') level.measuring = true;
     if (!level.measuring) return 'yes';
-    level.overrun += Math.max(1 / this.limits.entriesMax, bytes / this.limits.bytesMax);
+    const { entriesMax, bytesMax } = this.limits;
+    // Only their bytes are ever guessed.
+    const entries = level.entries > entriesMax * MENTION_PART ? 1 : 0;
+    level.overrun += Math.max(entries / entriesMax, bytes / bytesMax);
     return wasMeasuring ? 'yes' : 'measure';
   }
 
@@ -169,12 +171,14 @@ export class StoreLevels {
     level.overrun = 0;
     const { entries } = level;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
+    level.provenEntries = exact.entries - Math.max(0, level.leftEntries - before.leftEntries);
+    level.doubtEntries = level.entries - Math.max(0, level.provenEntries);
     if (exact.bytes !== undefined) {
-      // What came or left during the read may be in its sum or not.
       const leftBytes = Math.max(0, level.leftBytes - before.leftBytes);
       level.weight = leftBytes === 0 && level.bytes === before.bytes ? 'exact' : 'estimated';
       level.provenBytes = exact.bytes - leftBytes;
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
+      level.doubtBytes = level.bytes - Math.max(0, level.provenBytes);
       level.readAtMs = nowMs;
     } else if (level.entries < entries && level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
@@ -192,8 +196,10 @@ export class StoreLevels {
     level.entries = Math.max(0, level.entries - 1);
     const isGuessOver = level.weight === 'guessed' && level.entries === 0;
     level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
+    level.provenEntries--;
     level.provenBytes -= bytes;
     level.leftBytes += bytes;
+    level.leftEntries++;
     // A read that was under way may have counted it or not.
     if (level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
@@ -217,8 +223,8 @@ export class StoreLevels {
   }
 
   levelOf(member: LifecycleKey): Level {
-    const { entries, bytes, leftBytes } = this.#levels.get(member) ?? fresh(0, 0);
-    return { entries, bytes, leftBytes };
+    const { entries, bytes, leftEntries, leftBytes } = this.#levels.get(member) ?? fresh(0, 0);
+    return { entries, bytes, leftEntries, leftBytes };
   }
 
   #setFull(level: MemberLevel, isFull: boolean): void {
@@ -229,11 +235,33 @@ export class StoreLevels {
 
 export type Admission = 'yes' | 'measure' | 'no' | 'no-measure';
 
+/** For a copy that the level has no room for. What is in doubt brings a measurement on, and refuses nothing. */
+function atLimit(level: MemberLevel, bytes: number, max: StoreLimits, nowMs: number): Admission {
+  const { measuredAtMs, measuring } = level;
+  if (measuredAtMs === undefined) return measuring ? 'yes' : 'measure';
+  const isOld = nowMs - measuredAtMs >= MEASURE_EVERY_MS;
+  const isDue = isOld && !measuring;
+  const refusal = isDue ? 'no-measure' : 'no';
+  // Over time the own count runs high: by copies that were withdrawn, and removals that went unanswered.
+  const entries = isOld ? level.provenEntries : level.entries - level.doubtEntries;
+  if (entries >= max.entriesMax) return refusal;
+  if (level.bytes + bytes > max.bytesMax) {
+    if (level.provenBytes + bytes < max.bytesMax * PROVEN_PART) level.readAtMs = undefined;
+    if (level.readAtMs === undefined) return measuring ? 'yes' : 'measure';
+    if (level.bytes - level.doubtBytes + bytes > max.bytesMax) return refusal;
+  }
+  return isDue ? 'measure' : 'yes';
+}
+
 const fresh = (entries: number, bytes: number): MemberLevel => ({
   entries,
   bytes,
   leftBytes: 0,
+  leftEntries: 0,
+  doubtEntries: 0,
+  doubtBytes: 0,
   weight: 'exact',
+  provenEntries: 0,
   provenBytes: 0,
   overrun: 0,
   measuring: false,

@@ -6,10 +6,11 @@ import { type Admission, READ_EVERY_MS, StoreLevels } from '../src/store-levels.
 
 const MEMBER = `local.bob.${'u'.repeat(26)}`;
 const BYTES_MAX = 100;
+const ENTRIES_MAX = 16;
 const RUNS = { numRuns: 5_000 };
 
 class Member {
-  readonly #levels = new StoreLevels({ entriesMax: 1_000, bytesMax: BYTES_MAX });
+  readonly #levels = new StoreLevels({ entriesMax: ENTRIES_MAX, bytesMax: BYTES_MAX });
   readonly #store: { readonly bytes: number }[];
   #measuring: Generator<void> | undefined;
   nowMs = 0;
@@ -22,6 +23,10 @@ class Member {
 
   get bytes(): number {
     return this.#store.reduce((sum, e) => sum + e.bytes, 0);
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.#store.length < ENTRIES_MAX && this.bytes + bytes <= BYTES_MAX;
   }
 
   post(bytes: number): boolean {
@@ -77,20 +82,20 @@ const story = fc.record({
 });
 type Story = typeof story extends fc.Arbitrary<infer S> ? S : never;
 
-function play({ sizes, meanBytes, steps }: Story, onRefusal: (wantedBytes: number) => void) {
+function play({ sizes, meanBytes, steps }: Story, onRefusal: (hadRoom: boolean) => void) {
   const m = new Member(sizes, meanBytes);
   for (const s of steps) {
     if ('mention' in s) m.mention(s.mention);
     else if ('remove' in s) m.removeOldest(s.remove);
     else if ('measure' in s) m.measure(s.measure);
     else if ('waitMs' in s) m.nowMs += s.waitMs;
-    else for (let i = 0; i < s.times; i++) if (!m.post(s.post)) onRefusal(m.bytes + s.post);
+    else for (let i = 0; i < s.times; i++) if (!m.post(s.post)) onRefusal(m.hasRoomFor(s.post));
   }
   return m;
 }
 
-test('no post is refused for its bytes that would leave half of the limit free', () => {
-  const law = (wantedBytes: number) => expect(wantedBytes).toBeGreaterThanOrEqual(BYTES_MAX / 2);
+test('no post is refused that there is room for', () => {
+  const law = (hadRoom: boolean) => expect(hadRoom).toBe(false);
   fc.assert(
     fc.property(story, (s) => void play(s, law)),
     RUNS,
@@ -106,7 +111,7 @@ test('a member that has room and goes away is not refused for good', () => {
         m.nowMs += READ_EVERY_MS;
         return m.post(1);
       };
-      return m.bytes >= BYTES_MAX || isTakenLater() || isTakenLater() || isTakenLater();
+      return !m.hasRoomFor(1) || isTakenLater() || isTakenLater() || isTakenLater();
     }),
     RUNS,
   );

@@ -3,7 +3,7 @@ import { MEASURE_EVERY_MS, READ_EVERY_MS, StoreLevels } from '../src/store-level
 
 const MEMBER = `local.bob.${'u'.repeat(26)}`;
 const levels = (entriesMax = 3, bytesMax = 100) => new StoreLevels({ entriesMax, bytesMax });
-const before = { entries: 0, bytes: 0, leftBytes: 0 };
+const before = { entries: 0, bytes: 0, leftEntries: 0, leftBytes: 0 };
 
 describe('the level of a member’s part of the store', () => {
   test('a copy is refused only when a measurement said full, never on the own count alone', () => {
@@ -15,7 +15,7 @@ describe('the level of a member’s part of the store', () => {
     l.measured(MEMBER, { entries: 1, bytes: 1 }, l.levelOf(MEMBER), 0);
     expect(l.full).toBe(0);
     expect([take(0), take(0)]).toEqual(['yes', 'yes']);
-    expect([take(0), take(MEASURE_EVERY_MS)]).toEqual(['no', 'no-measure']);
+    expect([take(0), take(MEASURE_EVERY_MS)]).toEqual(['no', 'measure']);
     l.measured(MEMBER, { entries: 4, bytes: 4 }, l.levelOf(MEMBER), MEASURE_EVERY_MS);
     expect(l.full).toBe(1);
   });
@@ -57,7 +57,7 @@ describe('the level of a member’s part of the store', () => {
     l.admit(MEMBER, 1, 0);
     l.admit(MEMBER, 1, 0);
     l.measured(MEMBER, { entries: 1, bytes: 1 }, begun, 0);
-    expect(l.levelOf(MEMBER)).toEqual({ entries: 3, bytes: 3, leftBytes: 0 });
+    expect(l.levelOf(MEMBER)).toEqual({ entries: 3, bytes: 3, leftEntries: 0, leftBytes: 0 });
   });
 
   test('a full member that reads one gets one, and is not measured for it', () => {
