@@ -188,6 +188,17 @@ export const MUTANTS = [
     ['a silent durable is given up after a loss', 'doubt.isEndLost ||', ''],
     ['one lost sequence is given out again', 'useUp(count)', 'useUp(count - 1)'],
   ]),
+  ...of('fan-out', 'store-levels.ts', [
+    [
+      'entries that may count twice refuse a post',
+      'level.entries - level.doubtEntries',
+      'level.entries',
+    ],
+    ['bytes that may count twice refuse a post', 'level.bytes - level.doubtBytes', 'level.bytes'],
+  ]),
+  ...of('fan-out', 'perform.ts', [
+    ['a copy that was found is charged again', 'term.isFound(owed, seq) ||', ''],
+  ]),
   ...of('observer-check', 'check.ts', [
     [
       "another account's observer will do",

@@ -143,7 +143,11 @@ export class ClientPerson implements Inhabitant {
         else this.#world.ledger.surfacedByText(this.member, item.text);
       for (const n of notices)
         if (n.reason === 'lost') {
-          this.#world.ledger.told(this.member, { channel: n.channel, from: n.from, to: n.to });
+          this.#world.ledger.losses.told(this.member, {
+            channel: n.channel,
+            from: n.from,
+            to: n.to,
+          });
           await n.confirm();
         }
       for (const item of items) await this.#confirm(item);

@@ -259,6 +259,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
 };
 
+/** On a connection that stays. */
+const HINDER_ANSWERS = ['answers late', 'answers lost', 'requests lost', 'slow network'];
+
 /**
  * Plans all misfortune of a run: some kinds of faults, at random moments or at the next of
  * {@link MOMENTS}. A run with few kinds
@@ -280,6 +283,7 @@ export function planFaults(world: World, untilMs: number): void {
     const strike = (line?: Line): void => {
       world.mark(kind);
       world.ledger.isDisturbed = true;
+      if (HINDER_ANSWERS.includes(kind)) world.ledger.losses.answersHindered();
       FAULTS[kind]?.(world, own, targetOf(world, own, line));
     };
     const lieInWait = (): void =>

@@ -16,6 +16,7 @@ import { CopyLedger } from './copy-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
+import type { LossLedger, Told } from './loss-ledger.ts';
 import { OrderLedger } from './order-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
 import { pair, RightsLedger } from './rights-ledger.ts';
@@ -27,7 +28,6 @@ import { broken, type Violation } from './violation.ts';
 interface Membership {
   readonly generation: number;
   readonly joinCursor: number;
-  readonly lost: readonly { readonly from: number; readonly to: number }[];
 }
 
 const WRONG_SEQUENCE = 10071;
@@ -38,14 +38,6 @@ interface Live {
   readonly channel: string;
   readonly after: number;
   upTo: number;
-}
-
-/** A range that a member was told it cannot get. */
-interface Told {
-  readonly member: LifecycleKey;
-  readonly channel: string;
-  readonly from: number;
-  readonly to: number;
 }
 
 /** What an operator pauses: a member, or one channel of it. */
@@ -66,6 +58,7 @@ export class Ledger {
   readonly timers: TimerLedger;
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
+  readonly losses: LossLedger;
   readonly leases = new LeaseLedger();
   readonly rights = new RightsLedger();
   /** Leaves of the live channel that were answered. */
@@ -94,15 +87,13 @@ export class Ledger {
   /** The frontier when a leave was answered. */
   readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
-  /** Posts that the channel stream has no more. Nobody can be told of a mention that nobody has read. */
-  readonly #trimmed = new Set<number>();
-  readonly #gaps: Told[] = [];
   readonly #live: Live[] = [];
 
   constructor(o: {
     readonly names: SpaceNames;
     /** Unconfirmed copies of a member at most. */
     readonly windowEntries: number;
+    readonly losses: LossLedger;
     readonly onViolation: (v: Violation) => void;
   }) {
     this.#names = o.names;
@@ -110,6 +101,7 @@ export class Ledger {
       windowEntries: o.windowEntries,
       isAcked: (id) => this.isAcked(id),
     });
+    this.losses = o.losses;
     this.#onViolation = o.onViolation;
     this.timers = new TimerLedger(o.names.prefix);
   }
@@ -119,18 +111,15 @@ export class Ledger {
     this.sometimes.set(what, (this.sometimes.get(what) ?? 0) + count);
   }
 
-  joined(
-    member: LifecycleKey,
-    channel: string,
-    m: Omit<Membership, 'lost'>,
-    lost?: Membership['lost'][0],
-  ): void {
+  joined(member: LifecycleKey, channel: string, m: Membership, lost?: Omit<Told, 'channel'>): void {
     const key = pair(member, channel);
     const known = this.#memberships.get(key);
     if (known?.generation === m.generation) return;
     if (this.#leftBelow.has(key)) this.saw('joined again');
     this.#leaving.delete(key);
-    this.#memberships.set(key, { ...m, lost: lost === undefined ? [] : [lost] });
+    this.#memberships.set(key, m);
+    if (lost !== undefined) this.losses.told(member, { ...lost, channel });
+    this.losses.joined(member, channel, this.#frontier);
     this.#order.joined(`${key} ${m.generation}`, this.#frontier);
     this.#judge(this.#intervals.joined(key, m, this.#frontier));
   }
@@ -176,11 +165,6 @@ export class Ledger {
     return (end) => {
       range.upTo = end;
     };
-  }
-
-  /** The daemon told the member that posts of this range cannot be had. */
-  told(member: LifecycleKey, gap: Omit<Told, 'member'>): void {
-    this.#gaps.push({ member, ...gap });
   }
 
   /** A right is being taken away. Without one for the live channel, mentions are passed over. */
@@ -257,12 +241,13 @@ export class Ledger {
   removed(stream: string, m: Stored): void {
     const { streams, prefix } = this.#names;
     const id = idOf(m);
-    if (stream === streams.chat) this.#trimmed.add(m.seq);
+    if (stream === streams.chat) this.losses.trimmed.add(m.seq);
     if (stream === streams.timers) this.timers.removed(m);
     if (stream === streams.dlv) this.copies.removed(m.subject, id);
-    if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
+    if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject)) {
       this.entries.entryRemoved(id);
-    else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
+      this.losses.entryRemoved(id);
+    } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
       this.entries.letterRemoved(m.seq);
     else return;
     const channel = m.named.get('Cotal-Channel') ?? '';
@@ -283,6 +268,7 @@ export class Ledger {
     const { inbox, dlv } = this.#names.streams;
     if (stream === inbox)
       this.entries.wentBack(new Map(then.messages.map((m) => [idOf(m), m.seq])), then.last);
+    if (stream === inbox) for (const m of then.messages) this.losses.entryStored(idOf(m));
     if (stream !== dlv) return;
     this.copies.clear();
     for (const m of then.messages) this.#copyFault(m);
@@ -348,9 +334,11 @@ export class Ledger {
       const seen = this.#surfaced.get(member);
       for (const post of this.posts.values()) {
         if (post.isBad || member.startsWith(`${post.from}.`) || !isOwed(post)) continue;
-        if (seen?.has(post.seq) || this.#isTold(member, post)) continue;
-        if (!this.entries.isDropped(member, post.seq))
-          missing.push(`${post.seq} on ${post.channel} for ${member}`);
+        if (seen?.has(post.seq) || this.entries.isDropped(member, post.seq)) continue;
+        const isHalved = post.channel === LIVE || this.rights.wasNarrowed(member, post.channel);
+        const why = this.losses.objection(member, post, isHalved ? 1 / 2 : 1);
+        if (why !== undefined)
+          missing.push(`${post.seq} on ${post.channel} for ${member} (${why})`);
       }
     };
     for (const [key, m] of this.#memberships) {
@@ -361,19 +349,13 @@ export class Ledger {
         ({ channel: on, seq }) =>
           on === channel &&
           seq > m.joinCursor &&
-          !m.lost.some((l) => seq >= l.from && seq <= l.to) &&
           !this.#live.some((l) => l.channel === channel && seq > l.after && seq <= l.upTo),
       );
     }
+    // Nobody can be told of a mention that nobody has read.
     for (const member of this.#mentionable)
-      look(member, (post) => isMentioned(member, post) && !this.#trimmed.has(post.seq));
+      look(member, (post) => isMentioned(member, post) && !this.losses.trimmed.has(post.seq));
     return missing;
-  }
-
-  #isTold(member: LifecycleKey, { channel, seq }: Post): boolean {
-    return this.#gaps.some(
-      (g) => g.member === member && g.channel === channel && seq >= g.from && seq <= g.to,
-    );
   }
 
   isAcked(id: string): boolean {
@@ -389,12 +371,14 @@ export class Ledger {
     const post = postOf(this.#names.prefix, m);
     for (const text of post.texts) this.#seqOfText.set(text, m.seq);
     this.posts.set(m.seq, post);
+    this.losses.posted(m.seq);
     this.#frontier = m.seq;
   }
 
   #entryFault(m: Stored): Violation | undefined {
     const headers = m.named;
     const id = idOf(m);
+    this.losses.entryStored(id);
     const twice = this.entries.entryStored(id, m.seq, this.isAcked(id));
     if (twice !== undefined) return twice;
     // The last of a batch names it for all: they are stored together or not at all. In a run the

@@ -191,7 +191,7 @@ export class Person implements Inhabitant {
       const answer = await calls.call('list', {});
       if (answer.kind !== 'yes') continue;
       for (const gap of answer.data.gaps) {
-        this.#world.ledger.told(this.member, gap);
+        this.#world.ledger.losses.told(this.member, gap);
         this.#world.ledger.saw(`told a loss: ${gap.reason}`);
       }
     }

@@ -23,10 +23,15 @@ const textOf = (r: Readable): string => `${r.seq} on ${r.channel} for ${r.member
 /** Read rights that were taken away, and from which moment on that binds a daemon. */
 export class RightsLedger {
   readonly #away = new Map<string, Away>();
+  readonly #everAway = new Set<string>();
 
   /** The row without this channel is written; no daemon need know yet. */
   narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
     this.#away.set(pair(member, channel), { sinceMs: nowMs });
+    this.#everAway.add(pair(member, channel));
+  }
+  wasNarrowed(member: LifecycleKey, channel: string): boolean {
+    return this.#everAway.has(pair(member, channel));
   }
   /** The daemons said that it is in force. */
   narrowed(member: LifecycleKey, channel: string, frontier: number): void {

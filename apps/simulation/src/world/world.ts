@@ -23,6 +23,7 @@ import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
 import { Ear } from './ear.ts';
 import { Ledger } from './ledger.ts';
+import { LossLedger } from './loss-ledger.ts';
 import { settingsOf } from './settings.ts';
 import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } from './stage.ts';
 import type { Violation } from './violation.ts';
@@ -87,7 +88,9 @@ export class World {
     this.#conductor = new Process('conductor');
     this.agenda = new Agenda(this.#conductor);
     this.brokerProcess = new Process('broker');
+    this.settings = settingsOf(this.chanceOf('limits'));
     this.ledger = new Ledger({
+      losses: new LossLedger(Number(this.settings.memberEntriesMax), () => this.agenda.nowMs),
       names: this.names,
       windowEntries: WINDOW_ENTRIES,
       onViolation: (v) => this.broke(v),
@@ -95,7 +98,6 @@ export class World {
     this.#ear = new Ear(this.names, this.ledger);
     this.#seesOthers = this.chanceOf('hosts').often(0.6);
     this.shards = this.chanceOf('shards').often(0.3) ? 2 : 1;
-    this.settings = settingsOf(this.chanceOf('limits'));
     this.isClustered = this.chanceOf('cluster').often(0.3);
     const queues = this.chanceOf('queues');
     this.broker = new Broker({

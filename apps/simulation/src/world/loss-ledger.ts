@@ -1,0 +1,90 @@
+import { type LifecycleKey, parseEntryId } from '@plane3/protocol';
+import type { Post } from './post.ts';
+import { pair } from './rights-ledger.ts';
+
+/** A daemon counts on the room of an entry once its removal is answered: as a rule, and where answers are late or lost. */
+const ANSWERED_MS = { usual: 20, hindered: 15_000 };
+
+/** A range that a member was told it cannot get. */
+export interface Told {
+  readonly channel: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** An entry's time in the member store. */
+interface Stay {
+  readonly member: LifecycleKey;
+  readonly postSeq: number;
+  leftMs: number;
+}
+
+/**
+ * Which losses are allowed. To have been told is not enough, or a daemon could pass over whatever it
+ * likes: the post has left the channel stream, or its member had no room for it.
+ */
+export class LossLedger {
+  /** Posts that the channel stream has no more. */
+  readonly trimmed = new Set<number>();
+  readonly #entriesMax: number;
+  readonly #nowMs: () => number;
+  readonly #postedMs = new Map<number, number>();
+  readonly #hinderedMs: number[] = [];
+  readonly #told = new Map<LifecycleKey, Told[]>();
+  readonly #joinedAt = new Map<string, number>();
+  /** By store id. */
+  readonly #stays = new Map<string, Stay>();
+
+  constructor(entriesMax: number, nowMs: () => number) {
+    this.#nowMs = nowMs;
+    this.#entriesMax = entriesMax;
+  }
+
+  posted(seq: number): void {
+    this.#postedMs.set(seq, this.#nowMs());
+  }
+
+  answersHindered(): void {
+    this.#hinderedMs.push(this.#nowMs());
+  }
+
+  joined(member: LifecycleKey, channel: string, frontier: number): void {
+    this.#joinedAt.set(pair(member, channel), frontier);
+  }
+
+  told(member: LifecycleKey, gap: Told): void {
+    this.#told.set(member, [...(this.#told.get(member) ?? []), gap]);
+  }
+
+  entryStored(id: string): void {
+    const entry = parseEntryId(id);
+    if (entry === undefined) return;
+    const leftMs = Number.POSITIVE_INFINITY;
+    this.#stays.set(id, { member: entry.member, postSeq: entry.seq, leftMs });
+  }
+
+  entryRemoved(id: string): void {
+    const stay = this.#stays.get(id);
+    if (stay !== undefined) stay.leftMs = this.#nowMs();
+  }
+
+  /** Why the member has to get the post; `undefined`: it need not. `part` of the limit counts for it. */
+  objection(member: LifecycleKey, { channel, seq }: Post, part: number): string | undefined {
+    const gaps = this.#told.get(member) ?? [];
+    if (!gaps.some((g) => g.channel === channel && seq >= g.from && seq <= g.to)) return 'untold';
+    if (this.trimmed.has(seq)) return undefined;
+    // A join catches up on older posts while newer ones take room.
+    const decidedAtSeq = Math.max(seq, this.#joinedAt.get(pair(member, channel)) ?? 0);
+    const postedMs = this.#postedMs.get(seq) ?? 0;
+    const before = [...this.#stays.values()].filter(
+      (s) => s.member === member && s.postSeq <= decidedAtSeq && this.#answeredMs(s) >= postedMs,
+    ).length;
+    return before >= this.#entriesMax * part ? undefined : `told, with only ${before} before it`;
+  }
+
+  #answeredMs({ leftMs }: Stay): number {
+    const usualMs = leftMs + ANSWERED_MS.usual;
+    const hinderedMs = this.#hinderedMs.findLast((ms) => ms <= usualMs);
+    return Math.max(usualMs, hinderedMs === undefined ? 0 : hinderedMs + ANSWERED_MS.hindered);
+  }
+}
