@@ -99,7 +99,8 @@ export async function pendingEntries(mesh: MeshContext, name: string): Promise<v
       entriesMax: ENTRIES_PER_CALL,
       after,
     });
-    if (page.members.length === 0) throw new Plane3Error('agent-unknown', { detail: member });
+    if (after === 0 && page.members.length === 0)
+      throw new Plane3Error('agent-unknown', { detail: member });
     found.push(...(page.entries ?? []));
     ({ next: after, asOf } = page);
   }

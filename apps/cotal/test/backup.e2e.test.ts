@@ -176,4 +176,5 @@ it('what was confirmed before a backup does not come again, though the block of 
   await other.ok('up');
   await other.ok('post', 'a', 'last', '--as', 'alice');
   await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 161 });
+  expect(await other.ok('pending', 'bob', '--entries')).toHaveLength(161);
 });

@@ -240,7 +240,8 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
       // half of the time is for the last one, who may have most.
       const untilMs = performance.now() + c.deadlineMs / 2;
       const out: PendingMember[] = [];
-      for (const member of members.slice(0, PENDING_MEMBERS_MAX)) {
+      const isLaterPageOfEntries = a.member !== undefined && after !== 0;
+      for (const member of isLaterPageOfEntries ? [] : members.slice(0, PENDING_MEMBERS_MAX)) {
         if (a.member === undefined && out.length > 0 && performance.now() > untilMs) break;
         const counts = await p.reader.pendingOf(member);
         const lifecycle = parseLifecycle(member);

@@ -22,3 +22,20 @@ test('a page of pending ends with its time; the next leaves nobody out when one 
     data: { members: [{ member: 'local.cat' }] },
   });
 });
+
+test('the store of a member is counted once for all pages of its entries', async () => {
+  let counted = 0;
+  const { pending } = deliveryHandlers({
+    entries: { members: async () => done(new Map()) },
+    reader: {
+      pendingOf: async () => done({ pending: ++counted }),
+      entriesOf: async (_: string, seq: number) => done({ entries: [], nextSeq: seq + 5 }),
+    },
+    rights: { isLive: () => true },
+  } as unknown as HandlerParts);
+  for (const after of [0, 5, 10])
+    expect(
+      await pending?.({} as HandlerContext, { member: BOB, entriesMax: 5, after }),
+    ).toMatchObject({ data: { next: after + 5 } });
+  expect(counted).toBe(1);
+});

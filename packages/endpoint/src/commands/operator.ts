@@ -157,7 +157,8 @@ export const OPERATOR = {
   pending: {
     /**
      * `member`: a principal or one lifecycle of it. With `entriesMax` also the entries of its living
-     * lifecycle, from store sequence `after` on. Absent = everybody, as many as the time suffices for,
+     * lifecycle, from store sequence `after` on; only their first page has `members`, for which all are read.
+     * Absent = everybody, as many as the time suffices for,
      * behind the lifecycle `after`. `next`: the `after` of the next page.
      */
     args: object({}, { member: name, entriesMax: whole(1, 200), after: either(cursor, name) }),
