@@ -86,16 +86,16 @@ async function backupAround(
   expect(await backup.exit(), backup.stderr).toMatchObject({ code: 0 });
 }
 
-/** It ends when the copy of the records is back and none of their later rows. */
-async function restoreCutOff(mesh: Mesh, folder: string): Promise<void> {
+/** It ends when the copy of that stream is back, and nothing of what was kept beside it. */
+async function restoreCutOff(mesh: Mesh, folder: string, role: 'records' | 'inbox'): Promise<void> {
   const set = readBackupSet(folder);
-  const later = {
-    file: 'no-row',
-    bytes: 1,
-    sha256: createHash('sha256').update('\n').digest('hex'),
+  const sha256 = createHash('sha256').update('\n').digest('hex');
+  writeFileSync(path.join(folder, 'no-row'), '\n');
+  const spoiled = {
+    records: { later: { file: 'no-row', bytes: 1, sha256 } },
+    inbox: { cursors: [{ subject: 'not.granted', headers: [], base64: '' }] },
   };
-  writeFileSync(path.join(folder, later.file), '\n');
-  const streams = set.streams.map((s) => (s.role === 'records' ? { ...s, later } : s));
+  const streams = set.streams.map((s) => (s.role === role ? { ...s, ...spoiled[role] } : s));
   writeBackupSet(folder, { ...set, streams });
   expect((await mesh.run('restore', folder)).code).not.toBe(0);
   writeBackupSet(folder, set);
@@ -146,7 +146,7 @@ it.each([
     });
     await mesh.ok('down');
 
-    await restoreCutOff(other, folder);
+    await restoreCutOff(other, folder, 'records');
     await other.ok('restore', folder);
     expect((await other.run('restore', folder)).stdout).toContain('nothing to do');
     await other.ok('up');
@@ -172,9 +172,33 @@ it('what was confirmed before a backup does not come again, though the block of 
     await mesh.mail('carol');
   });
   await mesh.ok('down');
+  await restoreCutOff(other, folder, 'inbox');
   await other.ok('restore', folder);
   await other.ok('up');
   await other.ok('post', 'a', 'last', '--as', 'alice');
   await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 161 });
   expect(await other.ok('pending', 'bob', '--entries')).toHaveLength(161);
+});
+
+it.each([
+  ['leave', 'd', '--as', 'carol'],
+  ['agent', 'set', 'carol', '--read', 'e'],
+])('a backup that has a post has what shut a member out of it: %s %s', async (...shutOut) => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('agent', 'add', 'carol', '--read', 'd,e');
+  for (const channel of ['d', 'e']) await mesh.ok('join', channel, '--as', 'carol');
+  await mesh.ok('join', 'd', '--as', 'bob');
+  await post(LARGE.bytes, LARGE.posts, ['unread']);
+  await backupAround(mesh, folder, 'space.chat.copy', async () => {
+    await mesh.ok(...shutOut);
+    await post(SMALL.bytes, 1, ['d']);
+  });
+  await mesh.ok('down');
+  await other.ok('restore', folder);
+  await other.ok('up');
+  await other.ok('post', 'e', 'last', '--as', 'alice');
+  await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+  await expect.poll(() => other.ok('pending', 'carol')).not.toMatchObject({ pending: 0 });
+  expect(await other.mail('carol')).toMatchObject([{ text: 'last' }]);
 });

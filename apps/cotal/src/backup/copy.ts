@@ -34,10 +34,12 @@ export interface Draft {
   readonly requireRoom: () => void;
 }
 
-/** The channel stream comes last: whatever position another stream names lies within it. */
+/**
+ * Rights come after the posts, so that no post is there without what shut somebody out of it; and after
+ * the notes of how far they were seen, or a daemon would miss some.
+ */
 export async function copyAll(d: Draft): Promise<StreamCopy[]> {
-  // These note how far rights were seen: copied after them, they would make a daemon miss some.
-  const copies = [...(await copyEntries(d)), await copyOne(d, 'state')];
+  const copies = await untilStill(d, 'memberships', () => copyPosts(d));
   for (const role of [...KEPT_ROLES.vault, ...KEPT_ROLES.space])
     if (!copies.some((c) => c.role === role))
       copies.push(await (STILL_ROLES.includes(role) ? copyStill(d, role) : copyOne(d, role)));
@@ -45,25 +47,23 @@ export async function copyAll(d: Draft): Promise<StreamCopy[]> {
 }
 
 /**
- * Entries with the memberships that they belong to, and with the dead letters that some of them may
- * become or come back from: copied again if any of that changed in between.
+ * The channel stream, after all that names positions in it. Nothing if memberships changed meanwhile:
+ * a leave would be missing before later posts. Nor if a dead letter went: it may be an entry again.
  */
-async function copyEntries(d: Draft): Promise<StreamCopy[]> {
+async function copyPosts(d: Draft): Promise<StreamCopy[] | undefined> {
   const { names } = d.links;
   const api = await apiOf(d, 'vault');
   const stateOf = async (stream: string) => proved(await api.streamInfo(stream)).state;
-  return untilStill(d, 'memberships', async () => {
-    const before = await stateOf(names.streams.dead);
-    const members = await copyOne(d, 'members');
-    const cursors = (await storedCursors(api, names)).map(savedRow);
-    const inbox = { ...(await copyOne(d, 'inbox')), cursors };
-    const letters = await copyOne(d, 'dead');
-    const after = await stateOf(letters.name);
-    const isSame =
-      (await stateOf(members.name)).last_seq === members.head.state.last_seq &&
-      before.last_seq - before.messages === after.last_seq - after.messages;
-    return isSame ? [members, inbox, letters] : undefined;
-  });
+  const lettersGone = () => stateOf(names.streams.dead).then((s) => s.last_seq - s.messages);
+  const goneBefore = await lettersGone();
+  const members = await copyOne(d, 'members');
+  const haveMembersChanged = async () =>
+    (await stateOf(members.name)).last_seq !== members.head.state.last_seq;
+  const cursors = (await storedCursors(api, names)).map(savedRow);
+  const copies = [members, { ...(await copyOne(d, 'inbox')), cursors }, await copyOne(d, 'dead')];
+  if ((await lettersGone()) !== goneBefore || (await haveMembersChanged())) return undefined;
+  copies.push(await copyOne(d, 'state'), await copyOne(d, 'chat'));
+  return (await haveMembersChanged()) ? undefined : copies;
 }
 
 const copyStill = (d: Draft, role: StreamRole): Promise<StreamCopy> =>

@@ -9,17 +9,21 @@ const configAs = ({ head: { config } }: StreamCopy, incarnation: string) => ({
   metadata: { ...(config['metadata'] as object), ...incarnationMark(incarnation) },
 });
 
+const hasMoreBeside = (s: StreamCopy): boolean => Boolean(s.later?.bytes || s.cursors?.length);
+
 /**
  * Makes one stream of a backup, with what was kept beside its copy; answers what the broker has then.
- * One with later rows counts as another stream until `markFinished`: a restore that follows one that was
- * cut off replaces it.
+ * One with later rows or cursors counts as another stream until `markFinished`: a restore that follows one
+ * that was cut off replaces it.
  */
 export async function putBack(
   link: Link,
   folder: string,
   s: StreamCopy,
 ): Promise<StreamInfo['state']> {
-  const incarnation = s.later?.bytes ? streamIncarnation(new Date().toISOString()) : s.incarnation;
+  const incarnation = hasMoreBeside(s)
+    ? streamIncarnation(new Date().toISOString())
+    : s.incarnation;
   const head = { ...s.head, config: configAs(s, incarnation) };
   const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
   const { last_seq: lastSeq, messages } = s.head.state;
@@ -41,5 +45,6 @@ export async function putBack(
 
 /** Once all streams are back. */
 export async function markFinished(api: JetStreamApi, s: StreamCopy): Promise<void> {
-  if (s.later?.bytes) proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
+  if (hasMoreBeside(s))
+    proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
 }

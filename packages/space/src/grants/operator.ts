@@ -195,6 +195,7 @@ export const restorerLines = (
     ? [
         leaderRead(names.streams.inbox, 'reads how far posts were copied'),
         pub(inboxCursorFilter(names.prefix), 'puts back a cursor that the copy lacks'),
+        pub(`$JS.API.STREAM.UPDATE.${names.streams.inbox}`, 'marks it as finished'),
         ...replayed(names).flatMap(({ name, subjects }) => [
           ...subjects.map((s) => pub(s, 'puts back the rows that were written during the copy')),
           pub(`$JS.API.STREAM.UPDATE.${name}`, 'marks it as finished'),
