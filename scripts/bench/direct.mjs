@@ -172,6 +172,7 @@ async function daemonRun(broker, keys, posts) {
         names,
         ackWaitMs: 60_000,
         copyTtlMs: 120_000,
+        sign: signEntry,
       }),
       confirmations: new NatsConfirmations({ link: space.link, names }),
       direct: natsDirect({

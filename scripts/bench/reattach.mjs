@@ -1,6 +1,7 @@
 // Members that come back to what was stored for them: how long the first entry takes, and how fast all
 // of it is confirmed. In turns by the durable and directly, each time with members of their own.
-//   node scripts/bench/reattach.mjs [--members N] [--pending N] [--rounds N] [--modes direct,dlv] [--json FILE]
+//   node scripts/bench/reattach.mjs [--members N] [--pending N] [--rounds N] [--modes direct,dlv] [--paced] [--json FILE]
+// `--paced`: the posts come one a millisecond at most, so that all are signed ahead (ADR 57); else as a flood.
 // `--pending` is for each member, whose store keeps 10,000. Processor times hold on a busy machine.
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -13,11 +14,13 @@ const { values: flags } = parseArgs({
     pending: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '5' },
     modes: { type: 'string', default: 'direct,dlv' },
+    paced: { type: 'boolean', default: false },
     json: { type: 'string' },
   },
 });
 const [MEMBERS, PENDING, ROUNDS] = ['members', 'pending', 'rounds'].map((k) => Number(flags[k]));
 const MODES = flags.modes.split(',');
+const PACE = { spaceMs: flags.paced ? 1 : 0 };
 const SPREAD_OVER = 20;
 
 const runs = [];
@@ -30,7 +33,7 @@ try {
   for (let round = 0; round < ROUNDS; round++)
     for (const mode of MODES) {
       const back = load.crowd.first(MEMBERS);
-      await load.measured('stored', copies, () => load.post(channels, PENDING));
+      await load.measured('stored', copies, () => load.post(channels, PENDING, PACE));
       const began = performance.now();
       const result = await load.measured('confirmed', copies, () => back.attach(mode));
       const run = { mode, first_ms: Math.round(back.firstMs - began), ...result };

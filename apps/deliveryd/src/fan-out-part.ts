@@ -4,6 +4,7 @@ import {
   FanOut,
   type GapLedger,
   type Limits,
+  type SoundPost,
 } from '@plane3/fan-out';
 import {
   BATCH_FROM_SYNCING,
@@ -36,6 +37,7 @@ export interface FanOutNeeds {
   readonly classes: ChannelClasses;
   readonly registry: Registry;
   readonly revisions: () => Revisions;
+  readonly sign: (post: SoundPost) => string | undefined;
 }
 
 /** So many shards together have as many copies open as the one publisher of their process takes. */
@@ -92,6 +94,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
         revisions: n.revisions,
       },
       losses: n.losses,
+      sign: n.sign,
       ...p.time,
     },
     {

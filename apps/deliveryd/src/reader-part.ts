@@ -67,6 +67,7 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       shard: shard.index,
       ackWaitMs,
       copyTtlMs: copyTtlMs(settings),
+      sign: n.sign,
       renewFence: n.renewFence,
       onEndNews: (e) =>
         p.log.warn({ event: `reader.${e.kind}`, component: 'reader', ...e }, e.kind),

@@ -6,6 +6,7 @@ import {
   type KeyObject,
   sign,
 } from 'node:crypto';
+import type { SoundPost } from '@plane3/fan-out';
 import { Bucket, type Link, type Publisher } from '@plane3/link';
 import { type Outcome, Plane3Error, parseRecord, signedText, unknown } from '@plane3/protocol';
 import type { StoredEntry } from '@plane3/reader';
@@ -14,6 +15,10 @@ import * as z from 'zod';
 /** Key of the state bucket, which lies in the vault: no agent credential reaches it. */
 const SERVE_KEY = 'serve-key';
 const CREATE_ATTEMPTS_MAX = 3;
+/** So many posts in so long are signed as they are stored, none larger: less than a tenth of a core. */
+export const AHEAD = { postsMax: 100, withinMs: 100, bytesMax: 16 << 10 };
+/** Of the public key, before a signature that is kept: 48 bits. */
+const TAG_LENGTH = 8;
 
 const recordSchema = z.looseObject({
   v: z.literal(1),
@@ -30,16 +35,33 @@ export class ServeKey {
   /** What `describe` tells: `ed25519:` and the 32 bytes of the public half in base64url. */
   readonly publicText: string;
   readonly #privateKey: KeyObject;
+  readonly #tag: string;
+  #ahead = { left: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(privateKey: KeyObject) {
     this.#privateKey = privateKey;
-    const { x } = createPublicKey(privateKey).export({ format: 'jwk' });
+    const { x = '' } = createPublicKey(privateKey).export({ format: 'jwk' });
     this.publicText = `ed25519:${x}`;
+    this.#tag = x.slice(0, TAG_LENGTH);
   }
 
   /** Base64 of the signature over channel, sequence and the body's SHA-256. */
-  sign(post: Pick<StoredEntry, 'channel' | 'body' | 'entry'>): string {
-    const text = signedText(post.channel, post.entry.seq, hash('sha256', post.body));
+  sign(e: Pick<StoredEntry, 'channel' | 'body' | 'entry' | 'signature'>): string {
+    // An entry can outlive the key of its time.
+    if (e.signature?.startsWith(this.#tag)) return e.signature.slice(TAG_LENGTH);
+    return this.#sign(e.channel, e.entry.seq, e.body);
+  }
+
+  /** For the post's entries to keep, so that {@link sign} has no work; nothing in a flood (ADR 57). */
+  signAhead(post: Pick<SoundPost, 'channel' | 'seq' | 'frame'>, nowMs: number): string | undefined {
+    if (nowMs >= this.#ahead.untilMs)
+      this.#ahead = { left: AHEAD.postsMax, untilMs: nowMs + AHEAD.withinMs };
+    if (post.frame.length > AHEAD.bytesMax || this.#ahead.left-- <= 0) return undefined;
+    return this.#tag + this.#sign(post.channel, post.seq, post.frame);
+  }
+
+  #sign(channel: string, seq: number, body: Uint8Array): string {
+    const text = signedText(channel, seq, hash('sha256', body));
     return sign(null, Buffer.from(text), this.#privateKey).toString('base64');
   }
 }

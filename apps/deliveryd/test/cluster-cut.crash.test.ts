@@ -13,7 +13,7 @@ import { RunHost } from './run-host.ts';
 import { must, NAMES } from './world.ts';
 
 const ELECTED = { timeoutMs: 100_000 };
-const LASTING = { ackWaitMs: 60_000, copyTtlMs: 600_000 };
+const LASTING = { sign: () => 'sig', ackWaitMs: 60_000, copyTtlMs: 600_000 };
 const LOST = 10;
 /** Its lease outlasts the elections. */
 const cluster = new Cluster(120_000);

@@ -27,7 +27,7 @@ import { must } from './world.ts';
 
 /** Three brokers have to agree on each write, on two cores. */
 const PATIENT = { timeoutMs: 30_000 };
-const LASTING = { ackWaitMs: 60_000, copyTtlMs: 60_000 };
+const LASTING = { sign: () => 'sig', ackWaitMs: 60_000, copyTtlMs: 60_000 };
 const ROUNDS = 10;
 const ELECTED = { timeout: 100_000 };
 /** Their durables lie in memory, as a host may make them: two in three elect nobody after the last test's faults. */

@@ -101,15 +101,16 @@ test.each([
 /**
  * The most that a copy may cost. Counts hold on a busy machine, times do not: each number is what was
  * measured there and less than half a message more. Whoever makes a copy cheaper lowers it; whoever
- * has to raise one says why. Those who are absent come last, for their entries stay.
+ * has to raise one says why: signatures are 114 bytes of an entry, and 101 of a copy on the durable, which
+ * is sent and heard (ADR 57). Those who are absent come last, for their entries stay.
  */
 test.each([
-  { members: 10, mode: 'dlv', most: { sent: 3.6, calls: 1.5, heard: 4.7, bytes: 2_850 } },
-  { members: 100, mode: 'dlv', most: { sent: 3.8, calls: 1.8, heard: 4.7, bytes: 2_900 } },
-  { members: 10, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_450 } },
-  { members: 100, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_450 } },
-  { members: 10, mode: 'absent', most: { sent: 1.3, calls: 0.1, heard: 0.7, bytes: 750 } },
-  { members: 100, mode: 'absent', most: { sent: 1.3, calls: 0.1, heard: 0.6, bytes: 700 } },
+  { members: 10, mode: 'dlv', most: { sent: 3.6, calls: 1.5, heard: 4.7, bytes: 3_166 } },
+  { members: 100, mode: 'dlv', most: { sent: 3.8, calls: 1.8, heard: 4.7, bytes: 3_216 } },
+  { members: 10, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_564 } },
+  { members: 100, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_564 } },
+  { members: 10, mode: 'absent', most: { sent: 1.3, calls: 0.1, heard: 0.7, bytes: 864 } },
+  { members: 100, mode: 'absent', most: { sent: 1.3, calls: 0.1, heard: 0.6, bytes: 814 } },
 ] as const)('a copy for one of $members members, $mode, costs no more than it did', async (c) => {
   const posts = c.members === 10 ? 60 : 20;
   const copies = posts * c.members;

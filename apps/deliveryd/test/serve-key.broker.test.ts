@@ -1,9 +1,9 @@
-import { createHash, createPublicKey, verify } from 'node:crypto';
+import { createHash, createPublicKey, generateKeyPairSync, verify } from 'node:crypto';
 import { Bucket, JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import { bucketStream, signedText } from '@plane3/protocol';
 import { type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { loadServeKey } from '../src/serve-key.ts';
+import { AHEAD, loadServeKey, ServeKey } from '../src/serve-key.ts';
 import { must } from './world.ts';
 
 const BUCKET = 'cotal_state_main';
@@ -57,6 +57,27 @@ test('a signature verifies over channel, sequence and body, and over nothing els
       sha.replace(/./, (c) => (c === '0' ? '1' : '0')),
     ),
   ).toBe(false);
+});
+
+const newKey = () => new ServeKey(generateKeyPairSync('ed25519').privateKey);
+const POST = { channel: 'team', seq: 7, frame: Buffer.from('{}') };
+
+test('a signature that was made ahead is used by its own key, and by no other', () => {
+  const [key, other] = [newKey(), newKey()];
+  const entry = { member: 'local.bob.b', incarnation: 'c', seq: POST.seq, generation: 1 };
+  const bare = { channel: POST.channel, body: POST.frame, entry };
+  const signature = String(key.signAhead(POST, 0));
+  expect(key.sign({ ...bare, signature, body: Buffer.from('not read') })).toBe(key.sign(bare));
+  expect(other.sign({ ...bare, signature })).toBe(other.sign(bare));
+});
+
+test('of a flood only a part is signed ahead, also after a rest, and no large post', () => {
+  const key = newKey();
+  const { postsMax, withinMs, bytesMax } = AHEAD;
+  expect(key.signAhead({ ...POST, frame: Buffer.alloc(bytesMax + 1) }, 0)).toBeUndefined();
+  const signedAt = (ms: number) =>
+    Array.from({ length: 3 * postsMax }).filter(() => key.signAhead(POST, ms)).length;
+  expect([0, withinMs - 1, 100 * withinMs].map(signedAt)).toEqual([postsMax, 0, postsMax]);
 });
 
 test('what is no key is refused and never replaced', async () => {

@@ -19,8 +19,8 @@ export interface FanOutPorts {
   readonly losses: LossNotes;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Base64 of the signature over channel, sequence and body, made once per post. */
-  readonly sign?: (post: SoundPost) => string;
+  /** Asked once per post. What it answers is kept with each copy, for whoever signs its frame. */
+  readonly sign?: (post: SoundPost) => string | undefined;
 }
 
 export interface FanOutSettings {

@@ -57,7 +57,7 @@ export interface CatchUpContext {
   readonly incarnation: string;
   readonly source: PostSource;
   readonly store: CopyStore;
-  readonly sign?: (post: SoundPost) => string;
+  readonly sign?: (post: SoundPost) => string | undefined;
   /** Why to end: the member was settled, fan-out stopped. Asked before each page and each write. */
   readonly ended: () => 'settled' | 'stopped' | undefined;
   /** Whether the member's part of the store has room for one more copy of this size. */

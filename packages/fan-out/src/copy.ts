@@ -14,7 +14,7 @@ export function postHeaders(post: SoundPost, signature: string | undefined): Hea
     [HEADER.channel, post.channel],
     [HEADER.from, post.from],
   ];
-  if (signature !== undefined) lines.push([HEADER.signature, signature]);
+  if (signature !== undefined) lines.push([HEADER.keptSignature, signature]);
   return lines;
 }
 

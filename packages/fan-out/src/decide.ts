@@ -15,7 +15,7 @@ export interface DecideContext {
   /** Whether the member's part of the store has room for one more such copy. */
   readonly hasRoom: (owed: Owed, post: SoundPost) => boolean;
   /** Signs a post once for all its copies; absent: no signature. */
-  readonly sign?: (post: SoundPost) => string;
+  readonly sign?: (post: SoundPost) => string | undefined;
 }
 
 /**

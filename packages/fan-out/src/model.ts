@@ -74,7 +74,7 @@ export interface Plan {
   readonly copies: readonly Owed[];
   readonly burial: Verdict | undefined;
   readonly mentions: readonly MentionOutcome[];
-  /** Base64 of the signature that all copies of the post bear. */
+  /** What `sign` has answered: all copies of the post bear it. */
   readonly signature: string | undefined;
 }
 

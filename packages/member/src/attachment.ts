@@ -67,7 +67,7 @@ export class Attachment {
   /** Direct hand-over is not to be had from the daemon of that epoch. */
   #without: { readonly epoch: string | undefined; readonly reason: string } | undefined;
   #reason: string | undefined;
-  #key: { readonly of: string; readonly verifier: FrameVerifier } | undefined;
+  #key: { readonly of: string; readonly verifier: FrameVerifier | undefined } | undefined;
   #calling: Promise<Asked> | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** Something of an earlier connection or process may be out. */
@@ -94,6 +94,11 @@ export class Attachment {
 
   get mode(): AttachMode | 'none' {
     return this.#mode;
+  }
+
+  /** Of the daemon that was described last; none before the first, or if that one has no key. */
+  get verifier(): FrameVerifier | undefined {
+    return this.#key?.verifier;
   }
 
   /** Whether only direct copies are wanted: presence then attaches nobody to a durable. */
@@ -191,7 +196,7 @@ export class Attachment {
     const of = answer.ok ? `${answer.instanceId}.${answer.epoch}` : '';
     // Another daemon may have answered than the one whose key is known.
     const unknownKey = answer.ok && this.#key?.of !== of ? await this.#describe(of) : undefined;
-    if (answer.ok && answer.data.mode === 'direct' && this.#key?.of === of) {
+    if (answer.ok && answer.data.mode === 'direct' && this.#key?.of === of && this.#key.verifier) {
       direct.accept({ epoch: answer.epoch, verifier: this.#key.verifier });
       this.#instanceId = answer.instanceId;
       return this.#attached('direct', answer.epoch, answer.data);
@@ -205,7 +210,8 @@ export class Attachment {
   async #attachDlv(): Promise<Asked> {
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#failed(textOf(answer));
-    const { epoch } = answer;
+    const { epoch, instanceId } = answer;
+    await this.#learnKey(`${instanceId}.${epoch}`);
     const asked = this.#attached('dlv', epoch, answer.data);
     if (this.#without !== undefined && this.#without.epoch !== epoch) {
       // What one daemon does not serve the next may.
@@ -228,12 +234,17 @@ export class Attachment {
 
   /** `undefined`: the key of the daemon that serves is known. */
   async #describe(of = this.#serving): Promise<Asked | undefined> {
+    const failure = await this.#learnKey(of);
+    if (failure !== undefined) return this.#refusedBy(failure);
+    return this.verifier === undefined ? this.#fallBack('the daemon signs no frames') : undefined;
+  }
+
+  async #learnKey(of: string | undefined): Promise<CallFailure | undefined> {
     if (of !== undefined && this.#key?.of === of) return undefined;
     const answer = await this.#p.caller.describe(this.#at(DESCRIBE_DEADLINE_MS));
-    if (!answer.ok) return this.#refusedBy(answer);
+    if (!answer.ok) return answer;
     const { serveKey } = answer.data as { readonly serveKey?: unknown };
     const verifier = typeof serveKey === 'string' ? FrameVerifier.of(serveKey) : undefined;
-    if (verifier === undefined) return this.#fallBack('the daemon signs no frames', answer.epoch);
     this.#key = { of: `${answer.instanceId}.${answer.epoch}`, verifier };
     return undefined;
   }
@@ -266,8 +277,8 @@ export class Attachment {
   }
 
   /** Direct hand-over is not to be had: the durable serves. */
-  #fallBack(reason: string, epoch = this.#p.caller.pinned?.epoch): Promise<Asked> {
-    this.#without = { epoch, reason };
+  #fallBack(reason: string): Promise<Asked> {
+    this.#without = { epoch: this.#p.caller.pinned?.epoch, reason };
     this.#p.direct?.detach();
     this.#mode = 'none';
     this.#p.onChange();

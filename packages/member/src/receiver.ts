@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Link, type Msg, within } from '@plane3/link';
-import { directDurable, handOverDurable, type Lifecycle } from '@plane3/protocol';
+import { directDurable, HEADER, handOverDurable, type Lifecycle } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import type { Asked, Attachment } from './attachment.ts';
 import { Backlog } from './backlog.ts';
@@ -289,10 +289,21 @@ export class Receiver {
     const ack = m.reply ?? '';
     const { prefix, member, mailbox } = this.#p;
     const verdict = judge(prefix, member, rawOf(m), ack);
-    if (verdict.kind === 'terminate') {
+    if (verdict.kind === 'terminate' || (verdict.kind === 'post' && !this.#isSigned(verdict, m))) {
       mailbox.counts.framesTerminated++;
       this.#acks.terminate(ack);
     } else this.#keep(verdict, ack);
+  }
+
+  /** Without a key its subject has to vouch for a frame (ADR 57). */
+  #isSigned({ channel, seq = 0 }: DurableCopy, m: Msg): boolean {
+    const { attachment } = this.#p;
+    const signature = headerOf(m)(HEADER.signature) ?? '';
+    if (attachment.verifier?.verifies({ channel, seq, body: m.data, signature }) ?? true)
+      return true;
+    // The key may be another one by now. What is the daemon's own it hands over again.
+    attachment.stranger(undefined);
+    return false;
   }
 
   #keep(copy: Parameters<Mailbox['putDurable']>[0], token: string): void {

@@ -60,6 +60,13 @@ function signatureOf(channel: string, seq: number, body: Uint8Array, key: KeyObj
   return ed25519(null, Buffer.from(signedText(channel, seq, sha)), key).toString('base64');
 }
 
+/** On the durable, as the post of sequence 1; the signature is over `signed`. */
+function handOverSigned(message: Record<string, unknown>, key = keys.privateKey, signed = message) {
+  const body = encodeFrame('team', Buffer.from(JSON.stringify(signed)));
+  const headers = [[HEADER.signature, signatureOf('team', 1, body, key)]] as const;
+  return handOver(link, message, { seq: 1, headers });
+}
+
 /** The daemon's side of direct hand-over as a peer may write it: no line of it is the daemon's. */
 class DirectDaemon {
   readonly epoch: string;
@@ -348,13 +355,24 @@ test.each([
       },
     });
     const alice = await open();
-    await handOver(link, messageOf({ text: 'by the durable' }), { seq: 1 });
+    await handOverSigned(messageOf({ text: 'by the durable' }));
     expect(texts(await alice.receive({ waitMs: 20_000 }))).toEqual(['by the durable']);
     expect(alice.state().handOver).toMatchObject({ mode: 'dlv', epoch: '7' });
     expect(alice.state().handOver.reason).toContain(code);
     expect(daemon.confirmed).toEqual([]);
   },
 );
+
+test('a frame on the durable is terminated unless the daemon has signed it', async () => {
+  await DirectDaemon.start();
+  await handOver(link, messageOf({ text: 'unsigned' }), { seq: 1 });
+  await handOverSigned(messageOf({ text: 'foreign' }), generateKeyPairSync('ed25519').privateKey);
+  await handOverSigned(messageOf({ text: 'changed' }), keys.privateKey, messageOf({}));
+  await handOverSigned(messageOf({ text: 'good' }));
+  const alice = await open({ handOver: 'dlv' });
+  expect(texts(await alice.receive())).toEqual(['good']);
+  expect(alice.state().counts.framesTerminated).toBe(3);
+});
 
 test('a daemon that signs no frames serves by the durable', async () => {
   await startDaemon(link);
@@ -486,7 +504,7 @@ test('one post is one item, by whichever of live, durable and direct copies it c
   await postAs(publisher, m);
   await eventually(() => alice.state().waiting.live === 1 || undefined);
   daemon.hand(m, { seq: 1 });
-  await handOver(link, m, { seq: 1 });
+  await handOverSigned(m);
   await eventually(() => alice.state().counts.merged === 1 || undefined);
   const got = await alice.receive();
   expect(got.items).toMatchObject([{ text: 'once', kind: 'durable' }]);

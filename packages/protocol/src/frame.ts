@@ -11,6 +11,8 @@ export const HEADER = {
   seq: 'Cotal-Seq',
   entry: 'Cotal-Entry',
   signature: 'Cotal-Sig',
+  /** Of an entry only: what its signer has made ahead, and alone reads. */
+  keptSignature: 'Cotal-Kept-Sig',
   channel: 'Cotal-Channel',
   kind: 'Cotal-Kind',
   generation: 'Cotal-Generation',

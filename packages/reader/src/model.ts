@@ -21,6 +21,7 @@ export interface EntryFacts {
 /** With the frame that is handed over as it is. Bodies are shared between copies: not to be changed. */
 export interface StoredEntry extends EntryFacts {
   readonly body: Uint8Array;
+  /** Made when it was stored, perhaps by another key: only the hand-over's `sign` reads it. */
   readonly signature?: string;
 }
 

@@ -146,7 +146,7 @@ export class Space {
       [HEADER.from, 'local.sender'],
       [HEADER.frame, '1'],
     ];
-    if (signature !== undefined) headers.push([HEADER.signature, signature]);
+    if (signature !== undefined) headers.push([HEADER.keptSignature, signature]);
     const answer: PublishAnswer = await this.publisher.publish(
       inboxSubject(this.names.prefix, lifecycle(member)),
       body,
@@ -169,7 +169,14 @@ export class Space {
 
   handOver(link = this.link, publisher = this.publisher): NatsHandOver {
     const { names, ackWaitMs } = this;
-    return new NatsHandOver({ link, publisher, names, ackWaitMs, copyTtlMs: 2 * ackWaitMs });
+    return new NatsHandOver({
+      link,
+      publisher,
+      names,
+      ackWaitMs,
+      copyTtlMs: 2 * ackWaitMs,
+      sign: (e) => e.signature ?? 'sig',
+    });
   }
 
   /** A daemon's reader on a connection of its own; `kill` drops it as a crash would. */

@@ -174,7 +174,7 @@ export const entryHeaders = (e: StoredEntry): HeaderList => [
   [HEADER.channel, e.channel],
   [HEADER.kind, e.kind],
   [HEADER.from, e.from],
-  ...(e.signature === undefined ? [] : ([[HEADER.signature, e.signature]] as const)),
+  ...(e.signature === undefined ? [] : ([[HEADER.keptSignature, e.signature]] as const)),
 ];
 
 /** A dead letter of a member, read back. `storeSeq` and `storedAt` are those of the letter. */

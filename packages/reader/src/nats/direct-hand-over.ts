@@ -16,10 +16,9 @@ import type { AckSeen } from '../confirmation.ts';
 import { directAcks, directMemberOf } from '../direct/confirmations.ts';
 import { DirectHandOver } from '../direct/hand-over.ts';
 import type { HandWire, HandWireRefusal } from '../direct/ports.ts';
-import type { StoredEntry } from '../model.ts';
 import type { Confirmations, CopyToHandOver, DirectPorts } from '../ports.ts';
 import { membersIn } from './members-in.ts';
-import { PostHeaders } from './post-headers.ts';
+import { PostHeaders, type SignFrame } from './post-headers.ts';
 
 /** Random bytes of one token, and of one refill of the pool they are cut from. */
 const SECRET_BYTES = 16;
@@ -39,8 +38,7 @@ export interface NatsDirectOptions {
    * back, so it is asked at every one; after a no the term ends.
    */
   readonly mayWrite: () => boolean;
-  /** `Cotal-Sig` of a post's frame. Called once for the copies of a post that go out together. */
-  readonly sign: (entry: StoredEntry) => string;
+  readonly sign: SignFrame;
   /** Bytes on their way to the broker at most. */
   readonly unreadBytesMax?: number;
 }
@@ -61,7 +59,7 @@ export class NatsHandWire implements HandWire {
       [HEADER.frame, String(FRAME_VERSION)],
       [HEADER.seq, String(entry.entry.seq)],
       [HEADER.epoch, o.epoch],
-      [HEADER.signature, entry.signature ?? o.sign(entry)],
+      [HEADER.signature, o.sign(entry)],
     ]);
     this.#core = new CorePublisher(
       o.link,

@@ -139,7 +139,7 @@ export function entryOf(
   if (id === undefined || entry?.member !== member) return undefined;
   if (channel === undefined || !isChannel(channel)) return undefined;
   if (from === undefined || parsePrincipal(from) === undefined) return undefined;
-  const signature = m.header(HEADER.signature);
+  const signature = m.header(HEADER.keptSignature);
   return {
     entry: { ...entry, member, incarnation: sharedText(entry.incarnation) },
     entryId: ownText(id),

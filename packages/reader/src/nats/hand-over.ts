@@ -39,7 +39,7 @@ import { Barrier } from './barrier.ts';
 import { corrected, differenceOf } from './durable-config.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { keptAckOf } from './kept-acks.ts';
-import { PostHeaders } from './post-headers.ts';
+import { PostHeaders, type SignFrame } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
 import { Tap } from './tap.ts';
@@ -67,6 +67,7 @@ export interface NatsHandOverOptions {
   readonly ackWaitMs: number;
   /** Copies expire by themselves after this, where the stream allows it. */
   readonly copyTtlMs: number;
+  readonly sign: SignFrame;
   /**
    * The fence to write under after a copy was refused for the one given, where that was no
    * successor's doing; `undefined`: the refusal stands.
@@ -135,12 +136,12 @@ export class NatsHandOver implements HandOver {
       isWanted: ({ copy }) => !this.#closed && copy.isAllowed(copy.entry),
     });
     const fenceSubject = handOverFenceSubject(o.names.prefix, o.shard ?? 0);
-    this.#posts = new PostHeaders(({ entry, signature }) => [
+    this.#posts = new PostHeaders((stored) => [
       [HEADER.frame, String(FRAME_VERSION)],
-      [HEADER.seq, String(entry.seq)],
+      [HEADER.seq, String(stored.entry.seq)],
       [HEADER.expectSubjectSeq, String(this.#fence)],
       [HEADER.expectSubject, fenceSubject],
-      ...(signature === undefined ? [] : [[HEADER.signature, signature] as const]),
+      [HEADER.signature, o.sign(stored)],
       ...this.#ttl,
     ]);
   }

@@ -24,3 +24,4 @@ export type { EndNews } from './end-guard.ts';
 export { entryOf, NatsEntryStore } from './entry-store.ts';
 export { NatsHandOver, type NatsHandOverOptions } from './hand-over.ts';
 export { NatsMarks } from './marks.ts';
+export type { SignFrame } from './post-headers.ts';

@@ -4,6 +4,9 @@ import type { StoredEntry } from '../model.ts';
 /** Members are handed over to at their own pace; posts further apart are encoded anew. */
 const POSTS_KEPT = 4_096;
 
+/** `Cotal-Sig` of a post's frame. Called once for the copies of a post that go out together. */
+export type SignFrame = (entry: StoredEntry) => string;
+
 interface Kept {
   readonly seq: number;
   readonly incarnation: string;
