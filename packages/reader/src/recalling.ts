@@ -22,6 +22,8 @@ export type TakenBackCause =
   | 'mode-changed'
   /** Sent by a connection that was lost: nobody knows what became of it. */
   | 'unheard'
+  /** The broker has it no more, and its sequence may be another copy's. */
+  | 'lost'
   | 'asked'
   | 'stopped';
 
@@ -66,6 +68,15 @@ export class Recaller {
     waitMs = this.#term.settings.retractWaitMs,
   ): Promise<Outcome<number, never>> {
     return this.#inTurn(desk, () => this.#run(desk, select, cause, waitMs));
+  }
+
+  /** Of copies that are proved gone: nothing is removed, and their entries are handed over anew. */
+  writeOff(desk: Desk, lost: readonly HandedOver[]): Promise<Outcome<number, never>> {
+    const handOvers = new Map(lost.map((h) => [h.facts.storeSeq, h.handOver]));
+    // By its turn an entry may have a newer copy.
+    const isLost = ({ storeSeq }: EntryFacts): boolean =>
+      handOvers.get(storeSeq) === desk.state.held.get(storeSeq)?.handOver;
+    return this.recall(desk, isLost, 'lost');
   }
 
   /**
@@ -140,7 +151,7 @@ export class Recaller {
           nowMs: term.nowMs(),
         });
     targets = targets.filter((h) => desk.state.byCopy.has(h.copySeq));
-    const gone = await this.#removeEach(targets, deadlineMs);
+    const gone = await this.#removeEach(cause === 'lost' ? [] : targets, deadlineMs);
     if (term.ended) return unknown('the term has ended');
     const nowMs = term.nowMs();
     const storeSeqs = targets.map((h) => h.facts.storeSeq);

@@ -113,20 +113,16 @@ export class Reconciler {
     }
   }
 
-  /**
-   * A power cut takes the youngest copies, which would fill the member's window until they are old.
-   * One whose sequence another copy has by now is left to that: its removal would hit the other.
-   */
+  /** A power cut takes the youngest copies, which would fill the member's window until they are old. */
   async #recallLost(desk: Desk, returnedMs: number): Promise<void> {
-    const lost = new Set<number>();
-    const youngestFirst = this.#doubted(desk, returnedMs).sort((a, b) => b.copySeq - a.copySeq);
-    for (const { copySeq, facts } of youngestFirst) {
-      const there = await this.#term.ports.handOver.readCopy(copySeq);
+    const lost: HandedOver[] = [];
+    for (const h of this.#doubted(desk, returnedMs).sort((a, b) => b.copySeq - a.copySeq)) {
+      const there = await this.#term.ports.handOver.readCopy(h.copySeq);
       if (this.#term.ended || there.kind !== 'done') return;
-      if (there.value !== undefined) break;
-      lost.add(facts.storeSeq);
+      if (there.value?.entryId !== h.facts.entryId) lost.push(h);
+      else if (h.sinceMs <= returnedMs) break;
     }
-    if (lost.size > 0) await this.#recaller.recall(desk, (e) => lost.has(e.storeSeq), 'unheard');
+    if (lost.length > 0) await this.#recaller.writeOff(desk, lost);
   }
 
   #issuing(): Issuing[] {

@@ -162,19 +162,29 @@ test.each(['no daemon listened', 'the connection was away'])(
   },
 );
 
-test.each([0, 1, 3])(
-  'the last %i copies, which the broker has lost, come again at its return',
-  async (count) => {
-    w.handOver.makeDurable(bob);
-    await w.attach(bob);
-    const posts = Array.from({ length: 3 }, () => w.post(bob).entryId);
-    await w.time.settle();
-    for (const c of w.handOver.of(bob).slice(posts.length - count))
-      w.handOver.copies.delete(c.copySeq);
+test.each([
+  ...[0, 1, 3].map((lost) => ({ lost, members: 1 })),
+  ...[5, 30, 45, 60].map((lost) => ({ lost, members: 20 })),
+])(
+  'the last $lost copies of $members members, which the broker has lost, come again at its return, and no others',
+  async ({ lost, members }) => {
+    const all = Array.from({ length: members }, (_, i) => w.member(`m${i}`));
+    for (const member of all) {
+      w.handOver.makeDurable(member);
+      await w.attach(member);
+    }
+    const rounds: string[][] = [];
+    while (rounds.length < 3) {
+      rounds.push(all.map((member) => w.post(member).entryId));
+      await w.time.settle();
+    }
+    const copies = rounds.flat().length;
+    w.handOver.loseEnd(copies - lost);
     w.handOver.comesBack();
     await w.time.advance(1_000);
-    expect(w.handOver.of(bob).map((c) => c.entryId)).toEqual(posts);
-    expect(w.handOver.history).toHaveLength(posts.length + count);
+    for (const [i, member] of all.entries())
+      expect(w.handOver.of(member).map((c) => c.entryId)).toEqual(rounds.map((r) => r[i]));
+    expect(w.handOver.history).toHaveLength(copies + lost);
   },
 );
 

@@ -226,6 +226,13 @@ export class MemoryHandOver implements HandOver {
     for (const f of this.#returns) f();
   }
 
+  /** As a power cut: copies behind `lastSeq` are gone, and their sequences are given out again. */
+  loseEnd(lastSeq: number): void {
+    for (const seq of this.copies.keys()) if (seq > lastSeq) this.copies.delete(seq);
+    for (const [id, seq] of this.#ids) if (seq > lastSeq) this.#ids.delete(id);
+    this.#next = lastSeq + 1;
+  }
+
   /** As a broker restart does to durables whose state lies in memory. */
   loseDurables(): void {
     this.#durables.clear();
