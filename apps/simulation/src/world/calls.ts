@@ -29,6 +29,8 @@ export class Calls {
   readonly #caller: Lifecycle;
   readonly #prefix: string;
   readonly #open = new Map<string, (r: Reply) => void>();
+  /** With which the subject of the last call ends. */
+  lastNonce = '';
 
   constructor(client: WireClient, prefix: string, caller: Lifecycle) {
     this.#client = client;
@@ -48,6 +50,7 @@ export class Calls {
   ): Promise<Answered<DeliveryCalls[C]['data']>> {
     const known = DELIVERY_COMMANDS.get(command);
     const nonce = randomBytes(18).toString('base64url');
+    this.lastNonce = nonce;
     const { actor } = this.#caller;
     const body = encodeEnvelope({
       v: 1,

@@ -170,7 +170,10 @@ export class Person implements Inhabitant {
     this.#leavesInDoubt.set(channel, inDoubt + 1);
     this.#claims.delete(channel);
     ledger.leaving(this.member, channel);
-    if ((await calls.call('leave', { channel })).kind !== 'yes') return false;
+    const answer = calls.call('leave', { channel });
+    // It names no generation: held up on an old connection it ends a newer membership (seed 100162298).
+    this.#world.ambush(new RegExp(calls.lastNonce), () => ledger.leaving(this.member, channel));
+    if ((await answer).kind !== 'yes') return false;
     this.#leavesInDoubt.set(channel, inDoubt);
     ledger.left(this.member, channel, this.#world.nextGeneration());
     return true;
