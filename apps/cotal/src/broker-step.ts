@@ -22,7 +22,7 @@ import {
 import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
-import { storeBytesMax } from './store-room.ts';
+import { storeSettings } from './store-room.ts';
 
 export interface UpFlags {
   readonly open?: boolean;
@@ -218,7 +218,7 @@ export async function ensureBroker(
     host,
     port,
     sync: wanted.sync,
-    storeBytesMax: storeBytesMax(ctx.paths.jetStreamFolder),
+    ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space')),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });
   writeFileSync(ctx.paths.brokerConfig, config, { mode: 0o600 });

@@ -1,7 +1,8 @@
-import { type Dirent, readdirSync, statfsSync, statSync } from 'node:fs';
+import { type Dirent, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
+import { type ServerSettings, vaultBytesMax } from '@plane3/space';
 
 /** Of what the disk has for the store; the rest is for logs, keys and whoever else uses it. */
 const SHARE = 0.85;
@@ -16,19 +17,24 @@ export interface StoreRoom {
   readonly name: string;
   readonly usedBytes: number;
   readonly maxBytes: number;
-  /** Only posts need it: lease, memberships and copies lie elsewhere. */
-  readonly isOfAgents?: true;
+  /** Lease and memberships have room even when it is full. */
+  readonly isOfContent?: true;
 }
 
 /**
  * How much the broker may store. By itself it takes three quarters of what is *free* when it starts:
  * after a restart beside a large store it would refuse every write.
  */
-export function storeBytesMax(folder: string): number {
+export function storeSettings(
+  folder: string,
+  agentsAccount: string | undefined,
+): Pick<ServerSettings, 'storeBytesMax' | 'usedBytes'> {
   const freeBytes = freeBytesOf(folder);
   const usedBytes = bytesBelow(folder);
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
-  return Math.floor(share);
+  const ofAgents = agentsAccount && path.join(folder, 'jetstream', agentsAccount);
+  const agents = ofAgents && existsSync(ofAgents) ? bytesBelow(ofAgents) : 0;
+  return { storeBytesMax: Math.floor(share), usedBytes: { all: usedBytes, agents } };
 }
 
 function freeBytesOf(folder: string): number {
@@ -71,13 +77,21 @@ export function roomsOf(o: {
   const { agents, vault, bytesMax: maxBytes } = o;
   const rooms: StoreRoom[] = [];
   if (maxBytes !== undefined && agents !== undefined && vault !== undefined)
-    rooms.push({ name: "the broker's store", usedBytes: agents.bytes + vault.bytes, maxBytes });
+    rooms.push(
+      { name: "the broker's store", usedBytes: agents.bytes + vault.bytes, maxBytes },
+      {
+        name: 'the room for copies',
+        usedBytes: vault.bytes,
+        maxBytes: Math.max(vault.bytes, vaultBytesMax(maxBytes, agents)),
+        isOfContent: true,
+      },
+    );
   if (agents?.bytesMax !== undefined)
     rooms.push({
       name: 'the account of the agents',
       usedBytes: agents.bytes,
       maxBytes: agents.bytesMax,
-      isOfAgents: true,
+      isOfContent: true,
     });
   if (vault?.bytesMax !== undefined)
     rooms.push({ name: 'the vault', usedBytes: vault.bytes, maxBytes: vault.bytesMax });

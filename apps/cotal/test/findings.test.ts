@@ -256,7 +256,7 @@ test('agents that have filled their account hide no daemon that is down', () => 
   const full = { name: 'the account of the agents', usedBytes: 99, maxBytes: 100 };
   const ids = (room: StoreRoom) =>
     findingsOf({ ...WELL, ...silent, rooms: [room] }).map((f) => f.id);
-  expect(ids({ ...full, isOfAgents: true })).toEqual(['no-room', 'no-daemon']);
+  expect(ids({ ...full, isOfContent: true })).toEqual(['no-room', 'no-daemon']);
   expect(ids(full)).toEqual(['no-room']);
 });
 

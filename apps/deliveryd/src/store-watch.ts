@@ -8,15 +8,11 @@ import {
 } from '@plane3/link';
 import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
 import type { EntryStore, StoredEntry } from '@plane3/reader';
+import { vaultBytesMax } from '@plane3/space';
 
 const LOOK_EVERY_MS = 5_000;
 /** A broker that has just come back may not answer yet. */
 const ASK_AGAIN_MS = 250;
-/**
- * Beyond this no copy is stored. In a broker that is full nobody can renew a lease: then no daemon
- * serves, no member can confirm, and nothing would ever make room.
- */
-const SHARE_MAX = 0.95;
 
 const END_OPEN = unknown('nobody tells where the member store ends');
 
@@ -204,7 +200,7 @@ export class StoreWatch {
     else {
       const [a, b] = await Promise.all([accountStorage(vault), accountStorage(space)]);
       if (a.kind === 'done' && b.kind === 'done')
-        this.#room = SHARE_MAX * max - a.value.bytes - b.value.bytes;
+        this.#room = vaultBytesMax(max, b.value) - a.value.bytes;
     }
     this.#isLooking = false;
   }

@@ -5,11 +5,11 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { StoreWatch } from '../src/store-watch.ts';
 
 /** An account of a broker that stores so many bytes. */
-const account = (storage: () => number, isThere = true) =>
+const account = (storage: () => number, isThere = true, max_storage = -1) =>
   ({
     streamInfo: async () =>
       isThere ? { kind: 'done', value: {} } : { kind: 'refused', reason: 'not-found', detail: '' },
-    call: async () => ({ kind: 'done', value: { storage: storage() } }),
+    call: async () => ({ kind: 'done', value: { storage: storage(), limits: { max_storage } } }),
   }) as unknown as JetStreamApi;
 
 const cursorSubject = 'P.dinbox._cursor.0';
@@ -20,24 +20,31 @@ const stored = (storeSeq: number) => ({ kind: 'stored', storeSeq, duplicate: fal
 const storeOf = (put: CopyStore['put']) =>
   ({ put, writeCursor: async () => stored(9) }) as unknown as CopyStore;
 
-test('copies leave a twentieth of the broker free, also those between two looks', async () => {
-  const watch = new StoreWatch({
-    vault: account(() => 400),
-    space: account(() => 500),
-    stream: 'INBOX',
-    bytesMax: () => 1_000,
-    ...quiet,
-  });
-  let count = 0;
-  const refusals: unknown[] = [];
-  const store = watch.guard(storeOf(() => void count++));
-  await watch.start();
-  for (let i = 0; i < 10; i++) store.put(copy, (answer) => refusals.push(answer));
-  watch.stop();
-  expect(count).toBe(4); // 950 are not exceeded
-  expect(refusals).toHaveLength(6);
-  expect(refusals[0]).toMatchObject({ kind: 'refused', reason: 'store-full' });
-});
+test.each([
+  { vault: 400, agents: 500, limit: -1 },
+  { vault: 400, agents: 500, limit: 2_000 },
+  { vault: 450, agents: 0, limit: 450 },
+])(
+  'copies leave a twentieth of the broker free, also those between two looks, whatever agents may add to their $agents up to $limit',
+  async (c) => {
+    const watch = new StoreWatch({
+      vault: account(() => c.vault),
+      space: account(() => c.agents, true, c.limit),
+      stream: 'INBOX',
+      bytesMax: () => 1_000,
+      ...quiet,
+    });
+    let count = 0;
+    const refusals: unknown[] = [];
+    const store = watch.guard(storeOf(() => void count++));
+    await watch.start();
+    for (let i = 0; i < 10; i++) store.put(copy, (answer) => refusals.push(answer));
+    watch.stop();
+    expect(count).toBe(4); // 950 are not exceeded
+    expect(refusals).toHaveLength(6);
+    expect(refusals[0]).toMatchObject({ kind: 'refused', reason: 'store-full' });
+  },
+);
 
 test('where nobody knows what the broker may store nothing is refused, and a lost store shows', async () => {
   const nothing = account(() => 0, false);

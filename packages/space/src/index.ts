@@ -73,7 +73,7 @@ export {
   type ServerTls,
   serverConfig,
 } from './server-config.ts';
-export { storeBytesAllowed } from './store-bytes.ts';
+export { storeBytesAllowed, vaultBytesMax } from './store-bytes.ts';
 export {
   type Comparison,
   compareStream,

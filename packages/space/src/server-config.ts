@@ -1,5 +1,6 @@
 import { Plane3Error } from '@plane3/protocol';
 import type { SpacePaths } from './layout.ts';
+import { AGENTS_NOTE, agentsBytesMax } from './store-bytes.ts';
 import { ACCOUNTS, type Trust } from './trust.ts';
 
 /** Room for a CONNECT line with a token that names many channels (wire contract section 4). */
@@ -27,6 +28,8 @@ export interface ServerSettings {
   readonly sync?: 'interval' | 'always';
   /** Default: three quarters of what is free on the disk when the broker starts. */
   readonly storeBytesMax?: number;
+  /** What the store takes now, and the agents' account of it. Default: nothing. */
+  readonly usedBytes?: { readonly all: number; readonly agents: number };
   readonly tls?: ServerTls;
   /** One of several brokers that keep a space together; absent: the only one. */
   readonly node?: ClusterNode;
@@ -53,6 +56,8 @@ export async function serverConfig(
   trust: Trust | undefined,
   settings: ServerSettings,
 ): Promise<string> {
+  const { storeBytesMax, usedBytes } = settings;
+  const ofAgents = storeBytesMax && agentsBytesMax(storeBytesMax, usedBytes);
   const lines = [
     `server_name: ${quoted(settings.node?.name ?? `cotal-${paths.key}`)}`,
     `host: ${quoted(settings.host ?? '127.0.0.1')}`,
@@ -65,16 +70,14 @@ export async function serverConfig(
     // Or an acknowledgement, aimed at the API by the reply of a post, would be taken for a purge.
     '  strict: true',
     `  store_dir: ${quoted(paths.jetStreamFolder)}`,
-    ...(settings.storeBytesMax === undefined
+    ...(storeBytesMax === undefined
       ? []
-      : [`  max_file_store: ${settings.storeBytesMax}`]),
+      : [`  max_file_store: ${storeBytesMax}`, `  ${AGENTS_NOTE}: ${ofAgents}`]),
     ...(settings.sync === 'always' ? ['  sync_interval: always'] : []),
     '}',
     ...(settings.node === undefined ? [] : clusterLines(settings.node, paths.key)),
     ...(settings.tls === undefined ? [] : tlsLines(settings.tls)),
-    ...(trust === undefined
-      ? []
-      : await trustLines(trust, paths.resolverFolder, settings.storeBytesMax)),
+    ...(trust === undefined ? [] : await trustLines(trust, paths.resolverFolder, ofAgents)),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -106,11 +109,11 @@ const CREDENTIAL_WAIT_S = 10;
 async function trustLines(
   trust: Trust,
   resolverFolder: string,
-  storeBytesMax: number | undefined,
+  ofAgents: number | undefined,
 ): Promise<string[]> {
   const preload: string[] = [];
   for (const account of ACCOUNTS) {
-    const jwt = await trust.accountJwt(account, { storeBytesMax });
+    const jwt = await trust.accountJwt(account, { agentsBytesMax: ofAgents });
     preload.push(`  ${trust.accountKey(account)}: ${quoted(jwt)}`);
   }
   return [

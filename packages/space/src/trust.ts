@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
-import { agentsBytesMax, storeBytesAllowed } from './store-bytes.ts';
+import { agentsBytesAllowed } from './store-bytes.ts';
 
 /** `space`: agents live there. `vault`: what decides; no agent ever. `system`: the broker's own. */
 export type Account = 'space' | 'vault' | 'system';
@@ -275,19 +275,19 @@ export class Trust {
    * permissions of its own gets none. Nothing leads into the vault or out of it; the account of the
    * agents gets JetStream's API in the form that `api-imports.ts` describes.
    *
-   * @param o what the broker may store; default: by the configuration that it reads
+   * @param o what the agents may store; default: by the broker's configuration
    */
   accountJwt(
     account: Account,
-    o: { readonly storeBytesMax: number | undefined } = {
-      storeBytesMax: storeBytesAllowed(this.#paths.brokerConfig),
+    o: { readonly agentsBytesMax: number | undefined } = {
+      agentsBytesMax: agentsBytesAllowed(this.#paths.brokerConfig),
     },
   ): Promise<string> {
     const { publicKey, nextSigningSeed } = this.#file.accounts[account];
     const next = nextSigningSeed === undefined ? [] : [publicOf(nextSigningSeed)];
     const claims: Partial<JwtAccount> = {
       signing_keys: [this.signer(account).getPublicKey(), ...next],
-      ...this.#shared(account, o.storeBytesMax),
+      ...this.#shared(account, o.agentsBytesMax),
       default_permissions: { pub: { deny: ['>'] }, sub: { deny: ['>'] } },
       revocations: this.revocations(account),
     };
@@ -310,7 +310,7 @@ export class Trust {
 
   #shared(
     account: Account,
-    storeBytesMax: number | undefined,
+    agentsBytesMax: number | undefined,
   ): Pick<JwtAccount, 'imports' | 'exports' | 'limits'> {
     const system = this.accountKey('system');
     const imports = {
@@ -319,7 +319,7 @@ export class Trust {
       system: [],
     }[account];
     const exports = account === 'system' ? systemExports() : [];
-    const limits = accountLimits(account, this.#file.quota, storeBytesMax);
+    const limits = accountLimits(account, this.#file.quota, agentsBytesMax);
     return {
       imports,
       exports,
@@ -405,17 +405,17 @@ function unlinkIfPresent(path: string): void {
 function accountLimits(
   account: Account,
   quota: TrustFile['quota'],
-  storeBytesMax: number | undefined,
+  agentsBytesMax: number | undefined,
 ): NonNullable<JwtAccount['limits']> {
   const connections = { conn: quota.connectionsMax ?? -1, leaf: 0, disallow_bearer: true };
   const messages = { subs: -1, data: -1, payload: -1 };
   if (account === 'system') return { ...messages, ...connections };
-  const ofAgents = account === 'space' && storeBytesMax !== undefined;
+  const ofAgents = account === 'space' && agentsBytesMax !== undefined;
   return {
     ...messages,
     ...connections,
     mem_storage: quota.memoryBytesMax ?? -1,
-    disk_storage: quota.diskBytesMax ?? (ofAgents ? agentsBytesMax(storeBytesMax) : -1),
+    disk_storage: quota.diskBytesMax ?? (ofAgents ? agentsBytesMax : -1),
     streams: -1,
     consumer: -1,
   };

@@ -35,7 +35,7 @@ export function findingsOf(f: Facts): Finding[] {
   const broker = brokerFindings(f);
   const rooms = roomFindings(f);
   // Where nothing can be stored neither a lease nor a durable can be had.
-  const isFull = f.rooms.some((r) => r.isOfAgents !== true && shareOf(r) >= FULL_SHARE);
+  const isFull = f.rooms.some((r) => r.isOfContent !== true && shareOf(r) >= FULL_SHARE);
   const found = [
     ...broker,
     ...floodFindings(f),
