@@ -191,10 +191,15 @@ export const MUTANTS = [
   ...of('fan-out', 'store-levels.ts', [
     [
       'entries that may count twice refuse a post',
-      'level.entries - level.doubtEntries',
-      'level.entries',
+      ': level.entries - level.doubtEntries',
+      ': level.entries',
     ],
-    ['bytes that may count twice refuse a post', 'level.bytes - level.doubtBytes', 'level.bytes'],
+    [
+      'bytes that may count twice refuse a post',
+      'level.bookedBytes + bytes > max.bytesMax',
+      'true',
+    ],
+    ['a mention is refused below the half', 'isBeyond && level.overrun', 'level.overrun'],
   ]),
   ...of('fan-out', 'perform.ts', [
     ['a copy that was found is charged again', 'term.isFound(owed, seq) ||', ''],

@@ -41,15 +41,16 @@ interface MemberLevel {
   bytes: number;
   leftBytes: number;
   leftEntries: number;
-  /** By so much the level may be too high: what came or left during a measurement is in it or not. */
+  /** By so many the level may be too high: what came or left during a measurement is in it or not. */
   doubtEntries: number;
-  doubtBytes: number;
+  /** `bytes` without guess and doubt: what was read and what was admitted since, less all that left. */
+  bookedBytes: number;
   /** Of `bytes`: by the mean of the store, with changes during the read or removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
   /** What was counted and what was read, less all that left since. */
   provenEntries: number;
   provenBytes: number;
-  /** Mentions that were admitted while a measurement was awaited, in parts of a limit. */
+  /** Mentions that were admitted beyond their part while a measurement was awaited, in parts of a limit. */
   overrun: number;
   measuring: boolean;
   /** `undefined`: not since the recovery. */
@@ -113,6 +114,7 @@ export class StoreLevels {
     if (admission === 'no' || admission === 'no-measure') return admission;
     level.entries++;
     level.bytes += bytes;
+    level.bookedBytes += bytes;
     return admission;
   }
 
@@ -121,7 +123,11 @@ export class StoreLevels {
     const level = this.#levels.get(member);
     if (level === undefined) return this.admit(member, bytes, nowMs, MENTION_PART);
     const wasMeasuring = level.measuring;
-    if (level.overrun >= MENTION_OVERRUN_PART) {
+    const { entriesMax, bytesMax } = this.limits;
+    const isBeyond =
+      level.entries - level.doubtEntries >= entriesMax * MENTION_PART ||
+      level.bookedBytes + bytes > bytesMax * MENTION_PART;
+    if (isBeyond && level.overrun >= MENTION_OVERRUN_PART) {
       level.measuring = true; // again, where it failed
       return wasMeasuring ? 'no' : 'no-measure';
     }
@@ -129,12 +135,8 @@ export class StoreLevels {
     if (admission === 'no' || admission === 'no-measure') return admission;
     // A stranger's mentions may weigh far more than the mean that a recovery took them for.
     if (level.weight === 'guessed') level.measuring = true;
-    if (!level.measuring) return 'yes';
-    const { entriesMax, bytesMax } = this.limits;
-    // Only their bytes are ever guessed.
-    const entries = level.entries > entriesMax * MENTION_PART ? 1 : 0;
-    level.overrun += Math.max(entries / entriesMax, bytes / bytesMax);
-    return wasMeasuring ? 'yes' : 'measure';
+    if (isBeyond) level.overrun += Math.max(1 / entriesMax, bytes / bytesMax);
+    return level.measuring && !wasMeasuring ? 'measure' : 'yes';
   }
 
   /**
@@ -178,7 +180,7 @@ export class StoreLevels {
       level.weight = leftBytes === 0 && level.bytes === before.bytes ? 'exact' : 'estimated';
       level.provenBytes = exact.bytes - leftBytes;
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
-      level.doubtBytes = level.bytes - Math.max(0, level.provenBytes);
+      level.bookedBytes = Math.max(0, level.provenBytes);
       level.readAtMs = nowMs;
     } else if (level.entries < entries && level.weight === 'exact') level.weight = 'estimated';
     const { entriesMax, bytesMax } = this.limits;
@@ -196,6 +198,7 @@ export class StoreLevels {
     level.entries = Math.max(0, level.entries - 1);
     const isGuessOver = level.weight === 'guessed' && level.entries === 0;
     level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
+    level.bookedBytes = isGuessOver ? 0 : Math.max(0, level.bookedBytes - bytes);
     level.provenEntries--;
     level.provenBytes -= bytes;
     level.leftBytes += bytes;
@@ -248,7 +251,7 @@ function atLimit(level: MemberLevel, bytes: number, max: StoreLimits, nowMs: num
   if (level.bytes + bytes > max.bytesMax) {
     if (level.provenBytes + bytes < max.bytesMax * PROVEN_PART) level.readAtMs = undefined;
     if (level.readAtMs === undefined) return measuring ? 'yes' : 'measure';
-    if (level.bytes - level.doubtBytes + bytes > max.bytesMax) return refusal;
+    if (level.bookedBytes + bytes > max.bytesMax) return refusal;
   }
   return isDue ? 'measure' : 'yes';
 }
@@ -259,7 +262,7 @@ const fresh = (entries: number, bytes: number): MemberLevel => ({
   leftBytes: 0,
   leftEntries: 0,
   doubtEntries: 0,
-  doubtBytes: 0,
+  bookedBytes: 0,
   weight: 'exact',
   provenEntries: 0,
   provenBytes: 0,

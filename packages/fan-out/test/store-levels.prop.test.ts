@@ -25,16 +25,16 @@ class Member {
     return this.#store.reduce((sum, e) => sum + e.bytes, 0);
   }
 
-  hasRoomFor(bytes: number): boolean {
-    return this.#store.length < ENTRIES_MAX && this.bytes + bytes <= BYTES_MAX;
+  hasRoomFor(bytes: number, part = 1): boolean {
+    return this.#store.length < ENTRIES_MAX * part && this.bytes + bytes <= BYTES_MAX * part;
   }
 
   post(bytes: number): boolean {
     return this.#take(this.#levels.admit(MEMBER, bytes, this.nowMs), bytes);
   }
 
-  mention(bytes: number): void {
-    this.#take(this.#levels.admitMention(MEMBER, bytes, this.nowMs), bytes);
+  mention(bytes: number): boolean {
+    return this.#take(this.#levels.admitMention(MEMBER, bytes, this.nowMs), bytes);
   }
 
   removeOldest(count: number): void {
@@ -85,8 +85,9 @@ type Story = typeof story extends fc.Arbitrary<infer S> ? S : never;
 function play({ sizes, meanBytes, steps }: Story, onRefusal: (hadRoom: boolean) => void) {
   const m = new Member(sizes, meanBytes);
   for (const s of steps) {
-    if ('mention' in s) m.mention(s.mention);
-    else if ('remove' in s) m.removeOldest(s.remove);
+    if ('mention' in s) {
+      if (!m.mention(s.mention)) onRefusal(m.hasRoomFor(s.mention, 1 / 2));
+    } else if ('remove' in s) m.removeOldest(s.remove);
     else if ('measure' in s) m.measure(s.measure);
     else if ('waitMs' in s) m.nowMs += s.waitMs;
     else for (let i = 0; i < s.times; i++) if (!m.post(s.post)) onRefusal(m.hasRoomFor(s.post));
@@ -94,7 +95,7 @@ function play({ sizes, meanBytes, steps }: Story, onRefusal: (hadRoom: boolean) 
   return m;
 }
 
-test('no post is refused that there is room for', () => {
+test('no post or mention is refused that there is room for', () => {
   const law = (hadRoom: boolean) => expect(hadRoom).toBe(false);
   fc.assert(
     fc.property(story, (s) => void play(s, law)),
