@@ -199,6 +199,7 @@ export const MUTANTS = [
       'level.bookedBytes + bytes > max.bytesMax',
       'true',
     ],
+    ['a guess that is too low stays', 'this.#hasOutgrownGuess(level) &&', 'false &&'],
     ['a mention is refused below the half', 'isBeyond && level.overrun', 'level.overrun'],
   ]),
   ...of('fan-out', 'perform.ts', [

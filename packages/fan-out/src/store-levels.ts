@@ -25,6 +25,8 @@ export const READ_EVERY_MS = 30_000;
 const PROVEN_PART = 1 / 2;
 /** What is stored before the first measurement is taken for so many times its mean size. */
 const MEAN_FACTOR = 4;
+/** Among light entries that is too little for a heavy member: it is read once it has grown by this part. */
+const GUESS_GROWTH_PART = 1 / 8;
 /** A full member that has less than this part of the limits left is not full any more. */
 const FULL_PART = 7 / 8;
 
@@ -115,7 +117,7 @@ export class StoreLevels {
     level.entries++;
     level.bytes += bytes;
     level.bookedBytes += bytes;
-    return admission;
+    return this.#hasOutgrownGuess(level) && asksForRead(level) ? 'measure' : admission;
   }
 
   /** As {@link admit}, within the part of mentions, and not without bound while it is measured. */
@@ -133,10 +135,9 @@ export class StoreLevels {
     }
     const admission = this.admit(member, bytes, nowMs, MENTION_PART);
     if (admission === 'no' || admission === 'no-measure') return admission;
-    // A stranger's mentions may weigh far more than the mean that a recovery took them for.
-    if (level.weight === 'guessed') level.measuring = true;
     if (isBeyond) level.overrun += Math.max(1 / entriesMax, bytes / bytesMax);
-    return level.measuring && !wasMeasuring ? 'measure' : 'yes';
+    // A stranger's mentions may weigh far more than the mean that a recovery took them for.
+    return level.weight === 'guessed' && asksForRead(level) ? 'measure' : admission;
   }
 
   /**
@@ -145,6 +146,7 @@ export class StoreLevels {
    */
   isTold(member: LifecycleKey, entries: number, nowMs: number): boolean {
     const level = this.#levels.get(member);
+    if (level !== undefined && this.#hasOutgrownGuess(level)) return false;
     const areTooMany = entries >= this.limits.entriesMax;
     // Until they were read nothing is refused for its bytes, and each light one that goes lets a heavy one in.
     if (level?.readAtMs === undefined)
@@ -230,6 +232,10 @@ export class StoreLevels {
     return { entries, bytes, leftEntries, leftBytes };
   }
 
+  #hasOutgrownGuess({ weight, bookedBytes }: MemberLevel): boolean {
+    return weight === 'guessed' && bookedBytes >= this.limits.bytesMax * GUESS_GROWTH_PART;
+  }
+
   #setFull(level: MemberLevel, isFull: boolean): void {
     this.#full += Number(isFull) - Number(level.isFull);
     level.isFull = isFull;
@@ -254,6 +260,13 @@ function atLimit(level: MemberLevel, bytes: number, max: StoreLimits, nowMs: num
     if (level.bookedBytes + bytes > max.bytesMax) return refusal;
   }
   return isDue ? 'measure' : 'yes';
+}
+
+/** Once, until it is answered. */
+function asksForRead(level: MemberLevel): boolean {
+  if (level.measuring) return false;
+  level.measuring = true;
+  return true;
 }
 
 const fresh = (entries: number, bytes: number): MemberLevel => ({

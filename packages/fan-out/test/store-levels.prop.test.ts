@@ -7,6 +7,7 @@ import { type Admission, READ_EVERY_MS, StoreLevels } from '../src/store-levels.
 const MEMBER = `local.bob.${'u'.repeat(26)}`;
 const BYTES_MAX = 100;
 const ENTRIES_MAX = 16;
+const HEAVY_BYTES = 25;
 const RUNS = { numRuns: 5_000 };
 
 class Member {
@@ -66,7 +67,7 @@ class Member {
   }
 }
 
-const size = fc.constantFrom(1, 10, 25);
+const size = fc.constantFrom(1, 10, HEAVY_BYTES);
 const few = fc.integer({ min: 1, max: 5 });
 const step = fc.oneof(
   fc.record({ post: size, times: few }),
@@ -113,6 +114,22 @@ test('a member that has room and goes away is not refused for good', () => {
         return m.post(1);
       };
       return !m.hasRoomFor(1) || isTakenLater() || isTakenLater() || isTakenLater();
+    }),
+    RUNS,
+  );
+});
+
+test('however light a recovery took its entries for, a member grows by an eighth before they are read', () => {
+  const sizes = fc.array(size, { maxLength: 2 * ENTRIES_MAX, size: 'max' });
+  fc.assert(
+    fc.property(sizes, sizes, (stored, posts) => {
+      const m = new Member(stored, 0);
+      const bytesMax = Math.max(BYTES_MAX, m.bytes + BYTES_MAX / 8) + HEAVY_BYTES;
+      for (const bytes of posts) {
+        m.post(bytes);
+        m.measure();
+      }
+      expect(m.bytes).toBeLessThanOrEqual(bytesMax);
     }),
     RUNS,
   );
