@@ -200,6 +200,8 @@ export const MUTANTS = [
       'true',
     ],
     ['a guess that is too low stays', 'this.#hasOutgrownGuess(level) &&', 'false &&'],
+    ['a count proves no bytes', '|| level.countedBytes + bytes > max.bytesMax', ''],
+    ['entries that are missing still weigh', '- missing * level.heaviestBytes', ''],
     ['a mention is refused below the half', 'isBeyond && level.overrun', 'level.overrun'],
   ]),
   ...of('fan-out', 'perform.ts', [

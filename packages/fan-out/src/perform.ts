@@ -10,6 +10,7 @@ import type { FanOutEvent, FanOutPorts, FanOutSettings, StoredCopy } from './api
 import { type HeaderLines, postHeaders } from './copy.ts';
 import { decide } from './decide.ts';
 import { Listeners } from './listeners.ts';
+import { Measuring } from './measuring.ts';
 import { type MentionBudget, mentionBudget } from './mention-budget.ts';
 import type {
   Copy,
@@ -53,8 +54,7 @@ export class Performer {
   /** Raised by every open and close: a run that opens too late is closed at once. */
   private runNumber = 0;
   private directoryAsked = false;
-  /** Whose level is not known well enough. */
-  private readonly toMeasure = new Set<LifecycleKey>();
+  private readonly measuring: Measuring;
   /** How often nobody said in a row on which channels posts were lost. */
   private unascribed = 0;
   private headersOf: { readonly work: PostInWork; readonly headers: HeaderLines } | undefined;
@@ -64,6 +64,7 @@ export class Performer {
     this.settings = settings;
     this.budget = mentionBudget(settings.mentionCopiesMax);
     this.levels = new StoreLevels({ ...STORE_LIMITS, ...settings.storeLimits });
+    this.measuring = new Measuring(ports, this.levels);
   }
 
   perform(d: Decision, term: Term): void {
@@ -138,7 +139,7 @@ export class Performer {
   /** Reading the stores of all who were away takes minutes, and the next engine begins it too. */
   end(): void {
     this.close();
-    this.toMeasure.clear();
+    this.measuring.end();
   }
 
   private publish(copy: Copy, term: Term): void {
@@ -191,11 +192,7 @@ export class Performer {
       kind === 'mention'
         ? this.levels.admitMention(member, bytes, nowMs)
         : this.levels.admit(member, bytes, nowMs, this.partFor(member, channel));
-    if (admission === 'measure' || admission === 'no-measure') {
-      const isBusy = this.toMeasure.size > 0;
-      this.toMeasure.add(member);
-      if (!isBusy) void this.measure();
-    }
+    if (admission === 'measure' || admission === 'no-measure') this.measuring.ask(member);
     return admission === 'yes' || admission === 'measure';
   }
 
@@ -204,37 +201,6 @@ export class Performer {
     const isWithheld =
       this.levels.takes(member, WITHHELD_PART) && !this.ports.directory.mayRead(member, channel);
     return isWithheld ? WITHHELD_PART : 1;
-  }
-
-  /**
-   * One member after the other, those who come meanwhile too: their entries are read, and after a
-   * start one post may be for a thousand who were away for long. Nothing else would get through.
-   */
-  private async measure(): Promise<void> {
-    for (const member of this.toMeasure) {
-      const before = this.levels.levelOf(member);
-      const known = await this.levelInStore(member);
-      this.levels.measured(member, known, before, this.ports.clock.monotonicMs());
-      this.toMeasure.delete(member);
-    }
-  }
-
-  /** The broker tells the number of entries at no cost; their bytes have to be read. */
-  private async levelInStore(
-    member: LifecycleKey,
-  ): Promise<{ readonly entries: number; readonly bytes?: number } | undefined> {
-    const { store, clock } = this.ports;
-    const counted = await store.levels(member);
-    if (counted.kind !== 'done') return undefined;
-    const entries = counted.value.entries.get(member) ?? 0;
-    if (this.levels.isTold(member, entries, clock.monotonicMs())) return { entries };
-    const exact = { entries: 0, bytes: 0 };
-    const scanned = await store.scan({ member }, (copy) => {
-      exact.entries++;
-      exact.bytes += copy.bytes;
-      return this.toMeasure.has(member);
-    });
-    return scanned.kind === 'done' ? exact : undefined;
   }
 
   /** Whom the lost posts concern; where that cannot be told, everybody. */

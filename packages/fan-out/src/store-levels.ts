@@ -38,6 +38,13 @@ export interface Level {
   readonly leftEntries: number;
 }
 
+/** Without `bytes` the entries were only counted. */
+interface Measurement {
+  readonly entries: number;
+  readonly bytes?: number;
+  readonly heaviestBytes?: number;
+}
+
 interface MemberLevel {
   entries: number;
   bytes: number;
@@ -47,6 +54,11 @@ interface MemberLevel {
   doubtEntries: number;
   /** `bytes` without guess and doubt: what was read and what was admitted since, less all that left. */
   bookedBytes: number;
+  /** So many there are if every copy was stored and every removal told. */
+  bookedEntries: number;
+  heaviestBytes: number;
+  /** Of `bookedBytes`, what the last count bore out, with every missing entry taken for the heaviest. */
+  countedBytes: number;
   /** Of `bytes`: by the mean of the store, with changes during the read or removals since, or read and added up. */
   weight: 'guessed' | 'estimated' | 'exact';
   /** What was counted and what was read, less all that left since. */
@@ -55,6 +67,8 @@ interface MemberLevel {
   /** Mentions that were admitted beyond their part while a measurement was awaited, in parts of a limit. */
   overrun: number;
   measuring: boolean;
+  /** It was counted, and waits to be read. */
+  isReadDue: boolean;
   /** `undefined`: not since the recovery. */
   measuredAtMs: number | undefined;
   /** When its entries were read for their bytes, while that still says anything. */
@@ -68,7 +82,8 @@ interface MemberLevel {
  * A copy is refused only after the store itself was asked: the broker for the number of entries, which
  * costs nothing, or the entries for their bytes. What somebody else removed is found by asking again.
  *
- * A limit is overrun by what is written until the measurement is through.
+ * A limit is overrun by what is written until a count is through, and by what was stored before the
+ * recovery until that is read.
  */
 export class StoreLevels {
   readonly limits: StoreLimits;
@@ -116,7 +131,9 @@ export class StoreLevels {
     if (admission === 'no' || admission === 'no-measure') return admission;
     level.entries++;
     level.bytes += bytes;
+    level.bookedEntries++;
     level.bookedBytes += bytes;
+    level.heaviestBytes = Math.max(level.heaviestBytes, bytes);
     return this.#hasOutgrownGuess(level) && asksForRead(level) ? 'measure' : admission;
   }
 
@@ -156,26 +173,38 @@ export class StoreLevels {
     return areTooMany || isCertain || isRecent;
   }
 
+  /** As {@link measured}, for a count; says whether the entries have to be read as well. */
+  counted(member: LifecycleKey, entries: number, before: Level, nowMs: number): 'told' | 'read' {
+    const level = this.#levels.get(member);
+    if (level === undefined) return 'told';
+    level.isReadDue ||= !this.isTold(member, entries, nowMs);
+    // What was read of entries that are gone must not refuse anything until the next read has its turn.
+    if (entries < before.entries * FULL_PART) level.readAtMs = undefined;
+    this.measured(member, { entries }, before, nowMs);
+    return level.isReadDue ? 'read' : 'told';
+  }
+
   /**
-   * The answer to a measurement; `undefined`: there was none, and the next copy asks again. Without
-   * `bytes` only the entries were counted.
+   * The answer to a measurement; `undefined`: there was none, and the next copy asks again.
    * @param before what was known when it began; copies since then count on top
    */
   measured(
     member: LifecycleKey,
-    exact: { readonly entries: number; readonly bytes?: number } | undefined,
+    exact: Measurement | undefined,
     before: Level,
     nowMs: number,
   ): void {
     const level = this.#levels.get(member);
     if (level === undefined) return;
     level.measuring = false;
+    if (exact === undefined || exact.bytes !== undefined) level.isReadDue = false;
     if (exact === undefined) return;
     level.measuredAtMs = nowMs;
     level.overrun = 0;
     const { entries } = level;
     level.entries = exact.entries + Math.max(0, level.entries - before.entries);
-    level.provenEntries = exact.entries - Math.max(0, level.leftEntries - before.leftEntries);
+    const leftEntries = Math.max(0, level.leftEntries - before.leftEntries);
+    level.provenEntries = exact.entries - leftEntries;
     level.doubtEntries = level.entries - Math.max(0, level.provenEntries);
     if (exact.bytes !== undefined) {
       const leftBytes = Math.max(0, level.leftBytes - before.leftBytes);
@@ -183,8 +212,13 @@ export class StoreLevels {
       level.provenBytes = exact.bytes - leftBytes;
       level.bytes = exact.bytes + Math.max(0, level.bytes - before.bytes);
       level.bookedBytes = Math.max(0, level.provenBytes);
+      level.bookedEntries = Math.min(level.bookedEntries, level.entries + leftEntries);
+      level.bookedEntries = Math.max(level.bookedEntries, level.provenEntries);
+      level.heaviestBytes = exact.heaviestBytes ?? exact.bytes;
       level.readAtMs = nowMs;
     } else if (level.entries < entries && level.weight === 'exact') level.weight = 'estimated';
+    const missing = Math.max(0, level.bookedEntries - level.provenEntries);
+    level.countedBytes = level.bookedBytes - missing * level.heaviestBytes;
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
     this.#setFull(level, level.entries >= entriesMax || weighs);
@@ -201,6 +235,8 @@ export class StoreLevels {
     const isGuessOver = level.weight === 'guessed' && level.entries === 0;
     level.bytes = isGuessOver ? 0 : Math.max(0, level.bytes - bytes);
     level.bookedBytes = isGuessOver ? 0 : Math.max(0, level.bookedBytes - bytes);
+    level.bookedEntries = Math.max(0, level.bookedEntries - 1);
+    level.countedBytes -= bytes;
     level.provenEntries--;
     level.provenBytes -= bytes;
     level.leftBytes += bytes;
@@ -253,18 +289,22 @@ function atLimit(level: MemberLevel, bytes: number, max: StoreLimits, nowMs: num
   const refusal = isDue ? 'no-measure' : 'no';
   // Over time the own count runs high: by copies that were withdrawn, and removals that went unanswered.
   const entries = isOld ? level.provenEntries : level.entries - level.doubtEntries;
-  if (entries >= max.entriesMax) return refusal;
+  if (entries >= max.entriesMax || level.countedBytes + bytes > max.bytesMax) return refusal;
   if (level.bytes + bytes > max.bytesMax) {
     if (level.provenBytes + bytes < max.bytesMax * PROVEN_PART) level.readAtMs = undefined;
-    if (level.readAtMs === undefined) return measuring ? 'yes' : 'measure';
-    if (level.bookedBytes + bytes > max.bytesMax) return refusal;
+    if (level.bookedBytes + bytes > max.bytesMax) {
+      if (level.readAtMs !== undefined) return refusal;
+      return measuring ? 'yes' : 'measure';
+    }
+    if (level.readAtMs === undefined && asksForRead(level)) return 'measure';
   }
-  return isDue ? 'measure' : 'yes';
+  const wouldCountTell = !level.isReadDue || level.entries >= max.entriesMax;
+  return isDue && wouldCountTell ? 'measure' : 'yes';
 }
 
 /** Once, until it is answered. */
 function asksForRead(level: MemberLevel): boolean {
-  if (level.measuring) return false;
+  if (level.measuring || level.isReadDue) return false;
   level.measuring = true;
   return true;
 }
@@ -276,11 +316,15 @@ const fresh = (entries: number, bytes: number): MemberLevel => ({
   leftEntries: 0,
   doubtEntries: 0,
   bookedBytes: 0,
+  bookedEntries: entries,
+  heaviestBytes: 0,
+  countedBytes: 0,
   weight: 'exact',
   provenEntries: 0,
   provenBytes: 0,
   overrun: 0,
   measuring: false,
+  isReadDue: false,
   measuredAtMs: undefined,
   readAtMs: undefined,
   isFull: false,

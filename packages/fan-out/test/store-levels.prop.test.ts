@@ -14,7 +14,10 @@ class Member {
   readonly #levels = new StoreLevels({ entriesMax: ENTRIES_MAX, bytesMax: BYTES_MAX });
   readonly #store: { readonly bytes: number }[];
   #measuring: Generator<void> | undefined;
+  #isCountAsked = false;
   nowMs = 0;
+  /** Others are before it in the queue for ever. */
+  isNeverRead = false;
 
   /** After a recovery, which takes its entries for `meanBytes` each. */
   constructor(sizes: readonly number[], meanBytes: number) {
@@ -42,6 +45,10 @@ class Member {
     for (const e of this.#store.splice(0, count)) this.#levels.roomMade(MEMBER, e.bytes);
   }
 
+  removeUntold(count: number): void {
+    this.#store.splice(0, count);
+  }
+
   /** Lets so many questions of a measurement be answered. */
   measure(answers = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < answers && this.#measuring !== undefined; i++)
@@ -49,21 +56,30 @@ class Member {
   }
 
   #take(admission: Admission, bytes: number): boolean {
-    if (admission.endsWith('measure')) this.#measuring ??= this.#measurement();
+    this.#isCountAsked ||= admission.endsWith('measure');
+    if (this.#isCountAsked) this.#measuring ??= this.#measurement();
     return !admission.startsWith('no') && this.#store.push({ bytes }) > 0;
   }
 
   *#measurement(): Generator<void> {
+    while (this.#isCountAsked) {
+      const before = this.#levels.levelOf(MEMBER);
+      yield;
+      const entries = this.#store.length;
+      yield;
+      this.#isCountAsked = false;
+      const next = this.#levels.counted(MEMBER, entries, before, this.nowMs);
+      if (next === 'read' && !this.isNeverRead) yield* this.#read();
+    }
+  }
+
+  *#read(): Generator<void> {
     const before = this.#levels.levelOf(MEMBER);
     yield;
-    const entries = this.#store.length;
-    let known: { entries: number; bytes?: number } = { entries };
+    const heaviestBytes = Math.max(0, ...this.#store.map((e) => e.bytes));
+    const read = { entries: this.#store.length, bytes: this.bytes, heaviestBytes };
     yield;
-    if (!this.#levels.isTold(MEMBER, entries, this.nowMs)) {
-      known = { entries: this.#store.length, bytes: this.bytes };
-      yield;
-    }
-    this.#levels.measured(MEMBER, known, before, this.nowMs);
+    this.#levels.measured(MEMBER, read, before, this.nowMs);
   }
 }
 
@@ -77,14 +93,19 @@ const step = fc.oneof(
   fc.record({ waitMs: fc.constant(READ_EVERY_MS) }),
 );
 const story = fc.record({
+  isNeverRead: fc.boolean(),
   sizes: fc.array(size, { maxLength: 8 }),
   meanBytes: fc.constantFrom(0, 1, 25),
   steps: fc.array(step, { maxLength: 40, size: 'max' }),
 });
 type Story = typeof story extends fc.Arbitrary<infer S> ? S : never;
 
-function play({ sizes, meanBytes, steps }: Story, onRefusal: (hadRoom: boolean) => void) {
+function play(
+  { sizes, meanBytes, steps, isNeverRead }: Story,
+  onRefusal: (hadRoom: boolean) => void,
+) {
   const m = new Member(sizes, meanBytes);
+  m.isNeverRead = isNeverRead;
   for (const s of steps) {
     if ('mention' in s) {
       if (!m.mention(s.mention)) onRefusal(m.hasRoomFor(s.mention, 1 / 2));
@@ -130,6 +151,24 @@ test('however light a recovery took its entries for, a member grows by an eighth
         m.measure();
       }
       expect(m.bytes).toBeLessThanOrEqual(bytesMax);
+    }),
+    RUNS,
+  );
+});
+
+test('counts alone hold the limit, and refuse nothing for entries that left untold', () => {
+  const posts = fc.array(size, { maxLength: 40, size: 'max' });
+  fc.assert(
+    fc.property(fc.array(size, { maxLength: 4 }), fc.nat(4), posts, (first, untold, later) => {
+      const m = new Member([], 0);
+      m.isNeverRead = true;
+      for (const bytes of first) m.post(bytes);
+      m.removeUntold(untold);
+      for (const bytes of later) {
+        m.measure();
+        expect(m.post(bytes) || !m.hasRoomFor(bytes)).toBe(true);
+      }
+      expect(m.bytes).toBeLessThanOrEqual(BYTES_MAX + (1 + untold) * HEAVY_BYTES);
     }),
     RUNS,
   );
