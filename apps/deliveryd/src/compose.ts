@@ -161,6 +161,7 @@ class DeliveryEngine implements Engine {
       registry: this.#registry,
       onPutBack: (entry) => {
         stores.watch.putBack(entry);
+        this.#fanOut.roomTaken(entry.entry.member, entry.body.length);
         this.#receipts.putBack(entry);
       },
     });

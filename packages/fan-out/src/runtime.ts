@@ -257,6 +257,11 @@ export class FanOut {
     this.performer.levels.roomMade(member, bytes);
   }
 
+  /** Somebody else has stored an entry for the member, with a body of `bytes`. */
+  roomTaken(member: LifecycleKey, bytes: number): void {
+    this.performer.levels.roomTaken(member, bytes);
+  }
+
   /** The member is retired and its entries are gone: how full its store was is kept no longer. */
   forget(member: LifecycleKey): void {
     this.performer.levels.forget(member);

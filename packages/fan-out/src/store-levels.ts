@@ -118,11 +118,7 @@ export class StoreLevels {
    * @param part of the limits that counts for this copy
    */
   admit(member: LifecycleKey, bytes: number, nowMs: number, part = 1): Admission {
-    let level = this.#levels.get(member);
-    if (level === undefined) {
-      level = fresh(0, 0);
-      this.#levels.set(member, level);
-    }
+    const level = this.#kept(member);
     const entriesMax = this.limits.entriesMax * part;
     const bytesMax = this.limits.bytesMax * part;
     const fits = level.entries < entriesMax && level.bytes + bytes <= bytesMax;
@@ -248,6 +244,16 @@ export class StoreLevels {
       this.#setFull(level, false);
   }
 
+  /** An entry was stored without admission. A measurement may have seen it already, so it is in doubt. */
+  roomTaken(member: LifecycleKey, bytes: number): void {
+    const level = this.#kept(member);
+    level.entries++;
+    level.doubtEntries++;
+    level.bookedEntries++;
+    level.bytes += bytes;
+    level.readAtMs = undefined;
+  }
+
   forget(member: LifecycleKey): void {
     const level = this.#levels.get(member);
     if (level !== undefined) this.#setFull(level, false);
@@ -266,6 +272,15 @@ export class StoreLevels {
   levelOf(member: LifecycleKey): Level {
     const { entries, bytes, leftEntries, leftBytes } = this.#levels.get(member) ?? fresh(0, 0);
     return { entries, bytes, leftEntries, leftBytes };
+  }
+
+  #kept(member: LifecycleKey): MemberLevel {
+    let level = this.#levels.get(member);
+    if (level === undefined) {
+      level = fresh(0, 0);
+      this.#levels.set(member, level);
+    }
+    return level;
   }
 
   #hasOutgrownGuess({ weight, bookedBytes }: MemberLevel): boolean {

@@ -45,6 +45,13 @@ class Member {
     for (const e of this.#store.splice(0, count)) this.#levels.roomMade(MEMBER, e.bytes);
   }
 
+  /** Its write is answered after so many questions of a measurement. */
+  putBack(bytes: number, answers: number): void {
+    this.#store.push({ bytes });
+    this.measure(answers);
+    this.#levels.roomTaken(MEMBER, bytes);
+  }
+
   removeUntold(count: number): void {
     this.#store.splice(0, count);
   }
@@ -88,6 +95,7 @@ const few = fc.integer({ min: 1, max: 5 });
 const step = fc.oneof(
   fc.record({ post: size, times: few }),
   fc.record({ mention: size }),
+  fc.record({ putBack: size, answers: fc.nat(5) }),
   fc.record({ remove: few }),
   fc.record({ measure: few }),
   fc.record({ waitMs: fc.constant(READ_EVERY_MS) }),
@@ -109,7 +117,8 @@ function play(
   for (const s of steps) {
     if ('mention' in s) {
       if (!m.mention(s.mention)) onRefusal(m.hasRoomFor(s.mention, 1 / 2));
-    } else if ('remove' in s) m.removeOldest(s.remove);
+    } else if ('putBack' in s) m.putBack(s.putBack, s.answers);
+    else if ('remove' in s) m.removeOldest(s.remove);
     else if ('measure' in s) m.measure(s.measure);
     else if ('waitMs' in s) m.nowMs += s.waitMs;
     else for (let i = 0; i < s.times; i++) if (!m.post(s.post)) onRefusal(m.hasRoomFor(s.post));
