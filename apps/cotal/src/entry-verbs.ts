@@ -115,11 +115,12 @@ export async function onDeadLetters(
       detail: 'name letters by id, or give --all, --for or --reason',
     });
   // Named before any is touched: one that is retried and refused again is a new letter, which fits too.
-  const known = all || meant.dryRun === true ? await lettersOf(mesh, meant) : [];
-  const chosen = all ? known.map((l) => l.id) : ids;
+  const listed = all || isFiltered || meant.dryRun === true ? await lettersOf(mesh, meant) : [];
+  const known = new Map(listed.map((l) => [l.id, l]));
+  const named = [...(all ? known.keys() : new Set(ids))];
   if (meant.dryRun === true) {
-    const results = chosen.map((id) => {
-      const letter = known.find((l) => l.id === id);
+    const results = named.map((id) => {
+      const letter = known.get(id);
       if (letter === undefined) return { id, result: 'not-found' };
       const { member = 'nobody', channel = '', seq } = letter;
       return { id, result: `would-${act}`, detail: `${member} ${channel} ${seq}` };
@@ -128,7 +129,12 @@ export async function onDeadLetters(
   }
   const command = `dead-letter-${act}` as const;
   const whose = meant.member === undefined ? {} : { member: localAgent(meant.member) };
-  const results: LetterResult[] = [];
+  // The daemon goes by the ids alone; the member only says which shard is asked.
+  const fits = (id: number): boolean => !isFiltered || known.has(id);
+  const chosen = named.filter(fits);
+  const results: LetterResult[] = named
+    .filter((id) => !fits(id))
+    .map((id) => ({ id, result: 'not-found' }));
   for (let i = 0; i < chosen.length; i += IDS_PER_CALL) {
     const args = { ...whose, ids: chosen.slice(i, i + IDS_PER_CALL) };
     const pages = await everyPage<typeof command>(args, (more) => ask(mesh, command, more));

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
 import { onDeadLetters } from '../src/entry-verbs.ts';
 import { Holder } from '../src/holder.ts';
+import { answering, yes } from './answering.ts';
 
 const PAGE = 200;
 
@@ -30,4 +31,22 @@ test('all letters are retried once each, also those of an agent that refuses the
   expect(await onDeadLetters(mesh, 'retry', [], { member: 'bob' })).toBe(0);
   expect(data.mock.calls[0]?.[0]).toHaveLength(201);
   expect([...asked]).toEqual(['local.bob']); // of several shards only bob's has to be served
+});
+
+test.each([
+  ['drop', { member: 'bob' }, 'dropped'],
+  ['retry', { reason: 'refused' }, 'retried'],
+] as const)('%s by id leaves alone what does not fit %o', async (act, filter, result) => {
+  const touched: number[] = [];
+  const { mesh, out } = answering((command, { ids }: { ids: number[] }) => {
+    if (command === 'dead-letters') return yes({ letters: [{ id: 2 }, { id: 3 }] });
+    touched.push(...ids);
+    return yes({ results: ids.map((id) => ({ id, result })) });
+  });
+  expect(await onDeadLetters(mesh, act, [1, 2], filter)).toBe(3);
+  expect(touched).toEqual([2]);
+  expect(out.data.mock.calls[0]?.[0]).toMatchObject([
+    { id: 1, result: 'not-found' },
+    { id: 2, result },
+  ]);
 });
