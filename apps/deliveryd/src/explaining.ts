@@ -142,11 +142,11 @@ export class Explainer {
     const met = this.#p.classes.classOf(channel, at);
     const row = this.#p.registry.membershipOf(lifecycleKey(lifecycle), channel);
     return met === 'live' || (met === 'either' && row === undefined)
-      ? this.#ofMention(lifecycle, post)
+      ? this.#ofMention(lifecycle, post, seq)
       : this.#ofMembership(lifecycle, channel, seq);
   }
 
-  #ofMention(lifecycle: Lifecycle, post: Post): Why {
+  #ofMention(lifecycle: Lifecycle, post: Post, seq: number): Why {
     const member = lifecycleKey(lifecycle);
     const named = mentionedNames(post.message).map((name) => this.#p.rights.resolveMention(name));
     const isNamed = named.some((who) => typeof who !== 'string' && lifecycleKey(who) === member);
@@ -154,7 +154,11 @@ export class Explainer {
       return why('live-only', 'the channel was live, and a name that several bear mentions nobody');
     if (!isNamed) return why('live-only', 'the channel was live and the post does not name it');
     return this.#p.rights.mayRead(member, post.channel)
-      ? why('gone', 'the member confirmed its copy, or the sender named too many within a minute')
+      ? this.#ofOwed(
+          lifecycle,
+          { channel: post.channel, seq },
+          'the member confirmed its copy, or the sender named too many within a minute',
+        )
       : why('live-only', 'the post names it, but it may not read the channel');
   }
 
@@ -164,18 +168,28 @@ export class Explainer {
     const row = this.#p.registry.membershipOf(member, channel);
     if (row === undefined) return why('not-a-member', 'it was no durable member of the channel');
     const isCurrent = row.state === 'active' || row.state === 'joining';
-    if (isCurrent && seq > row.joinCursor) {
-      const memberships = this.#p.registry.membershipsOf(lifecycle);
-      const reason = this.#p.gaps.lossOf(member, memberships, { channel, seq });
-      return reason === undefined
-        ? why('gone', 'the member confirmed it, or an operator dropped its dead letter')
-        : { ...why('lost', 'it was not stored for the member, which is told so'), reason };
-    }
+    if (isCurrent && seq > row.joinCursor)
+      return this.#ofOwed(
+        lifecycle,
+        { channel, seq },
+        'the member confirmed it, or an operator dropped its dead letter',
+      );
     const past = [...row.past, row].find(
       (i) => i.joinCursor < seq && i.leaveCursor !== undefined && seq <= i.leaveCursor,
     );
     if (past !== undefined) return why('left', 'posted during a membership that has ended');
     return why('not-a-member', `it is a durable member from ${row.joinCursor} on`);
+  }
+
+  /** Owed and not there. Of a gap that the member has acknowledged the ledger tells no more. */
+  #ofOwed(lifecycle: Lifecycle, at: { channel: string; seq: number }, ways: string): Why {
+    const { gaps, registry } = this.#p;
+    const member = lifecycleKey(lifecycle);
+    const reason = gaps.lossOf(member, registry.membershipsOf(lifecycle), at);
+    if (reason !== undefined)
+      return { ...why('lost', 'it was not stored for the member, which is told so'), reason };
+    const lost = ', or it was never stored and the member has acknowledged the gap';
+    return why('gone', gaps.hasRowOf(member) ? ways + lost : ways);
   }
 }
 

@@ -43,7 +43,8 @@ test.each([
   },
 );
 
-test('a post with a name that several bear is not said to name somebody else', async () => {
+/** Of a post that mentions bob and is not stored for him. */
+function explained(others: object) {
   const message = {
     id: 'm1',
     ts: 1,
@@ -69,10 +70,36 @@ test('a post with a name that several bear is not said to name somebody else', a
     letters: { list: async () => done({ letters: [] }) },
     classes: { classOf: () => 'live' },
     registry: { membershipOf: () => undefined },
-    rights: { resolveMention: () => 'ambiguous' },
+    rights: { resolveMention: () => BOB, mayRead: () => true },
+    ...others,
   };
-  const told = await new Explainer(parts as unknown as ExplainerParts).explain(BOB, 'lobby', 7);
+  return new Explainer(parts as unknown as ExplainerParts).explain(BOB, 'lobby', 7);
+}
+
+test('a post with a name that several bear is not said to name somebody else', async () => {
+  const told = await explained({ rights: { resolveMention: () => 'ambiguous' } });
   expect(told).toMatchObject({
     value: { state: 'live-only', detail: expect.stringContaining('several') },
+  });
+});
+
+test.each([
+  ['live', undefined],
+  ['durable', { state: 'active', joinCursor: 0 }],
+])('what may never have been stored is not called confirmed, on a %s channel', async (is, row) => {
+  const told = (loss: string | undefined, hasRow: boolean) =>
+    explained({
+      classes: { classOf: () => is },
+      registry: { membershipOf: () => row, membershipsOf: () => [] },
+      gaps: { lossOf: () => loss, hasRowOf: () => hasRow },
+    });
+  expect(await told('store-limit', true)).toMatchObject({
+    value: { state: 'lost', reason: 'store-limit' },
+  });
+  expect(await told(undefined, true)).toMatchObject({
+    value: { state: 'gone', detail: expect.stringContaining('gap') },
+  });
+  expect(await told(undefined, false)).toMatchObject({
+    value: { state: 'gone', detail: expect.not.stringContaining('gap') },
   });
 });
