@@ -90,10 +90,8 @@ export async function pendingEntries(mesh: MeshContext, name: string): Promise<v
   const member = localAgent(name);
   const found: PendingEntry[] = [];
   let asOf = 0;
-  for (
-    let after: number | string | undefined = 0;
-    after !== undefined && found.length < ENTRIES_MAX;
-  ) {
+  let after: number | string | undefined = 0;
+  while (after !== undefined && found.length < ENTRIES_MAX) {
     const page: DeliveryCalls['pending']['data'] = await ask(mesh, 'pending', {
       member,
       entriesMax: ENTRIES_PER_CALL,
@@ -137,6 +135,8 @@ export async function pendingEntries(mesh: MeshContext, name: string): Promise<v
           mesh.out.runnable('one of them now: cotal release ENTRY'),
         ].join('\n'),
   );
+  if (after !== undefined)
+    mesh.out.warn(`only the oldest ${rows.length} are listed; count all: cotal pending ${name}`);
 }
 
 export async function members(mesh: MeshContext, channel: string): Promise<void> {

@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { pendingEntries } from '../src/operator-verbs.ts';
+import { answering, yes } from './answering.ts';
+
+test.each([
+  [10_000, []],
+  [10_200, [[expect.stringContaining('oldest 10000')]]],
+])('a list of entries says whether it is cut: %i', async (count, warnings) => {
+  const entries = Array(200).fill({ storedAt: 0 });
+  const { mesh, out } = answering((_, { after }: { after: number }) =>
+    yes({ members: [{}], entries, next: after + 200 < count ? after + 200 : undefined }),
+  );
+  await pendingEntries(mesh, 'bob');
+  expect(out.data.mock.calls[0]?.[0]).toHaveLength(10_000);
+  expect(out.warn.mock.calls).toEqual(warnings);
+});
