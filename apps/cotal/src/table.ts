@@ -3,6 +3,8 @@ import { widthOf } from './output.ts';
 
 const PADDING = 2;
 const BETWEEN = 2;
+/** The time that cli-table3 takes grows with the square of the rows. */
+const ROWS_PER_PART = 50;
 
 type Cells = readonly (readonly string[])[];
 
@@ -70,9 +72,20 @@ export function table(
   return drawn(narrow, 0);
 }
 
-function drawn([head = [], ...rows]: Cells, padding: number): string {
+/** Each part twice: only by drawing does the library tell how wide its cells are at a terminal. */
+function drawn(cells: Cells, padding: number): string {
+  const parts: Cells[] = [];
+  for (let i = 0; i < cells.length; i += ROWS_PER_PART)
+    parts.push(cells.slice(i, i + ROWS_PER_PART));
+  let widths: number[] = [];
+  for (const part of parts)
+    widths = drawnPart(part, padding, []).widths.map((w, i) => Math.max(w ?? 0, widths[i] ?? 0));
+  return parts.map((part) => drawnPart(part, padding, widths).text).join('\n');
+}
+
+function drawnPart(rows: Cells, padding: number, widths: readonly number[]) {
   const t = new Table({
-    head: [...head],
+    colWidths: [...widths],
     style: {
       head: [],
       border: [],
@@ -99,7 +112,7 @@ function drawn([head = [], ...rows]: Cells, padding: number): string {
     },
   });
   for (const r of rows) t.push([...r]);
-  return t.toString();
+  return { text: t.toString(), widths: t.options.colWidths };
 }
 
 /** A line or more for each cell, with its head before it. */

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import Table from 'cli-table3';
+import { expect, it, vi } from 'vitest';
 import { table } from '../src/table.ts';
 
 const HEAD = ['member', 'pending', 'handed over', 'withheld', 'oldest'];
@@ -23,4 +24,15 @@ it('the widest column gives way, and where words do not fit beside each other a 
   const list = ['part    reader', 'reason  the', 'hand-over', 'stream', 'is', 'missing'];
   expect(table(['part', 'reason'], rows, 14).split(/\n */)).toEqual(list);
   expect(table(['part', 'reason'], [], 8)).toBe('part\nreason');
+});
+
+it('a long table is laid out in small parts, and its columns are as wide in all of them', () => {
+  const draw = vi.spyOn(Table.prototype, 'toString');
+  const rows = [...Array(300).fill(['a', 1]), ['日本語', 2]];
+  expect(table(['id', 'n'], rows, 80).split('\n')).toEqual([
+    ' id        n ',
+    ...Array(300).fill(' a         1 '),
+    ' 日本語    2 ',
+  ]);
+  expect(Math.max(...draw.mock.contexts.map((t) => (t as unknown[]).length))).toBeLessThan(100);
 });
