@@ -135,12 +135,48 @@ export async function onDeadLetters(
   const results: LetterResult[] = named
     .filter((id) => !fits(id))
     .map((id) => ({ id, result: 'not-found' }));
-  for (let i = 0; i < chosen.length; i += IDS_PER_CALL) {
-    const args = { ...whose, ids: chosen.slice(i, i + IDS_PER_CALL) };
-    const pages = await everyPage<typeof command>(args, (more) => ask(mesh, command, more));
-    results.push(...pages.flatMap((p) => p.results));
+  const wanted = act === 'retry' ? 'retried' : 'dropped';
+  const showPart = (rest: string): number => {
+    const code = showDone(mesh, results, wanted);
+    mesh.out.warn(`stopped after ${results.length} of ${named.length} letters; ${rest}`);
+    return code === 0 ? DONE_IN_PART : code;
+  };
+  try {
+    await untilSignal(chosen, async (some) => {
+      const page = await ask(mesh, command, { ...whose, ...some });
+      results.push(...page.results);
+      return page.next;
+    });
+  } catch (e) {
+    if (results.length > 0)
+      showPart(`up to ${IDS_PER_CALL} more may be ${wanted}: cotal dead-letters list`);
+    throw e;
   }
-  return showDone(mesh, results, act === 'retry' ? 'retried' : 'dropped');
+  return results.length < named.length
+    ? showPart('the others were not touched')
+    : showDone(mesh, results, wanted);
+}
+
+/** Request after request. A signal lets the one under way be answered; a second ends the process. */
+async function untilSignal(
+  ids: readonly number[],
+  request: (some: { ids: number[]; after?: number }) => Promise<number | undefined>,
+): Promise<void> {
+  let isStopped = false;
+  const stop = (): void => {
+    isStopped = true;
+    process.off('SIGINT', stop).off('SIGTERM', stop);
+  };
+  process.on('SIGINT', stop).on('SIGTERM', stop);
+  try {
+    for (let i = 0; i < ids.length && !isStopped; i += IDS_PER_CALL) {
+      const some = { ids: ids.slice(i, i + IDS_PER_CALL) };
+      let after = await request(some);
+      while (after !== undefined && !isStopped) after = await request({ ...some, after });
+    }
+  } finally {
+    stop();
+  }
 }
 
 interface LetterResult {

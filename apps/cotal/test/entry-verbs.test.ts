@@ -50,3 +50,22 @@ test.each([
     { id: 2, result },
   ]);
 });
+
+test.each([
+  ['a failure', 'unavailable', 40],
+  ['a signal', 3, 80],
+])('what was done before %s is told', async (by, end, count) => {
+  const letters = Array.from({ length: 300 }, (_, i) => ({ id: i + 1 }));
+  const listeners = process.listeners('SIGINT');
+  const { mesh, out } = answering((command, { after = 0 }: { after?: number }) => {
+    if (command === 'dead-letters') return yes({ letters });
+    if (after > (by === 'a signal' ? 40 : 0)) return { ok: false, code: 'unavailable' };
+    if (after > 0) process.listeners('SIGINT').find((l) => !listeners.includes(l))?.('SIGINT');
+    const results = letters.slice(after, after + 40).map(({ id }) => ({ id, result: 'dropped' }));
+    return yes({ results, next: after + 40 });
+  });
+  expect(await onDeadLetters(mesh, 'drop', [], { all: true }).catch((e) => e.code)).toBe(end);
+  expect(out.data.mock.calls[0]?.[0]).toHaveLength(count);
+  expect(out.warn).toHaveBeenCalledWith(expect.stringContaining(`${count} of 300`));
+  expect(process.listeners('SIGINT')).toEqual(listeners);
+});
