@@ -192,6 +192,11 @@ async function confirmSettled(mesh: MeshContext, revision: number): Promise<void
     await ask(mesh, 'settled', { bucket: mesh.names.buckets.acl, revision }, SETTLE_DEADLINE_MS);
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
+    if (e.code === 'deadline-exceeded')
+      throw new Plane3Error(e.code, {
+        detail: 'rights recorded, daemon not confirmed yet',
+        help: 'a daemon that serves goes on with it by itself; see that it does: cotal status',
+      });
     throw new Plane3Error('not-serving', {
       detail: `rights recorded, daemon not confirmed (${e.message})`,
       help: 'start it, and it will follow the rights before it hands anything over: cotal up',

@@ -10,6 +10,14 @@ import { askEach, everyPage, merged } from './shards.ts';
 import { table } from './table.ts';
 
 const ASK_DEADLINE_MS = 5_000;
+/** These may read all that is stored for a member, and get the most that a daemon grants. */
+const WALKS: readonly DeliveryCommand[] = [
+  'pending',
+  'explain',
+  'dead-letters',
+  'dead-letter-retry',
+];
+const WALK_DEADLINE_MS = 60_000;
 /** Who says it, where the daemon does. */
 export const DAEMON = 'the daemon';
 
@@ -18,7 +26,7 @@ export async function ask<C extends DeliveryCommand>(
   mesh: MeshContext,
   command: C,
   args: DeliveryCalls[C]['args'],
-  deadlineMs = ASK_DEADLINE_MS,
+  deadlineMs = WALKS.includes(command) ? WALK_DEADLINE_MS : ASK_DEADLINE_MS,
 ): Promise<DeliveryCalls[C]['data']> {
   requireAuth(mesh, command);
   const holder = await Holder.open(mesh);

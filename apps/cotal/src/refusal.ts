@@ -11,5 +11,8 @@ export function refusalOf({ code, message, details }: CallFailure): Plane3Error 
     ...(code === 'contract-mismatch'
       ? { help: 'the daemon is of another version; start this one: cotal down && cotal up' }
       : {}),
+    ...(code === 'deadline-exceeded'
+      ? { help: 'the daemon is busy or stuck; try again, or see which: cotal status' }
+      : {}),
   });
 }

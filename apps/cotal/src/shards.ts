@@ -2,6 +2,7 @@ import type { DeliveryCalls, DeliveryCommand } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
 import type { Holder, SeatLook } from './holder.ts';
 import { isoOf } from './output.ts';
+import { refusalOf } from './refusal.ts';
 import { seatText } from './seat.ts';
 
 /** What a space of several shards says as a whole: each of their daemons knows its own members. */
@@ -72,8 +73,7 @@ export async function askEach<C extends DeliveryCommand>(
       const answer = await holder.call(command, more, deadlineMs, shard);
       if (answer === undefined)
         throw new Plane3Error('not-serving', { detail: `nobody serves shard ${shard}` });
-      if (!answer.ok)
-        throw new Plane3Error(answer.code, { detail: `shard ${shard}: ${answer.message}` });
+      if (!answer.ok) throw refusalOf({ ...answer, message: `shard ${shard}: ${answer.message}` });
       return answer.data;
     });
   const parts = await Promise.all(Array.from({ length: count }, (_, shard) => ofShard(shard)));

@@ -1,8 +1,8 @@
-import type { Item, Member } from '@plane3/member';
+import { type Item, Member } from '@plane3/member';
 import { done, type Outcome, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
-import { drain, notJoined, untilTold } from '../src/member-verbs.ts';
+import { drain, leave, notJoined, untilTold } from '../src/member-verbs.ts';
 
 test('who follows stays, however much has come', async () => {
   const stop = new AbortController();
@@ -69,4 +69,16 @@ test('a subscription that was not answered is no missing right', () => {
   const codeOf = (retrying: boolean) =>
     notJoined({ channel: 'team', retrying, reason: 'unavailable: timeout' }, 'bob').code;
   expect([true, false].map(codeOf)).toEqual(['broker-unreachable', 'permission-denied']);
+});
+
+test.each([
+  ['deadline-exceeded: no answer', 'deadline-exceeded', 'cotal leave team --as bob'],
+  ['unavailable: fan-out has not passed all of them yet', 'unavailable', 'cotal status'],
+])('a leave without a known end does not ask to start a daemon: %s', async (cause, code, hint) => {
+  const member = { leave: async () => unknown(cause), close: async () => {} };
+  vi.spyOn(Member, 'open').mockResolvedValue(member as unknown as Member);
+  await expect(leave({ record: {} } as MeshContext, 'team', 'bob')).rejects.toMatchObject({
+    code,
+    help: expect.stringContaining(hint),
+  });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { pendingEntries } from '../src/operator-verbs.ts';
+import { ask, pendingEntries } from '../src/operator-verbs.ts';
 import { answering, yes } from './answering.ts';
 
 test.each([
@@ -14,3 +14,17 @@ test.each([
   expect(out.data.mock.calls[0]?.[0]).toHaveLength(10_000);
   expect(out.warn.mock.calls).toEqual(warnings);
 });
+
+test.each(['pending', 'explain', 'dead-letters', 'dead-letter-retry'] as const)(
+  '%s has time for a large store, and its repair can be typed',
+  async (command) => {
+    const taking = (ms: number) =>
+      answering((_, __, deadlineMs) =>
+        deadlineMs > ms ? yes({}) : { ok: false, code: 'deadline-exceeded' },
+      ).mesh;
+    expect(await ask(taking(40_000), command, {})).toEqual({});
+    await expect(ask(taking(90_000), command, {})).rejects.toMatchObject({
+      help: expect.stringContaining('cotal status'),
+    });
+  },
+);
