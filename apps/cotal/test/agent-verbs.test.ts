@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { retireAgent } from '../src/agent-verbs.ts';
-import { answering } from './answering.ts';
+import { answering, yes } from './answering.ts';
 
 vi.mock('../src/context.ts', async (original) => ({
   ...(await original<object>()),
@@ -17,4 +17,14 @@ test.each([
     message: expect.stringContaining('rights recorded'),
     help: expect.stringContaining(hint),
   });
+});
+
+test.each([
+  ['some', yes({ letters: [{}] }), [[expect.stringContaining('dead-letters list --for bob')]]],
+  ['none', yes({ letters: [] }), []],
+  ['no answer', undefined, []],
+])('a retirement tells of dead letters that stay: %s', async (_, letters, notes) => {
+  const { mesh, out } = answering((command) => (command === 'settled' ? yes({}) : letters));
+  await retireAgent(mesh, 'bob');
+  expect(out.note.mock.calls).toEqual(notes);
 });
