@@ -79,6 +79,10 @@ export async function pending(mesh: MeshContext, name: string | undefined): Prom
           ]),
         ),
   );
+  if (rows.some((r) => 'dead-lettered' in r.withheld))
+    mesh.out.note(
+      'dead-lettered entries stay, and can block their member, while its dead letters are full; retry or drop some: cotal dead-letters list',
+    );
 }
 
 /** Of all members, however many answers it takes; as old as the first. */

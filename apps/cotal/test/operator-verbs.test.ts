@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ask, pendingEntries } from '../src/operator-verbs.ts';
+import { ask, pending, pendingEntries } from '../src/operator-verbs.ts';
 import { answering, yes } from './answering.ts';
 
 test.each([
@@ -28,3 +28,10 @@ test.each(['pending', 'explain', 'dead-letters', 'dead-letter-retry'] as const)(
     });
   },
 );
+
+test('entries that wait to become dead letters come with a hint', async () => {
+  const members = [{ withheld: { 'dead-lettered': 256 } }];
+  const { mesh, out } = answering(() => yes({ members, asOf: 0 }));
+  await pending(mesh, 'bob');
+  expect(out.note).toHaveBeenCalledWith(expect.stringContaining('cotal dead-letters'));
+});

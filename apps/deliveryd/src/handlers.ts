@@ -21,7 +21,7 @@ import {
   principalId,
   type SpaceNames,
 } from '@plane3/protocol';
-import type { EntryStore, Reader } from '@plane3/reader';
+import type { EntryStore, PendingCounts, Reader } from '@plane3/reader';
 import type { Failure, Registry } from '@plane3/registry';
 import type { ChannelDirectory } from './channels.ts';
 import type { LettersKept } from './dead-letters.ts';
@@ -247,13 +247,13 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
         const lifecycle = parseLifecycle(member);
         if (counts.kind !== 'done' || lifecycle === undefined)
           return no('unavailable', 'the store did not answer');
-        const { pending, handedOver, withheld, attempts, oldestAgeMs } = counts.value;
+        const { pending, handedOver, attempts, oldestAgeMs } = counts.value;
         out.push({
           member: principalId(lifecycle),
           uid: lifecycle.uid,
           pending,
           handedOver,
-          withheld,
+          withheld: keptBack(counts.value),
           attempts,
           oldestAgeMs: oldestAgeMs ?? null,
         });
@@ -309,6 +309,12 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
       return yes({ ...a, applied: p.rights.view.revision });
     },
   };
+}
+
+/** With those that are to become dead letters: without room there they stay, and block their member. */
+function keptBack({ withheld, disposing }: PendingCounts): PendingMember['withheld'] {
+  const count = disposing['dead-letter'];
+  return count === undefined ? withheld : { ...withheld, 'dead-lettered': count };
 }
 
 /** Dead letters are no fault of the daemon: they are shown, and wait for a person. */

@@ -10,7 +10,7 @@ test('a page of pending ends with its time; the next leaves nobody out when one 
   const stored = new Map([BOB, CAT].map((member) => [member, 1]));
   const { pending } = deliveryHandlers({
     entries: { members: async () => done(stored) },
-    reader: { pendingOf: async () => done({ pending: 1 }) },
+    reader: { pendingOf: async () => done({ pending: 1, disposing: {} }) },
     rights: { isLive: () => true },
   } as unknown as HandlerParts);
   const late = { deadlineMs: -1 } as HandlerContext;
@@ -28,7 +28,7 @@ test('the store of a member is counted once for all pages of its entries', async
   const { pending } = deliveryHandlers({
     entries: { members: async () => done(new Map()) },
     reader: {
-      pendingOf: async () => done({ pending: ++counted }),
+      pendingOf: async () => done({ pending: ++counted, disposing: {} }),
       entriesOf: async (_: string, seq: number) => done({ entries: [], nextSeq: seq + 5 }),
     },
     rights: { isLive: () => true },
@@ -38,4 +38,15 @@ test('the store of a member is counted once for all pages of its entries', async
       await pending?.({} as HandlerContext, { member: BOB, entriesMax: 5, after }),
     ).toMatchObject({ data: { next: after + 5 } });
   expect(counted).toBe(1);
+});
+
+test('entries that wait to become dead letters are shown', async () => {
+  const counts = { withheld: { 'on-hold': 1 }, disposing: { 'dead-letter': 256, left: 2 } };
+  const { pending } = deliveryHandlers({
+    entries: { members: async () => done(new Map()) },
+    reader: { pendingOf: async () => done(counts) },
+    rights: { isLive: () => true },
+  } as unknown as HandlerParts);
+  const answer = await pending?.({} as HandlerContext, { member: BOB });
+  expect(answer).toHaveProperty('data.members.0.withheld', { 'on-hold': 1, 'dead-lettered': 256 });
 });
