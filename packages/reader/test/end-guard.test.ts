@@ -83,6 +83,17 @@ test('and as far as it was seen itself, which a replica of some durable may reme
   expect(b.lastSeq).toBe(10);
 });
 
+test('a single broker is asked once a connection, and gives the sequence of no copy out twice', async () => {
+  b.link.isClustered = false;
+  await b.provedAfter();
+  b.guard.reached(25);
+  vi.advanceTimersByTime(60_000);
+  expect([b.guard.isProved, b.lists]).toEqual([true, 0]);
+  b.link.generation++;
+  expect(await b.provedAfter(0)).toBe(true);
+  expect(b.lastSeq).toBe(25);
+});
+
 test('a durable that is met beyond the end later ends the proof at once', async () => {
   await b.provedAfter();
   b.durables = [at(12)];

@@ -71,6 +71,7 @@ describe('hand-over on the broker', () => {
     const s = await fresh();
     s.publisher.inTurns();
     const handOver = s.handOver();
+    must(await handOver.open());
     const bob = memberKey('bob');
     const entries = [await s.put(bob), await s.put(bob), await s.put(bob)];
     const forbidden = new Set<unknown>();
@@ -87,6 +88,7 @@ describe('hand-over on the broker', () => {
     const s = await fresh();
     s.publisher.inTurns();
     const handOver = s.handOver();
+    must(await handOver.open());
     const bob = memberKey('bob');
     const answers = [await s.put(bob), await s.put(bob)].map((entry) => publish(handOver, entry));
     await handOver.close();

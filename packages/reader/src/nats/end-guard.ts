@@ -56,21 +56,23 @@ export class EndGuard {
   #reachedSeq = 0;
   #doubt: Doubt | undefined;
   /** It ends with the connection, too. */
-  #proof = { untilMs: 0, generation: 0 };
+  #proof: { readonly untilMs: number; readonly generation: number } | undefined;
   #proving: Promise<Outcome<void, string>> | undefined;
 
   constructor(o: EndGuardOptions) {
     this.#o = o;
   }
 
-  /** A copy may be sent now. On a single broker our durables lie in memory, and end with it. */
+  /** A copy may be sent now. A single broker loses nothing while the connection lasts. */
   get isProved(): boolean {
-    if (this.#doubt !== undefined) return false;
     const { isClustered, generation } = this.#o.link;
-    return (
-      !isClustered ||
-      (generation === this.#proof.generation && performance.now() < this.#proof.untilMs)
-    );
+    if (this.#doubt !== undefined || generation !== this.#proof?.generation) return false;
+    return !isClustered || performance.now() < this.#proof.untilMs;
+  }
+
+  /** A copy was stored there. It will be removed by that sequence, which must never be another's. */
+  reached(copySeq: number): void {
+    this.#reachedSeq = Math.max(this.#reachedSeq, copySeq);
   }
 
   /** Somebody has met a durable beyond the end. */
@@ -115,8 +117,10 @@ export class EndGuard {
     // Where a broker does not say since when it leads, each return may be one from its restart.
     const leadership = `${cluster?.leader} ${cluster?.leader_since ?? this.#o.link.generation}`;
     if (created !== this.#seen?.created) this.#reachedSeq = 0;
-    if (leadership !== this.#seen?.leadership || state.last_seq < this.#reachedSeq) this.doubt();
-    this.#reachedSeq = Math.max(this.#reachedSeq, state.last_seq);
+    // On a single broker our durables lie in memory, and end with it.
+    const isElected = this.#o.link.isClustered && leadership !== this.#seen?.leadership;
+    if (isElected || state.last_seq < this.#reachedSeq) this.doubt();
+    this.reached(state.last_seq);
     this.#seen = { created, leadership, lastSeq: state.last_seq };
     return done(this.#seen);
   }
@@ -127,8 +131,7 @@ export class EndGuard {
       // One that an agent has moved (ADR 37) has given out nothing since.
       const isReal =
         delivered.consumer_seq > 0 && delivered.stream_seq <= before.lastSeq + LOST_MAX;
-      if (isOfMember(name) && isReal)
-        this.#reachedSeq = Math.max(this.#reachedSeq, delivered.stream_seq);
+      if (isOfMember(name) && isReal) this.reached(delivered.stream_seq);
     });
     if (listed.kind !== 'done') return listed;
     // Once more: the daemon of another shard may have stored what they have given out.

@@ -131,7 +131,10 @@ export class NatsHandOver implements HandOver {
     });
     this.#head = `${o.names.prefix}.dlv.`;
     this.#lane = o.publisher.lane<Open>({
-      stored: ({ onAnswer }, _stream, copySeq, duplicate) => onAnswer(done({ copySeq, duplicate })),
+      stored: ({ onAnswer }, _stream, copySeq, duplicate) => {
+        this.#guard.reached(copySeq);
+        onAnswer(done({ copySeq, duplicate }));
+      },
       notStored: (open, why) => this.#notStored(open, why),
       isWanted: ({ copy }) => !this.#closed && copy.isAllowed(copy.entry),
     });
@@ -159,6 +162,8 @@ export class NatsHandOver implements HandOver {
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
     this.#ttl = info.value.config.allow_msg_ttl === true ? [[HEADER.ttl, `${seconds}s`]] : [];
     this.#posts.clear();
+    // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
+    if (!this.#o.link.isClustered) await this.#guard.prove();
     return this.list();
   }
 
