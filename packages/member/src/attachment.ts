@@ -9,6 +9,8 @@ const WINDOW = 64;
 const WINDOW_BYTES = 1 << 20;
 const ATTACH_DEADLINE_MS = 2_000;
 const DESCRIBE_DEADLINE_MS = 1_000;
+/** For the descriptor of a daemon that has just answered: some 27 KB, perhaps over a slow link. */
+const KEY_DEADLINE_MS = 5_000;
 const DETACH_DEADLINE_MS = 500;
 /** An attachment that is wanted and cannot be had is tried again this soon, and later each time. */
 const RETRY_FIRST_MS = 250;
@@ -211,7 +213,6 @@ export class Attachment {
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#failed(textOf(answer));
     const { epoch, instanceId } = answer;
-    await this.#learnKey(`${instanceId}.${epoch}`);
     const asked = this.#attached('dlv', epoch, answer.data);
     if (this.#without !== undefined && this.#without.epoch !== epoch) {
       // What one daemon does not serve the next may.
@@ -219,6 +220,8 @@ export class Attachment {
       else this.#without = { ...this.#without, epoch };
       this.#p.onChange();
     }
+    // Another daemon's key would have genuine frames refused until they are dead letters.
+    if (await this.#learnKey(`${instanceId}.${epoch}`, KEY_DEADLINE_MS)) this.#key = undefined;
     return asked;
   }
 
@@ -234,14 +237,14 @@ export class Attachment {
 
   /** `undefined`: the key of the daemon that serves is known. */
   async #describe(of = this.#serving): Promise<Asked | undefined> {
-    const failure = await this.#learnKey(of);
+    const failure = await this.#learnKey(of, DESCRIBE_DEADLINE_MS);
     if (failure !== undefined) return this.#refusedBy(failure);
     return this.verifier === undefined ? this.#fallBack('the daemon signs no frames') : undefined;
   }
 
-  async #learnKey(of: string | undefined): Promise<CallFailure | undefined> {
+  async #learnKey(of: string | undefined, deadlineMs: number): Promise<CallFailure | undefined> {
     if (of !== undefined && this.#key?.of === of) return undefined;
-    const answer = await this.#p.caller.describe(this.#at(DESCRIBE_DEADLINE_MS));
+    const answer = await this.#p.caller.describe(this.#at(deadlineMs));
     if (!answer.ok) return answer;
     const { serveKey } = answer.data as { readonly serveKey?: unknown };
     const verifier = typeof serveKey === 'string' ? FrameVerifier.of(serveKey) : undefined;
