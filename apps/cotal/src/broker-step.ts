@@ -188,6 +188,7 @@ export async function ensureBroker(
   ctx: Context,
   wanted: MeshRecord,
   trust: Trust | undefined,
+  agentsBytesMin = 0,
 ): Promise<BrokerStep> {
   if (wanted.broker === 'external') {
     writeMeshRecord(ctx.root, wanted);
@@ -218,7 +219,7 @@ export async function ensureBroker(
     host,
     port,
     sync: wanted.sync,
-    ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space')),
+    ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space'), agentsBytesMin),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });
   writeFileSync(ctx.paths.brokerConfig, config, { mode: 0o600 });

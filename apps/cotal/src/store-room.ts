@@ -24,17 +24,24 @@ export interface StoreRoom {
 /**
  * How much the broker may store. By itself it takes three quarters of what is *free* when it starts:
  * after a restart beside a large store it would refuse every write.
+ *
+ * @param agentsBytesMin what a restore is about to give the agents' account; it counts as used
  */
 export function storeSettings(
   folder: string,
   agentsAccount: string | undefined,
+  agentsBytesMin = 0,
 ): Pick<ServerSettings, 'storeBytesMax' | 'usedBytes'> {
   const freeBytes = freeBytesOf(folder);
   const usedBytes = bytesBelow(folder);
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
   const ofAgents = agentsAccount && path.join(folder, 'jetstream', agentsAccount);
   const agents = ofAgents && existsSync(ofAgents) ? bytesBelow(ofAgents) : 0;
-  return { storeBytesMax: Math.floor(share), usedBytes: { all: usedBytes, agents } };
+  const toCome = Math.max(0, agentsBytesMin - agents);
+  return {
+    storeBytesMax: Math.floor(share),
+    usedBytes: { all: usedBytes + toCome, agents: agents + toCome },
+  };
 }
 
 function freeBytesOf(folder: string): number {

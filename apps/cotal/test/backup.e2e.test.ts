@@ -99,6 +99,7 @@ async function restoreCutOff(mesh: Mesh, folder: string, role: 'records' | 'inbo
   writeBackupSet(folder, { ...set, streams });
   expect((await mesh.run('restore', folder)).code).not.toBe(0);
   writeBackupSet(folder, set);
+  expect((await mesh.run('up')).stderr).toContain('finish it: cotal restore');
 }
 
 it('a backup of large streams that are being written to brings back a copy of each of its posts', async () => {

@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
-import { roomBeside } from '../src/store-room.ts';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { roomBeside, storeSettings } from '../src/store-room.ts';
 
 test('a copy ends before the disk that it shares with others has nothing left', () => {
   let freeBytes = 1_000;
@@ -8,4 +11,15 @@ test('a copy ends before the disk that it shares with others has nothing left', 
   requireRoom();
   freeBytes = 99;
   expect(requireRoom).toThrow(expect.objectContaining({ code: 'resource-exhausted' }));
+});
+
+test('the agents count with what they have, or with what a restore will put in its place', () => {
+  const store = mkdtempSync(path.join(os.tmpdir(), 'store-'));
+  onTestFinished(() => rmSync(store, { recursive: true }));
+  for (const [account, bytes] of Object.entries({ AGENTS: 30, VAULT: 5 })) {
+    mkdirSync(path.join(store, 'jetstream', account), { recursive: true });
+    writeFileSync(path.join(store, 'jetstream', account, '1.blk'), Buffer.alloc(bytes));
+  }
+  expect(storeSettings(store, 'AGENTS', 10).usedBytes).toEqual({ all: 35, agents: 30 });
+  expect(storeSettings(store, 'AGENTS', 100).usedBytes).toEqual({ all: 105, agents: 100 });
 });

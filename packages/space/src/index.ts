@@ -79,6 +79,7 @@ export {
   compareStream,
   type Difference,
   isWhole,
+  RESTORING,
   type StreamReport,
 } from './stream-compare.ts';
 export {

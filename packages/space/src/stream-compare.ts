@@ -13,6 +13,8 @@ export type StreamReport = {
   readonly account: 'space' | 'vault';
   /** As found; none for a stream that is not there. */
   readonly replicas?: number;
+  /** It bears {@link RESTORING}. */
+  readonly isUnfinished?: true;
   /** What this broker does not do although it was asked to; the stream serves without. */
   readonly lacks: readonly Capability[];
 } & (
@@ -27,6 +29,9 @@ export type StreamReport = {
       readonly detail: string;
     }
 );
+
+/** The incarnation of a stream until its restore is through. The next restore replaces it, so nobody may serve on it. */
+export const RESTORING = 'restoring';
 
 export interface Difference {
   readonly field: keyof StreamConfig;

@@ -1,6 +1,6 @@
 import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
-import { Plane3Error, streamIncarnation } from '@plane3/protocol';
-import { piecesOf, rowsOf, type StreamCopy } from '@plane3/space';
+import { Plane3Error } from '@plane3/protocol';
+import { piecesOf, RESTORING, rowsOf, type StreamCopy } from '@plane3/space';
 import { copyIn, putRows } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 
@@ -21,9 +21,7 @@ export async function putBack(
   folder: string,
   s: StreamCopy,
 ): Promise<StreamInfo['state']> {
-  const incarnation = hasMoreBeside(s)
-    ? streamIncarnation(new Date().toISOString())
-    : s.incarnation;
+  const incarnation = hasMoreBeside(s) ? RESTORING : s.incarnation;
   const head = { ...s.head, config: configAs(s, incarnation) };
   const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
   const { last_seq: lastSeq, messages } = s.head.state;

@@ -73,7 +73,9 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     requireSameKeys(ctx, set);
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
-    const { started } = await ensureBroker(ctx, record, trust).catch((e: unknown) => {
+    const ofAgents = set.streams.filter((s) => s.account === 'space');
+    const bytes = ofAgents.reduce((sum, s) => sum + Number(s.head.state['bytes'] ?? 0), 0);
+    const { started } = await ensureBroker(ctx, record, trust, bytes).catch((e: unknown) => {
       // With keys and no streams the next `up` would begin an empty mesh.
       if (isNew) rmSync(ctx.paths.trustFile);
       throw e;

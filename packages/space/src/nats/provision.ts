@@ -8,7 +8,7 @@ import {
   refused,
   type SpaceNames,
 } from '@plane3/protocol';
-import { compareStream, configBeside, type StreamReport } from '../stream-compare.ts';
+import { compareStream, configBeside, RESTORING, type StreamReport } from '../stream-compare.ts';
 import type { StreamSpec } from '../streams.ts';
 import { StreamApi, type StreamState } from './stream-api.ts';
 
@@ -144,7 +144,12 @@ function reportOf(
   detail: string,
 ): StreamReport {
   const { differences, lacks } = compareStream(spec, state.config);
-  const found = { ...head(spec), replicas: Number(state.config['num_replicas']), lacks };
+  const found = {
+    ...head(spec),
+    replicas: Number(state.config['num_replicas']),
+    lacks,
+    ...(state.incarnation === RESTORING ? { isUnfinished: true as const } : {}),
+  };
   if (differences.length === 0) return { ...found, kind: good };
   return { ...found, kind: 'mismatch', differences, detail };
 }
@@ -160,9 +165,15 @@ const narrow = (reason: ApiRefusal): ProvisionRefusal =>
 
 /**
  * @throws Plane3Error `stream-missing` or `stream-mismatch`, naming every stream and field, if the
- * space cannot serve on these reports
+ * space cannot serve on these reports; `failed-precondition` after a restore that was cut off
  */
 export function requireWhole(reports: readonly StreamReport[]): void {
+  const unfinished = reports.find((r) => r.isUnfinished);
+  if (unfinished !== undefined)
+    throw new Plane3Error('failed-precondition', {
+      detail: `the restore of ${unfinished.name} was cut off`,
+      help: 'finish it: cotal restore DIR',
+    });
   const gone = reports.filter((r) => r.kind === 'missing' || r.kind === 'lost');
   if (gone.length > 0)
     throw new Plane3Error('stream-missing', {
