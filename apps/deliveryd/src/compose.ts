@@ -102,7 +102,7 @@ class DeliveryEngine implements Engine {
       classes: this.#classes,
       registry: this.#registry,
       revisions: () => this.#revisions.look(),
-      sign: (post) => this.#serveKey?.signAhead(post, p.time.clock.monotonicMs()),
+      sign: (post, copies) => this.#serveKey?.signAhead(post, copies, p.time.clock.monotonicMs()),
     });
     const revisions = () => ({
       acl: stores.rights.view.revision,

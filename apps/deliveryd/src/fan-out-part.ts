@@ -37,7 +37,7 @@ export interface FanOutNeeds {
   readonly classes: ChannelClasses;
   readonly registry: Registry;
   readonly revisions: () => Revisions;
-  readonly sign: (post: SoundPost) => string | undefined;
+  readonly sign: (post: SoundPost, copies: number) => string | undefined;
 }
 
 /** So many shards together have as many copies open as the one publisher of their process takes. */

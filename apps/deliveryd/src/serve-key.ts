@@ -17,6 +17,8 @@ const SERVE_KEY = 'serve-key';
 const CREATE_ATTEMPTS_MAX = 3;
 /** So many posts in so long are signed as they are stored, none larger: less than a tenth of a core. */
 export const AHEAD = { postsMax: 100, withinMs: 100, bytesMax: 16 << 10 };
+/** To store a signature with so many copies counts as much as to make it. */
+const COPIES_AS_ONE_POST = 10;
 /** Of the public key, before a signature that is kept: 48 bits. */
 const TAG_LENGTH = 8;
 
@@ -53,10 +55,15 @@ export class ServeKey {
   }
 
   /** For the post's entries to keep, so that {@link sign} has no work; nothing in a flood (ADR 57). */
-  signAhead(post: Pick<SoundPost, 'channel' | 'seq' | 'frame'>, nowMs: number): string | undefined {
+  signAhead(
+    post: Pick<SoundPost, 'channel' | 'seq' | 'frame'>,
+    copies: number,
+    nowMs: number,
+  ): string | undefined {
     if (nowMs >= this.#ahead.untilMs)
       this.#ahead = { left: AHEAD.postsMax, untilMs: nowMs + AHEAD.withinMs };
-    if (post.frame.length > AHEAD.bytesMax || this.#ahead.left-- <= 0) return undefined;
+    if (post.frame.length > AHEAD.bytesMax || this.#ahead.left <= 0) return undefined;
+    this.#ahead.left -= 1 + Math.floor(copies / COPIES_AS_ONE_POST);
     return this.#tag + this.#sign(post.channel, post.seq, post.frame);
   }
 

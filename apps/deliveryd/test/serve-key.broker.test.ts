@@ -66,7 +66,7 @@ test('a signature that was made ahead is used by its own key, and by no other', 
   const [key, other] = [newKey(), newKey()];
   const entry = { member: 'local.bob.b', incarnation: 'c', seq: POST.seq, generation: 1 };
   const bare = { channel: POST.channel, body: POST.frame, entry };
-  const signature = String(key.signAhead(POST, 0));
+  const signature = String(key.signAhead(POST, 1, 0));
   expect(key.sign({ ...bare, signature, body: Buffer.from('not read') })).toBe(key.sign(bare));
   expect(other.sign({ ...bare, signature })).toBe(other.sign(bare));
 });
@@ -74,10 +74,15 @@ test('a signature that was made ahead is used by its own key, and by no other', 
 test('of a flood only a part is signed ahead, also after a rest, and no large post', () => {
   const key = newKey();
   const { postsMax, withinMs, bytesMax } = AHEAD;
-  expect(key.signAhead({ ...POST, frame: Buffer.alloc(bytesMax + 1) }, 0)).toBeUndefined();
-  const signedAt = (ms: number) =>
-    Array.from({ length: 3 * postsMax }).filter(() => key.signAhead(POST, ms)).length;
-  expect([0, withinMs - 1, 100 * withinMs].map(signedAt)).toEqual([postsMax, 0, postsMax]);
+  expect(key.signAhead({ ...POST, frame: Buffer.alloc(bytesMax + 1) }, 1, 0)).toBeUndefined();
+  const signedAt = (ms: number, copies = 1) =>
+    Array.from({ length: 3 * postsMax }).filter(() => key.signAhead(POST, copies, ms)).length;
+  expect([0, withinMs - 1, 100 * withinMs].map((ms) => signedAt(ms))).toEqual([
+    postsMax,
+    0,
+    postsMax,
+  ]);
+  expect(signedAt(200 * withinMs, 1_000)).toBe(1);
 });
 
 test('what is no key is refused and never replaced', async () => {

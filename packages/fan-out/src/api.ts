@@ -20,7 +20,7 @@ export interface FanOutPorts {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Asked once per post. What it answers is kept with each copy, for whoever signs its frame. */
-  readonly sign?: (post: SoundPost) => string | undefined;
+  readonly sign?: (post: SoundPost, copies: number) => string | undefined;
 }
 
 export interface FanOutSettings {

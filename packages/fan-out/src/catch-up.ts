@@ -57,7 +57,7 @@ export interface CatchUpContext {
   readonly incarnation: string;
   readonly source: PostSource;
   readonly store: CopyStore;
-  readonly sign?: (post: SoundPost) => string | undefined;
+  readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Why to end: the member was settled, fan-out stopped. Asked before each page and each write. */
   readonly ended: () => 'settled' | 'stopped' | undefined;
   /** Whether the member's part of the store has room for one more copy of this size. */
@@ -166,7 +166,7 @@ async function copyPage(
       // Written by an attempt that nobody could answer for: whoever follows the store was not told.
       const storeSeq = present.get(post.seq);
       if (storeSeq !== undefined)
-        context.onStored(judged.post, storeSeq, context.sign?.(judged.post));
+        context.onStored(judged.post, storeSeq, context.sign?.(judged.post, 1));
       continue;
     }
     const why = context.ended();
@@ -177,7 +177,7 @@ async function copyPage(
       lose(sound.seq, 'store-limit');
       continue;
     }
-    const signature = context.sign?.(sound);
+    const signature = context.sign?.(sound, 1);
     const shared = postHeaders(sound, signature);
     const entry = entryOf(context.incarnation, sound.seq, owed);
     const write = async (): Promise<Result<void>> => {

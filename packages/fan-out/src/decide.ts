@@ -15,7 +15,7 @@ export interface DecideContext {
   /** Whether the member's part of the store has room for one more such copy. */
   readonly hasRoom: (owed: Owed, post: SoundPost) => boolean;
   /** Signs a post once for all its copies; absent: no signature. */
-  readonly sign?: (post: SoundPost) => string | undefined;
+  readonly sign?: (post: SoundPost, copies: number) => string | undefined;
 }
 
 /**
@@ -48,7 +48,7 @@ export function decide(post: Post, context: DecideContext): Plan {
       : withMentions(ofMembers, sound, context);
   if (copies.length === 0) return { ...nothing, sound, mentions };
 
-  const signature = context.sign?.(sound);
+  const signature = context.sign?.(sound, copies.length);
   return { post, sound, copies, burial: undefined, mentions, signature };
 }
 
