@@ -1,12 +1,15 @@
-import { expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { retireAgent } from '../src/agent-verbs.ts';
+import * as context from '../src/context.ts';
 import { answering, yes } from './answering.ts';
 
-vi.mock('../src/context.ts', async (original) => ({
-  ...(await original<object>()),
-  agentFiles: () => [],
-  withAdmin: async () => [{ lifecycle: { uid: 'b' }, row: { keys: [] }, revision: 1 }],
-}));
+// No `vi.mock`: unit tests share their modules, and another file may have loaded this one.
+beforeEach(() => {
+  const retired = [{ lifecycle: { uid: 'b' }, row: { keys: [] }, revision: 1 }];
+  vi.spyOn(context, 'agentFiles').mockReturnValue([]);
+  vi.spyOn(context, 'withAdmin').mockResolvedValue(retired);
+});
+afterEach(() => void vi.restoreAllMocks());
 
 test.each([
   ['deadline-exceeded', 'cotal status', { ok: false, code: 'deadline-exceeded' }],
