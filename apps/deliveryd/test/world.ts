@@ -116,14 +116,21 @@ export class World {
   }
 
   static async start(
-    o: { readonly leaseTtlMs?: number; readonly space?: string } = {},
+    o: {
+      readonly leaseTtlMs?: number;
+      readonly space?: string;
+      readonly storeBytesMax?: number;
+    } = {},
   ): Promise<World> {
     const space = o.space ?? SPACE;
     const base = process.env['PLANE3_RUN_DIR'] ?? tmpdir();
     mkdirSync(base, { recursive: true });
     const root = mkdtempSync(path.join(base, 'world-'));
     const trust = await new TrustStore(root).create(space);
-    const config = await serverConfig(spacePaths(root, space), trust, { port: -1 });
+    const config = await serverConfig(spacePaths(root, space), trust, {
+      port: -1,
+      ...(o.storeBytesMax && { storeBytesMax: o.storeBytesMax }),
+    });
     const nats = await startNats({ config, jetstream: false });
     const world = new World({ root, space, trust, nats, leaseTtlMs: o.leaseTtlMs ?? LEASE_TTL_MS });
     await world.provision();

@@ -32,7 +32,7 @@ export interface FenceSeen {
   readonly mark: FenceMark | undefined;
 }
 
-export type FenceRefusal = 'conflict' | 'permission-denied' | 'missing' | 'rejected';
+export type FenceRefusal = 'conflict' | 'permission-denied' | 'missing' | 'store-full' | 'rejected';
 
 /** Rounds of one establishing. Each conflict is another holder's mark: more is no race. */
 const FENCE_ATTEMPTS_MAX = 16;

@@ -60,6 +60,7 @@ export type RowRefusal =
   | 'permission-denied'
   /** No such bucket. */
   | 'missing'
+  | 'store-full'
   | 'rejected';
 
 export type HostVerdict = 'alive' | 'dead' | 'unknown';
@@ -192,6 +193,7 @@ export type Refusal =
         | 'unreachable'
         | 'bucket-missing'
         | 'wrong-settings'
+        | 'store-full'
         | 'expiry-broken'
         /** Nothing but conflicts: others create and remove the row all the time. */
         | 'contended'

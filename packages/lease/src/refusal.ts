@@ -8,6 +8,7 @@ const CODES = {
   unreachable: 'broker-unreachable',
   'bucket-missing': 'stream-missing',
   'wrong-settings': 'stream-mismatch',
+  'store-full': 'store-full',
   'expiry-broken': 'lease-expiry-broken',
   contended: 'conflict',
   cancelled: 'cancelled',
@@ -41,7 +42,7 @@ export function refusalError(r: Refusal, subject: string): Plane3Error {
 
 /** What the bucket refuses, where asking again changes nothing. */
 export function bucketRefusal(reason: RowRefusal, detail: string): Refusal {
-  if (reason === 'permission-denied') return { kind: 'permission-denied', detail };
+  if (reason === 'permission-denied' || reason === 'store-full') return { kind: reason, detail };
   if (reason === 'missing') return { kind: 'bucket-missing', detail };
   return { kind: 'wrong-settings', detail };
 }

@@ -62,6 +62,7 @@ describe('taking the lease', () => {
     for (const [fault, kind] of [
       ['permission-denied', 'permission-denied'],
       ['missing', 'bucket-missing'],
+      ['store-full', 'store-full'],
       ['lose-request', 'unreachable'],
     ] as const) {
       const rig = new Rig();

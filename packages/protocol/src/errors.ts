@@ -332,6 +332,13 @@ export const ERRORS = {
     'a stream or bucket has other settings than the space needs',
     'repair the space: cotal up',
   ),
+  'store-full': e(
+    'space',
+    'retry',
+    3,
+    'the broker or one of its accounts is full',
+    'see which: cotal doctor; make room on the disk, then share it out anew: cotal down && cotal up',
+  ),
   'space-unknown': e(
     'space',
     'refuse',

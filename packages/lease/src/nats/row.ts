@@ -160,7 +160,7 @@ const PUBLISH_REFUSALS = {
   'wrong-sequence': 'conflict',
   'permission-denied': 'permission-denied',
   'no-stream': 'missing',
-  'store-full': 'rejected',
+  'store-full': 'store-full',
   'too-large': 'rejected',
   rejected: 'rejected',
 } as const satisfies Record<PublishRefusal, RowRefusal>;
