@@ -1,7 +1,7 @@
 // Members that come back to what was stored for them: how long the first entry takes, and how fast all
 // of it is confirmed. In turns by the durable and directly, each time with members of their own.
 //   node scripts/bench/reattach.mjs [--members N] [--pending N] [--rounds N] [--modes direct,dlv] [--paced] [--json FILE]
-// `--paced`: the posts come one a millisecond at most, so that all are signed ahead (ADR 57); else as a flood.
+// `--paced`: the posts come one a millisecond at most, not as a flood; below ten members all are then signed ahead (ADR 57).
 // `--pending` is for each member, whose store keeps 10,000. Processor times hold on a busy machine.
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

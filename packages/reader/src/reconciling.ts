@@ -117,6 +117,7 @@ export class Reconciler {
   async #recallLost(desk: Desk, returnedMs: number): Promise<void> {
     const lost: HandedOver[] = [];
     for (const h of this.#doubted(desk, returnedMs).sort((a, b) => b.copySeq - a.copySeq)) {
+      // Not `readCopyOf`: nothing is written off on the word that the whole stream is missing.
       const there = await this.#term.ports.handOver.readCopy(h.copySeq);
       if (this.#term.ended || there.kind !== 'done') return;
       if (there.value?.entryId !== h.facts.entryId) lost.push(h);

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { CorePublisher, type HeaderList, type Link, type SharedHeaders } from '@plane3/link';
 import {
   done,
-  FRAME_VERSION,
   HEADER,
   handSubject,
   type LifecycleKey,
@@ -55,12 +54,7 @@ export class NatsHandWire implements HandWire {
   constructor(o: NatsDirectOptions) {
     this.#o = o;
     this.#head = `${o.names.prefix}.hand.`;
-    this.#posts = new PostHeaders((entry) => [
-      [HEADER.frame, String(FRAME_VERSION)],
-      [HEADER.seq, String(entry.entry.seq)],
-      [HEADER.epoch, o.epoch],
-      [HEADER.signature, o.sign(entry)],
-    ]);
+    this.#posts = new PostHeaders(o.sign, () => [[HEADER.epoch, o.epoch]]);
     this.#core = new CorePublisher(
       o.link,
       o.unreadBytesMax === undefined ? {} : { unreadBytesMax: o.unreadBytesMax },

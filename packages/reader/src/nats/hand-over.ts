@@ -11,7 +11,6 @@ import {
 } from '@plane3/link';
 import {
   done,
-  FRAME_VERSION,
   HEADER,
   handOverBlankSubject,
   handOverDurable,
@@ -139,12 +138,9 @@ export class NatsHandOver implements HandOver {
       isWanted: ({ copy }) => !this.#closed && copy.isAllowed(copy.entry),
     });
     const fenceSubject = handOverFenceSubject(o.names.prefix, o.shard ?? 0);
-    this.#posts = new PostHeaders((stored) => [
-      [HEADER.frame, String(FRAME_VERSION)],
-      [HEADER.seq, String(stored.entry.seq)],
+    this.#posts = new PostHeaders(o.sign, () => [
       [HEADER.expectSubjectSeq, String(this.#fence)],
       [HEADER.expectSubject, fenceSubject],
-      [HEADER.signature, o.sign(stored)],
       ...this.#ttl,
     ]);
   }

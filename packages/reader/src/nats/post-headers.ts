@@ -1,4 +1,5 @@
 import { type HeaderList, SharedHeaders } from '@plane3/link';
+import { FRAME_VERSION, HEADER } from '@plane3/protocol';
 import type { StoredEntry } from '../model.ts';
 
 /** Members are handed over to at their own pace; posts further apart are encoded anew. */
@@ -15,12 +16,15 @@ interface Kept {
 
 /** Header lines that all copies of a post share, encoded once for those that go out together. */
 export class PostHeaders {
-  readonly #linesOf: (entry: StoredEntry) => HeaderList;
+  readonly #sign: SignFrame;
+  readonly #ofMode: () => HeaderList;
   /** The place of a post is given by its sequence. */
   readonly #kept: (Kept | undefined)[] = new Array(POSTS_KEPT).fill(undefined);
 
-  constructor(linesOf: (entry: StoredEntry) => HeaderList) {
-    this.#linesOf = linesOf;
+  /** `ofMode`: what one way of handing over adds to the lines that every frame bears. */
+  constructor(sign: SignFrame, ofMode: () => HeaderList) {
+    this.#sign = sign;
+    this.#ofMode = ofMode;
   }
 
   /** `undefined`: a line would break out of the block. */
@@ -29,7 +33,12 @@ export class PostHeaders {
     const at = seq % POSTS_KEPT;
     const known = this.#kept[at];
     if (known?.seq === seq && known.incarnation === incarnation) return known.shared;
-    const shared = SharedHeaders.of(this.#linesOf(entry));
+    const shared = SharedHeaders.of([
+      [HEADER.frame, String(FRAME_VERSION)],
+      [HEADER.seq, String(seq)],
+      [HEADER.signature, this.#sign(entry)],
+      ...this.#ofMode(),
+    ]);
     if (shared !== undefined) this.#kept[at] = { seq, incarnation, shared };
     return shared;
   }
