@@ -138,21 +138,6 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   mesh.out.data(value, () =>
     isNew ? `${actor}: retired ${value.retired.join(', ')}` : `${actor}: retired before`,
   );
-  await noteLetters(mesh, actor);
-}
-
-/** Dead letters wait for a person, also those of the retired. Only a hint: it fails no retirement. */
-async function noteLetters(mesh: MeshContext, actor: string): Promise<void> {
-  try {
-    const first = { member: principalId(who(actor)), max: 1 };
-    const { letters } = await ask(mesh, 'dead-letters', first, SETTLE_DEADLINE_MS);
-    if (letters.length > 0)
-      mesh.out.note(
-        `its dead letters stay: cotal dead-letters list --for ${actor}; throw them away: cotal dead-letters drop --for ${actor}`,
-      );
-  } catch (e) {
-    if (!isPlane3Error(e)) throw e;
-  }
 }
 
 export async function listAgents(mesh: MeshContext): Promise<void> {

@@ -1,6 +1,7 @@
 import { Plane3Error, principalId } from '@plane3/protocol';
 import { Agents } from '@plane3/space/nats';
 import { localAgent, type MeshContext, requireAuth, withAdmin } from './context.ts';
+import { lettersOf } from './entry-verbs.ts';
 import { lookAtSeats } from './holder.ts';
 import { ask } from './operator-verbs.ts';
 import { proved } from './proved.ts';
@@ -22,11 +23,12 @@ export async function wouldRetire(mesh: MeshContext, actor: string): Promise<voi
     would_retire: living.map((a) => a.lifecycle.uid),
     credentials: living.reduce((sum, a) => sum + a.row.keys.length, 0),
     entries,
+    dead_letters: (await lettersOf(mesh, { member: actor })).length,
   };
   mesh.out.data(value, () =>
     living.length === 0
       ? `${actor}: retired already, nothing to do`
-      : `${actor}: would retire ${value.would_retire.join(', ')}, revoke ${value.credentials} credentials and dispose of ${entries} entries`,
+      : `${actor}: would retire ${value.would_retire.join(', ')}, revoke ${value.credentials} credentials and dispose of ${entries} entries and ${value.dead_letters} dead letters`,
   );
 }
 

@@ -44,7 +44,10 @@ const shown = (l: DeadLetterFacts) => ({
   entry: l.entry ?? null,
 });
 
-async function lettersOf(mesh: MeshContext, meant: LettersMeant): Promise<DeadLetterFacts[]> {
+export async function lettersOf(
+  mesh: MeshContext,
+  meant: LettersMeant,
+): Promise<DeadLetterFacts[]> {
   const pages = await everyPage<'dead-letters'>(filterOf(meant), (more) =>
     ask(mesh, 'dead-letters', more),
   );

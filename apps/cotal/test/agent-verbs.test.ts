@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { retireAgent } from '../src/agent-verbs.ts';
 import * as context from '../src/context.ts';
-import { answering, yes } from './answering.ts';
+import { answering } from './answering.ts';
 
 // No `vi.mock`: unit tests share their modules, and another file may have loaded this one.
 beforeEach(() => {
@@ -20,14 +20,4 @@ test.each([
     message: expect.stringContaining('rights recorded'),
     help: expect.stringContaining(hint),
   });
-});
-
-test.each([
-  ['some', yes({ letters: [{}] }), [[expect.stringContaining('dead-letters list --for bob')]]],
-  ['none', yes({ letters: [] }), []],
-  ['no answer', undefined, []],
-])('a retirement tells of dead letters that stay: %s', async (_, letters, notes) => {
-  const { mesh, out } = answering((command) => (command === 'settled' ? yes({}) : letters));
-  await retireAgent(mesh, 'bob');
-  expect(out.note.mock.calls).toEqual(notes);
 });

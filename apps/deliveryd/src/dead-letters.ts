@@ -95,6 +95,16 @@ export class DeadLetterBook {
     return lookAtDeadLetters(this.#p.api, this.#p.names);
   }
 
+  /** Those who have some, by the leader. */
+  async members(): Promise<Outcome<ReadonlySet<LifecycleKey>>> {
+    const head = `${this.#p.names.prefix}.dead.`;
+    const info = await this.#p.api.streamInfo(this.#stream, { subjectsFilter: `${head}*.*.*` });
+    if (info.kind === 'refused' && info.reason === 'not-found') return done(new Set());
+    if (info.kind !== 'done') return info;
+    const subjects = Object.keys(info.value.state.subjects ?? {});
+    return done(new Set(subjects.map((subject) => subject.slice(head.length))));
+  }
+
   /** In the order of their deaths, behind `after`. `next`: there may be more behind it. */
   async list(
     filter: LetterFilter,
@@ -149,7 +159,7 @@ export class DeadLetterBook {
 
   /**
    * The reader's disposal, so that no retry undoes it. Of a mention no membership says afterwards that
-   * it was left: its letter goes too, and is counted (ADR 41).
+   * it was left: its letter goes too, and is counted (ADR 41). Of the retired all go (ADR 59).
    */
   async dispose(d: Disposing): Promise<Outcome<number>> {
     const isLeft = isMeantBy(d);
@@ -164,8 +174,7 @@ export class DeadLetterBook {
       const entries = await this.#p.reader.dispose(d);
       if (entries.kind !== 'done') return entries;
       for (const [id] of unanswered) this.#writing.delete(id);
-      if (d.reason === 'retired') return entries;
-      const letters = await this.#turns.run(d.member, () => this.#dropMentions(d));
+      const letters = await this.#turns.run(d.member, () => this.#dropWith(d));
       return letters.kind === 'done' ? done(entries.value + letters.value) : letters;
     } finally {
       this.#disposals.delete(isLeft);
@@ -200,7 +209,7 @@ export class DeadLetterBook {
   }
 
   /** Until the leader says that no letter follows; the room of a member's letters bounds it. */
-  async #dropMentions(d: Disposing): Promise<Outcome<number>> {
+  async #dropWith(d: Disposing): Promise<Outcome<number>> {
     const { api, names } = this.#p;
     const place = { stream: this.#stream, subject: `${names.prefix}.dead.${d.member}` };
     const isLeft = isMeantBy(d);
@@ -214,7 +223,7 @@ export class DeadLetterBook {
       const page = [next.value, ...rest.value.messages];
       const left = page
         .flatMap((m) => letterOf(names.prefix, m)?.entry ?? [])
-        .filter((e) => e.kind === 'mention' && isLeft(e));
+        .filter((e) => isLeft(e) && (e.kind === 'mention' || d.reason === 'retired'));
       const answers = await Promise.all(left.map((e) => api.deleteSeq(place.stream, e.storeSeq)));
       const failed = answers.find((o) => o.kind !== 'done');
       if (failed !== undefined) return failed;

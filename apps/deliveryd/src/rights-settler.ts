@@ -22,7 +22,7 @@ const SECOND_LOOK_MS = 30_000;
 
 export interface SettlerParts {
   readonly rights: RightsDirectory;
-  readonly letters: Pick<DeadLetterBook, 'dispose'>;
+  readonly letters: Pick<DeadLetterBook, 'dispose' | 'members'>;
   readonly reader: Reader;
   readonly registry: Registry;
   readonly gaps: GapLedger;
@@ -56,12 +56,16 @@ export class RightsSettler {
    * revision of the rights when the reader began to judge what it found.
    */
   async start(judgedBy: number): Promise<Outcome<void>> {
-    const { rights, registry, gaps, entries } = this.#p;
+    const { rights, registry, gaps, entries, letters } = this.#p;
     this.#off = rights.view.onChange((member) => this.#changed(member));
-    const stored = await entries.members();
+    const [stored, dead] = await Promise.all([entries.members(), letters.members()]);
     if (stored.kind !== 'done') return stored;
+    if (dead.kind !== 'done') return dead;
     const isLeft = (member: LifecycleKey): boolean =>
-      stored.value.has(member) || registry.hasRowOf(member) || gaps.hasRowOf(member);
+      stored.value.has(member) ||
+      dead.value.has(member) ||
+      registry.hasRowOf(member) ||
+      gaps.hasRowOf(member);
     for (const [member, { value, revision }] of rights.view.entries())
       if (revision > judgedBy || (value.retiredAt !== undefined && isLeft(member)))
         this.#changed(member);

@@ -102,9 +102,9 @@ test('a retried entry may fail again, and one of an ended membership is not brou
   const [again] = await at.take(1);
   await again?.term();
   await expect.poll(async () => (await lettersOf(agent))[0]?.id).toBeGreaterThan(first?.id ?? 0);
-  await world.retire(agent);
+  await world.callAs(agent, 'leave', { channel: 'team' });
   const { results } = await world.ask('dead-letter-retry', { ids: await idsOf(agent) });
-  expect(results).toMatchObject([{ result: 'owed-no-more', detail: 'retired' }]);
+  expect(results).toMatchObject([{ result: 'owed-no-more' }]);
 });
 
 test('a retry brings the entry back also where the broker calls it a repeat of one that has left the store', async () => {

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
+const nobody = async () => done(new Map());
 
 // Each asks the broker: all at once kept everybody else waiting for ten seconds.
 test('of ten thousand rights that change at once some are applied at a time, and all in the end', async () => {
@@ -31,7 +32,8 @@ test('of ten thousand rights that change at once some are applied at a time, and
         applied++;
       },
     },
-    entries: { members: async () => done(new Map()) },
+    entries: { members: nobody },
+    letters: { members: nobody },
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -58,7 +60,8 @@ test('rights that changed while the reader started are applied before they are c
       rowOf: () => undefined,
     },
     reader: { rightsChanged: async (member: LifecycleKey) => void applied.push(member) },
-    entries: { members: async () => done(new Map()) },
+    entries: { members: nobody },
+    letters: { members: nobody },
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -84,6 +87,7 @@ test('what waits for a member that is retired goes before its memberships end, a
     },
     reader: { rightsChanged: async () => {} },
     letters: {
+      members: nobody,
       dispose: async () => {
         const disposed = waiting;
         read += waiting;
@@ -106,7 +110,7 @@ test('what waits for a member that is retired goes before its memberships end, a
       },
     },
     gaps: { forget: async () => done(undefined) },
-    entries: { members: async () => done(new Map()) },
+    entries: { members: nobody },
     serves: () => true,
     log: { info: (line: object) => told.push(line) },
   };
@@ -130,6 +134,7 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
     },
     reader: { rightsChanged: async () => {} },
     letters: {
+      members: nobody,
       dispose: async () => {
         const count = waiting;
         waiting = 0;

@@ -323,6 +323,8 @@ export interface DeadLetters {
     letter: DeadLetter,
     again: boolean,
   ): Promise<Outcome<void, 'fence-lost' | 'no-room' | StoreRefusal>>;
+  /** The member is retired: what is remembered of its letters is of no use any more. */
+  forget?(member: LifecycleKey): void;
 }
 
 export interface Clock {

@@ -276,6 +276,7 @@ export class Reader {
       return await disposeOf(term, term.leaver, o);
     } finally {
       term.barred.delete(bar);
+      if (o.reason === 'retired') term.ports.dead?.forget?.(o.member);
     }
   }
 

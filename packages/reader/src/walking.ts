@@ -249,8 +249,10 @@ export async function disposeOf(
   if (failed !== undefined) return failed;
   if (!isAll) return unknown('fan-out has not passed all of them yet');
   // Who asked may look at the dead letters next: none of these may be added behind that.
-  const isBuried = await until(term, deadlineMs, () => isKnownToAll || !leaver.isBurying(meant));
-  return isBuried ? done(count) : unknown('one of them is just becoming a dead letter');
+  const isBuried = await until(term, deadlineMs, () => !leaver.isBurying(meant));
+  return isBuried || isKnownToAll
+    ? done(count)
+    : unknown('one of them is just becoming a dead letter');
 }
 
 /** Whether it came to hold in time. */

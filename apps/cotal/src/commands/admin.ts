@@ -35,7 +35,7 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
   verb(agent, 'renew <name>', 'a fresh credential of the same lifecycle').action(
     async (name: string, o: Globals) => renewAgent(mesh(o), name),
   );
-  verb(agent, 'retire <name>', 'all of it goes but its dead letters')
+  verb(agent, 'retire <name>', 'all of it goes, its dead letters too')
     .option('--dry-run', 'only say what would go')
     .action(async (name: string, o: Globals & { dryRun?: boolean }) =>
       o.dryRun === true ? wouldRetire(mesh(o), name) : retireAgent(mesh(o), name),

@@ -176,6 +176,9 @@ export class Ledger {
   retiring(member: LifecycleKey): void {
     this.#retiring.add(member);
   }
+  lettersOfRetired(): string[] {
+    return [...this.#retired].flatMap((member) => this.entries.lettersOf(member));
+  }
   retired(member: LifecycleKey): void {
     this.#retired.add(member);
   }

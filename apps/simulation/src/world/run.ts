@@ -53,6 +53,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
       ['every request is answered', workload.unsettled()],
       ['what is owed arrives', ledger.missing()],
       ['what is confirmed goes', world.leftovers(workload.people.map((p) => p.member))],
+      ['the retired have no letters', ledger.lettersOfRetired()],
       ['every timer fires', ledger.timers.missing()],
       ['what is answered is disarmed', ledger.timers.leftovers()],
     ] as const;

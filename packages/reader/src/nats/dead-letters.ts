@@ -103,6 +103,10 @@ export class NatsDeadLetters implements DeadLetters {
     return unknown('the fence of the dead letters is written by somebody else too');
   }
 
+  forget(member: LifecycleKey): void {
+    this.#room.forget(member);
+  }
+
   async #publish(letter: DeadLetter): Promise<Answer> {
     const { entry, charge } = letter;
     const subject = `${this.#o.names.prefix}.dead.${entry.entry.member}`;

@@ -92,6 +92,10 @@ export class LetterRoom {
     taken.bytes += bytes;
   }
 
+  forget(member: LifecycleKey): void {
+    this.#taken.delete(member);
+  }
+
   /** Whether one of the member's letters fits. */
   async look(
     member: LifecycleKey,
