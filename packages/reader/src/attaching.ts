@@ -39,7 +39,7 @@ interface AttacherParts {
   forget(desk: Desk): Promise<Outcome<number, never>>;
   ensureDurable(member: LifecycleKey): void;
   /** Asks whether a pull of it waits. */
-  unheard(member: LifecycleKey): void;
+  unheard(member: LifecycleKey): Promise<void>;
 }
 
 /**
@@ -47,15 +47,16 @@ interface AttacherParts {
  * back first, so that no copy of one mode is in a member's reach while copies go out by the other.
  * Copies that nobody knows of are no matter of the mode: whoever ends a right has them looked for in
  * the stream in either.
- * Presence and pulls only prolong what an attach began, presence a direct one only where it says so:
- * it may be that of another program, which knows nothing of direct copies. That, or a pull, brings a
- * member back to its durable once its direct attachment has run out.
+ * Presence and pulls only prolong what an attach began. Presence that names no way may be that of another
+ * program, which knows nothing of direct copies: so what it has renewed gives way to a pull (ADR 60).
  */
 export class Attacher {
   readonly #term: Term;
   readonly #parts: AttacherParts;
   /** Changes of one member, one after the other. */
   readonly #turns = new OneAtATime<LifecycleKey>();
+  /** Of whom it is being asked whether a pull waits. */
+  readonly #asking = new Set<LifecycleKey>();
 
   constructor(term: Term, parts: AttacherParts) {
     this.#term = term;
@@ -73,46 +74,57 @@ export class Attacher {
     return this.#turns.run(member, async () => {
       const desk = this.#term.desks.get(member);
       if (desk === undefined) return this.#parts.recaller.takeBack(member, () => true, 'detached');
-      this.#term.tell(desk, { kind: 'detach', nowMs: this.#term.nowMs() });
-      desk.directUntilMs = 0;
+      this.#goodBye(desk);
       desk.state.detaching = true;
       return this.#parts.forget(desk);
     });
   }
 
   hear(n: AttachmentNews): void {
-    const { modes } = this.#parts;
-    const nowMs = this.#term.nowMs();
+    const { modes, direct } = this.#parts;
     const desk = this.#term.desks.get(n.member);
     if (n.kind === 'absent') {
       if (desk === undefined) return;
-      desk.directUntilMs = 0;
-      this.#term.tell(desk, { kind: 'detach', nowMs });
-      this.#parts.unheard(n.member); // another program of it may be there
+      this.#goodBye(desk);
+      void this.#parts.unheard(n.member); // another program of it may be there
       return;
     }
     if (!this.#isKnown(n.member)) return;
-    const isDirect = modes.modeOf(n.member) === 'direct';
-    if (isDirect && n.takes !== 'direct') {
-      if (desk !== undefined && nowMs < desk.directUntilMs) return;
-      void this.attach(n.member, { mode: 'dlv', forMs: n.forMs });
-      return;
-    }
-    if (n.takes === 'direct' && modes.hasDirect && !isDirect) {
-      this.#parts.direct?.callAnew(n.member);
-      return;
-    }
-    this.#prolong(n.member, n.forMs);
+    if (modes.modeOf(n.member) === 'direct') this.#hearDirect(this.#parts.deskOf(n.member), n);
+    else if (n.takes === 'direct' && modes.hasDirect) direct?.callAnew(n.member);
+    else this.#prolong(this.#parts.deskOf(n.member), n.forMs);
   }
 
-  #prolong(member: LifecycleKey, forMs: number): void {
-    const desk = this.#parts.deskOf(member);
-    const isNew = desk.state.attachment !== 'attached';
-    const untilMs = this.#term.nowMs() + forMs;
-    const isDirect = this.#parts.modes.modeOf(member) === 'direct';
-    if (isDirect) desk.directUntilMs = Math.max(desk.directUntilMs, untilMs);
-    this.#term.tell(desk, { kind: 'attach', nowMs: this.#term.nowMs(), untilMs });
-    if (isNew && !isDirect) this.#parts.ensureDurable(member);
+  #hearDirect(
+    desk: Desk,
+    { member, takes, forMs }: Extract<AttachmentNews, { kind: 'present' }>,
+  ): void {
+    const nowMs = this.#term.nowMs();
+    const isClaimed = nowMs < desk.directUntilMs;
+    if (takes === 'direct') {
+      desk.isRenewedUnsaid = false;
+      desk.directUntilMs = Math.max(desk.directUntilMs, nowMs + forMs);
+      this.#prolong(desk, forMs);
+    } else if (takes === 'unsaid' && desk.isRenewedUnsaid) {
+      this.#prolong(desk, forMs);
+      if (isClaimed || this.#asking.has(member)) return;
+      this.#asking.add(member);
+      void this.#parts.unheard(member).then(() => this.#asking.delete(member));
+    } else if (!isClaimed) void this.attach(member, { mode: 'dlv', forMs });
+  }
+
+  #goodBye(desk: Desk): void {
+    desk.directUntilMs = 0;
+    desk.isRenewedUnsaid = false;
+    this.#term.tell(desk, { kind: 'detach', nowMs: this.#term.nowMs() });
+  }
+
+  #prolong(desk: Desk, forMs: number): void {
+    const { member, state } = desk;
+    const isNew = state.attachment !== 'attached';
+    const nowMs = this.#term.nowMs();
+    this.#term.tell(desk, { kind: 'attach', nowMs, untilMs: nowMs + forMs });
+    if (isNew && this.#parts.modes.modeOf(member) === 'dlv') this.#parts.ensureDurable(member);
   }
 
   async #attach(member: LifecycleKey, r: AttachRequest): Promise<Outcome<Attached, AttachRefusal>> {
@@ -125,10 +137,11 @@ export class Attacher {
     const limits = limitsFor(term.settings, r.mode, r, term.desks.size);
     const nowMs = term.nowMs();
     const untilMs = nowMs + r.forMs;
-    const isNew = desk.state.attachment !== 'attached';
+    const isNew = changed.value || desk.state.attachment !== 'attached';
+    desk.isRenewedUnsaid ||= isNew;
     desk.directUntilMs = r.mode === 'direct' ? untilMs : 0;
     term.tell(desk, { kind: 'attach', nowMs, untilMs, limits });
-    if (r.mode === 'dlv' && (isNew || changed.value)) this.#parts.ensureDurable(member);
+    if (r.mode === 'dlv' && isNew) this.#parts.ensureDurable(member);
     return done({ mode: r.mode, window: limits.windowEntries, bytes: limits.windowBytes });
   }
 

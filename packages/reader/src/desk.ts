@@ -23,6 +23,8 @@ export interface Desk {
   hasForeign: boolean;
   /** Until when its last direct attachment holds; pulls of its durable do not count before. */
   directUntilMs: number;
+  /** Presence that names no way may be that of the program which attached directly. */
+  isRenewedUnsaid: boolean;
   /** When its machine is told the time out of turn, and how that is called off. */
   wakeAtMs: number | undefined;
   cancelWake: () => void;

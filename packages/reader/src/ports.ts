@@ -188,10 +188,10 @@ export type AttachmentNews =
       readonly member: LifecycleKey;
       readonly forMs: number;
       /**
-       * It says that it takes direct copies only: where it is not attached it is called anew. Nobody
-       * who pulls says so.
+       * Of presence, never of a pull. `direct`: it says that it takes direct copies only, and is called
+       * anew where it is not attached.
        */
-      readonly takes?: 'direct';
+      readonly takes?: 'direct' | 'unsaid';
     }
   /** It said good-bye, or its presence ended. A pull may follow. */
   | { readonly kind: 'absent'; readonly member: LifecycleKey };

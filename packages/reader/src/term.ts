@@ -117,7 +117,7 @@ export class ReaderTerm implements Term {
       deskOf: (member) => this.#deskOf(member),
       forget: (desk) => this.#detach(desk),
       ensureDurable: (member) => void this.#keeper.ensure(member),
-      unheard: (member) => void this.#keeper.unheard(member),
+      unheard: (member) => this.#keeper.unheard(member),
     });
     this.#reconciler = new Reconciler(this, { recaller, listener: this.listener, modes: o.modes });
     this.#keeper = new DurableKeeper(this, {
@@ -300,6 +300,7 @@ export class ReaderTerm implements Term {
       spentCopies: new Set(),
       hasForeign: false,
       directUntilMs: 0,
+      isRenewedUnsaid: false,
       wakeAtMs: undefined,
       cancelWake: () => {},
     };

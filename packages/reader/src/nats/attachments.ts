@@ -63,9 +63,9 @@ export class NatsAttachments implements Attachments {
       const l = parseLifecycle(`${key}.${p?.lifecycleUid}`);
       if (l === undefined || p?.card.id !== key) return;
       const member = lifecycleKey(l);
-      const takes = p.handOver === 'direct' ? ({ takes: 'direct' } as const) : {};
+      const takes = p.handOver === 'direct' ? 'direct' : 'unsaid';
       if (p.status === 'offline') onNews({ kind: 'absent', member });
-      else onNews({ kind: 'present', member, forMs: PRESENCE_TTL_MS, ...takes });
+      else onNews({ kind: 'present', member, forMs: PRESENCE_TTL_MS, takes });
     };
     const undo = this.#presence?.onChange((key, value) => note(key, value));
     for (const [key, { value }] of this.#presence?.entries() ?? []) note(key, value);
