@@ -127,3 +127,23 @@ test('S9 a direct message to a member that does not exist is never handed over, 
   expect(await there.pullDirect(30_000)).toEqual(['for later']);
   expect(world.nats.violations()).toEqual([]);
 });
+
+test.each(['team.a', 'team.>', 'team.*', '*.*', '*.a'])(
+  'who may read %s, and asked to join before the daemon came, is owed what was posted meanwhile',
+  async (right) => {
+    const poster = await world.foreign(await world.agent('poster', { read: ['team.a'] }));
+    const frontier = await poster.post('team.a', 'before');
+    const member = await world.member(await world.agent('bob', { read: [right] }));
+    await member.join('team.a');
+    await poster.post('team.a', 'meanwhile');
+    await world.daemon();
+    await expect.poll(async () => (await member.join('team.a')).durable).toBe(true);
+    expect(await member.join('team.a')).toMatchObject({ joinCursor: frontier });
+  },
+);
+
+test('a right that ends in a star opens no history below the channel that tells the frontier', async () => {
+  const member = await world.member(await world.agent('bob', { read: ['team.*'] }));
+  for (const channel of ['team.b', 'team._.deeper'])
+    expect(await member.history(channel)).toMatchObject({ reason: 'permission-denied' });
+});

@@ -2,6 +2,7 @@ import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/li
 import {
   chatFilter,
   done,
+  frontierChannel,
   historyDurable,
   type Lifecycle,
   type NotDone,
@@ -82,7 +83,11 @@ export class HistoryReader {
    * whole stream, and the last post of a quiet channel is older than one may claim.
    */
   frontier(channel: string): Promise<Outcome<number, HistoryRefusal>> {
-    return this.#alone(() => this.#frontier(channel));
+    return this.#alone(async () => {
+      const end = await this.#frontier(channel);
+      const isDenied = end.kind === 'refused' && end.reason === 'permission-denied';
+      return isDenied ? this.#frontier(frontierChannel(channel)) : end;
+    });
   }
 
   read(channel: string, range: HistoryRange): Promise<Outcome<HistoryPosts, HistoryRefusal>> {

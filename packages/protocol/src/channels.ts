@@ -23,3 +23,10 @@ export const covers = (pattern: string, channel: string): boolean =>
 
 export const anyCovers = (patterns: readonly string[], channel: string): boolean =>
   patterns.some((p) => covers(p, channel));
+
+/**
+ * The channel `_` beside this one. A right that ends in `*` has the history of that channel alone, by
+ * which its holder learns the frontier while no daemon answers (ADR 60).
+ */
+export const frontierChannel = (channelOrPattern: string): string =>
+  `${channelOrPattern.slice(0, channelOrPattern.lastIndexOf('.') + 1)}_`;

@@ -2,6 +2,7 @@ export {
   anyCovers,
   CHANNEL_CHARACTERS_MAX,
   covers,
+  frontierChannel,
   isChannel,
   isChannelPattern,
 } from './channels.ts';

@@ -87,12 +87,14 @@ test('an agent posts as itself, reads what it may, and pulls only its own durabl
   expect(pub.filter((s) => s.includes('STREAM.'))).toEqual([]);
 });
 
-test('a pattern that ends in a star is narrowed again, and has no history', () => {
+test('a pattern that ends in a star is narrowed again, and has the history of one channel within it', () => {
   const lines = agent(['team.*']);
   expect(lines).toContainEqual(
     expect.objectContaining({ effect: 'deny', subject: 'cotal.main.chat.*.*.team.*.>' }),
   );
-  expect(subjects(lines, 'pub').filter((s) => s.includes('chathist'))).toEqual([]);
+  expect(subjects(lines, 'pub').filter((s) => s.includes('CREATE.CHAT'))).toEqual([
+    expect.stringMatching(/\.chat\.\*\.\*\.team\._$/),
+  ]);
 });
 
 test('what the broker cannot enforce is refused before anything is signed', () => {

@@ -29,7 +29,7 @@ import {
   streamInfo,
   sub,
 } from './lines.ts';
-import { endsInStar, enforceable, historyGrantable } from './patterns.ts';
+import { endsInStar, enforceable, historyPatterns } from './patterns.ts';
 
 export interface AgentRights {
   readonly lifecycle: Lifecycle;
@@ -88,11 +88,9 @@ function reading(names: SpaceNames, member: Lifecycle, patterns: readonly string
       ? [denySub(`${P}.chat.*.*.${c}.>`, `${c} ends there: the broker would let > through`)]
       : []),
   ]);
-  const past = patterns
-    .filter(historyGrantable)
-    .map((c) =>
-      consumerCreate(streams.chat, history, `${P}.chat.*.*.${c}`, `reads the history of ${c}`),
-    );
+  const past = historyPatterns(patterns).map((c) =>
+    consumerCreate(streams.chat, history, `${P}.chat.*.*.${c}`, `reads the history of ${c}`),
+  );
   if (past.length === 0) return live;
   return [
     ...live,

@@ -1,4 +1,10 @@
-import { isChannelPattern, Plane3Error, patternContains, patternsOverlap } from '@plane3/protocol';
+import {
+  frontierChannel,
+  isChannelPattern,
+  Plane3Error,
+  patternContains,
+  patternsOverlap,
+} from '@plane3/protocol';
 
 /**
  * What the broker makes of a channel pattern. It compares the subject of a subscription, or of a
@@ -10,9 +16,10 @@ export const endsInStar = (pattern: string): boolean => pattern === '*' || patte
 
 /**
  * A denied subject is filtered at delivery also from a wider subscription, so a subscription can
- * be narrowed again. A consumer's filter cannot: no history for a pattern that ends in `*`.
+ * be narrowed again. A consumer's filter cannot: of a pattern that ends in `*` one channel has a history.
  */
-export const historyGrantable = (pattern: string): boolean => !endsInStar(pattern);
+export const historyPatterns = (patterns: readonly string[]): string[] =>
+  patterns.map((p) => (endsInStar(p) ? frontierChannel(p) : p));
 
 const CHANNEL_PATTERNS_MAX = 500;
 
