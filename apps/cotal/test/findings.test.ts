@@ -199,6 +199,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { ...silent, ended: { code: 'store-recreated', text: 'CHAT' } },
   ],
   ['a missing stream', 'stream-missing', { streams: [{ ...stream, kind: 'missing' }] }],
+  [
+    'a restore that was cut off',
+    'restore-cut-off',
+    { streams: [{ ...stream, kind: 'unfinished' }] },
+  ],
   ['a lost store', 'store-lost', { streams: [{ ...stream, kind: 'lost', beside: ['KV_acl'] }] }],
   [
     'changed stream settings',

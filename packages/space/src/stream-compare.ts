@@ -13,14 +13,14 @@ export type StreamReport = {
   readonly account: 'space' | 'vault';
   /** As found; none for a stream that is not there. */
   readonly replicas?: number;
-  /** It bears {@link RESTORING}. */
-  readonly isUnfinished?: true;
   /** What this broker does not do although it was asked to; the stream serves without. */
   readonly lacks: readonly Capability[];
 } & (
   | { readonly kind: 'created' | 'same' | 'repaired' }
   /** Read-only verification only. */
   | { readonly kind: 'missing' }
+  /** It bears {@link RESTORING}. */
+  | { readonly kind: 'unfinished' }
   /** It is gone beside others that have content: making it anew would hide a loss. */
   | { readonly kind: 'lost'; readonly beside: readonly string[] }
   | {

@@ -1,8 +1,17 @@
-import { Bucket, incarnationOf, JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
+import {
+  Bucket,
+  incarnationMark,
+  incarnationOf,
+  JetStreamApi,
+  type Link,
+  openLink,
+  Publisher,
+} from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import {
   deliverySpecs,
   isWhole,
+  RESTORING,
   type StreamConfig,
   type StreamReport,
   type StreamSpec,
@@ -145,6 +154,18 @@ describe('a space that differs', () => {
     });
     expect(() => requireWhole(reports)).toThrow(/DEAD_main.retention is "workqueue", not "limits"/);
     await remove(dead.name);
+  });
+
+  test('a stream whose restore was cut off is not whole, and provisioning does not make it so', async () => {
+    const spec = streamSpec(specs, 'task');
+    const marked = { ...spec.config, metadata: incarnationMark(RESTORING) };
+    await new JetStreamApi(link).call(`STREAM.CREATE.${marked.name}`, marked);
+    for (const look of [provisionStreams, verifyStreams]) {
+      const seen = await look(link, [spec]);
+      const reports = seen.kind === 'done' ? seen.value : [];
+      expect([kinds(reports), isWhole(reports)]).toEqual([['unfinished'], false]);
+    }
+    await remove(marked.name);
   });
 
   test('room that an operator gave a stream stays, with what is in it, whatever else is repaired', async () => {

@@ -248,7 +248,7 @@ function streamFindings({ streams, durables }: Facts): Finding[] {
       );
     else if (s.kind === 'missing')
       found.push(fault('stream-missing', `${s.name} is missing`, 'cotal up'));
-    else if (s.isUnfinished)
+    else if (s.kind === 'unfinished')
       found.push(fault('restore-cut-off', `the restore of ${s.name} was cut off`, RESTORE));
     else if (s.kind === 'mismatch') {
       const age = s.role === 'lease' && s.differences.some((d) => d.field === 'max_age');

@@ -119,6 +119,7 @@ async function settle(
   state: StreamState | undefined,
 ): Promise<Outcome<StreamReport, ProvisionRefusal>> {
   const first = state && reportOf(spec, state, 'same', '');
+  if (first?.kind === 'unfinished') return done(first);
   if (first?.kind === 'same' && first.lacks.length === 0) return done(first);
   const write =
     state === undefined
@@ -144,12 +145,8 @@ function reportOf(
   detail: string,
 ): StreamReport {
   const { differences, lacks } = compareStream(spec, state.config);
-  const found = {
-    ...head(spec),
-    replicas: Number(state.config['num_replicas']),
-    lacks,
-    ...(state.incarnation === RESTORING ? { isUnfinished: true as const } : {}),
-  };
+  const found = { ...head(spec), replicas: Number(state.config['num_replicas']), lacks };
+  if (state.incarnation === RESTORING) return { ...found, kind: 'unfinished' };
   if (differences.length === 0) return { ...found, kind: good };
   return { ...found, kind: 'mismatch', differences, detail };
 }
@@ -168,7 +165,7 @@ const narrow = (reason: ApiRefusal): ProvisionRefusal =>
  * space cannot serve on these reports; `failed-precondition` after a restore that was cut off
  */
 export function requireWhole(reports: readonly StreamReport[]): void {
-  const unfinished = reports.find((r) => r.isUnfinished);
+  const unfinished = reports.find((r) => r.kind === 'unfinished');
   if (unfinished !== undefined)
     throw new Plane3Error('failed-precondition', {
       detail: `the restore of ${unfinished.name} was cut off`,
