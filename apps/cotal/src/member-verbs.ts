@@ -101,13 +101,10 @@ export async function leave(mesh: MeshContext, channel: string, name: string): P
   requireChannel(channel);
   const left = await withMember(mesh, name, false, (m) => m.leave(channel));
   if (left.kind === 'unknown')
-    throw new Plane3Error(
-      left.cause.startsWith('deadline-exceeded') ? 'deadline-exceeded' : 'unavailable',
-      {
-        detail: `the leave is not confirmed: ${left.cause}`,
-        help: `the daemon may still be at it; ask again: cotal leave ${channel} --as ${name}; if that does not help: cotal status`,
-      },
-    );
+    throw new Plane3Error(left.code === 'deadline-exceeded' ? left.code : 'unavailable', {
+      detail: `the leave is not confirmed: ${left.cause}`,
+      help: `the daemon may still be at it; ask again: cotal leave ${channel} --as ${name}; if that does not help: cotal status`,
+    });
   if (left.kind === 'refused')
     throw new Plane3Error(left.reason === 'rejected' ? 'failed-precondition' : left.reason, {
       detail: left.detail,

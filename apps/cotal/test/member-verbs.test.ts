@@ -72,10 +72,10 @@ test('a subscription that was not answered is no missing right', () => {
 });
 
 test.each([
-  ['deadline-exceeded: no answer', 'deadline-exceeded', 'cotal leave team --as bob'],
-  ['unavailable: fan-out has not passed all of them yet', 'unavailable', 'cotal status'],
+  ['no answer', 'deadline-exceeded', 'cotal leave team --as bob'],
+  ['fan-out has not passed all of them yet', 'unavailable', 'cotal status'],
 ])('a leave without a known end does not ask to start a daemon: %s', async (cause, code, hint) => {
-  const member = { leave: async () => unknown(cause), close: async () => {} };
+  const member = { leave: async () => ({ ...unknown(cause), code }), close: async () => {} };
   vi.spyOn(Member, 'open').mockResolvedValue(member as unknown as Member);
   await expect(leave({ record: {} } as MeshContext, 'team', 'bob')).rejects.toMatchObject({
     code,

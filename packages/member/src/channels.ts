@@ -1,17 +1,9 @@
 import type { LeaveData, ListData } from '@plane3/endpoint';
-import {
-  done,
-  isChannel,
-  type Outcome,
-  Plane3Error,
-  refused,
-  type SpaceNames,
-  unknown,
-} from '@plane3/protocol';
+import { done, isChannel, Plane3Error, refused, type SpaceNames, unknown } from '@plane3/protocol';
 import { ChannelJoin, type ChannelJoinPorts } from './channel-join.ts';
 import type { JoinReport } from './join-machine.ts';
 import type { Mailbox } from './mailbox.ts';
-import type { LeaveRefusal, LeaveReport } from './model.ts';
+import type { LeaveOutcome, LeaveReport } from './model.ts';
 
 /**
  * What was joined is looked at again within this, and sooner after a loss of the connection: the
@@ -74,7 +66,7 @@ export class Channels {
     return this.#of(channel).join();
   }
 
-  async leave(channel: string): Promise<Outcome<LeaveReport, LeaveRefusal>> {
+  async leave(channel: string): Promise<LeaveOutcome> {
     requireChannel(channel);
     this.#p.drop(channel);
     const c = this.#of(channel);
@@ -90,7 +82,7 @@ export class Channels {
     const { code, outcome, message } = leaveFailure;
     if (code === 'unavailable' && outcome === 'not-executed')
       return refused('not-serving', message);
-    if (outcome === 'unknown') return unknown(`${code}: ${message}`);
+    if (outcome === 'unknown') return { ...unknown(`${code}: ${message}`), code };
     if (code === 'not-found' || code === 'permission-denied') return refused(code, message);
     return refused('rejected', `${code}: ${message}`);
   }

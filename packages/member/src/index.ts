@@ -44,6 +44,7 @@ export type {
   HistoryPost,
   Item,
   JoinOptions,
+  LeaveOutcome,
   LeaveRefusal,
   LeaveReport,
   PostOptions,

@@ -34,8 +34,7 @@ import type {
   Health,
   History,
   JoinOptions,
-  LeaveRefusal,
-  LeaveReport,
+  LeaveOutcome,
   PostOptions,
   Receipt,
   Received,
@@ -253,7 +252,7 @@ export class Member {
    * daemon took it, so the membership stands until one does, which is asked as long as this process
    * lives; nothing of the channel surfaces here meanwhile.
    */
-  leave(channel: string): Promise<Outcome<LeaveReport, LeaveRefusal>> {
+  leave(channel: string): Promise<LeaveOutcome> {
     return this.#channels.leave(channel);
   }
 

@@ -1,4 +1,4 @@
-import type { DeliveryClass, Message, Outcome } from '@plane3/protocol';
+import type { DeliveryClass, ErrorCode, Message, Outcome } from '@plane3/protocol';
 import type { Notice } from './notices.ts';
 
 export type ConfirmRefusal = 'binding-lost' | 'permission-denied' | 'offline';
@@ -250,3 +250,8 @@ export interface BackstopState {
 }
 
 export type LeaveRefusal = 'not-serving' | 'not-found' | 'permission-denied' | 'rejected';
+
+export type LeaveOutcome = Outcome<LeaveReport, LeaveRefusal> & {
+  /** Beside `unknown`: how the call to the daemon failed, if one did. */
+  readonly code?: ErrorCode;
+};
