@@ -33,12 +33,18 @@ async function confirmSeen(mesh: MeshContext, revision: number): Promise<void> {
         holder.call('settled', args, SETTLE_DEADLINE_MS, shard),
       ),
     );
-    for (const answer of answers)
-      if (answer?.ok === false)
-        throw new Plane3Error('not-serving', {
-          detail: `class recorded, daemon not confirmed (${answer.message})`,
-          help: 'look why it does not answer, then set the class again: cotal status',
-        });
+    const failures = answers.filter((answer) => answer?.ok === false);
+    const refusal = failures.find(({ code }) => code !== 'deadline-exceeded');
+    if (refusal !== undefined)
+      throw new Plane3Error('not-serving', {
+        detail: `class recorded, daemon not confirmed (${refusal.message})`,
+        help: 'look why it does not answer, then set the class again: cotal status',
+      });
+    if (failures.length > 0)
+      throw new Plane3Error('deadline-exceeded', {
+        detail: 'class recorded, daemon not confirmed yet',
+        help: 'posts may not be held until it is, so set the class again; if that does not help: cotal status',
+      });
   } finally {
     await holder.close();
   }

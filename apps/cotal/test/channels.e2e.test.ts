@@ -11,7 +11,8 @@ it('a channel is not called durable while a daemon may still take its posts for 
   process.kill(daemon.pid, 'SIGSTOP');
   try {
     const unheard = await set('durable');
-    expect([unheard.code, unheard.stderr]).toEqual([3, expect.stringContaining('not confirmed')]);
+    expect([unheard.code, unheard.stderr]).toEqual([124, expect.stringContaining('not confirmed')]);
+    expect(unheard.stderr).not.toContain('does not serve');
     expect((await set('live')).code).toBe(0); // a copy too many is no loss
   } finally {
     process.kill(daemon.pid, 'SIGCONT');
