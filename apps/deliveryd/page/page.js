@@ -150,6 +150,7 @@ const REASONS = {
   'on-hold': 'an operator holds it back',
   'no-membership': 'no membership is known for it',
   'outside-interval': 'posted outside the membership',
+  'dead-lettered': 'it stays while its member’s dead letters are full',
 };
 
 function withheld({ withheld: seen }) {

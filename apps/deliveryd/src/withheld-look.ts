@@ -30,7 +30,9 @@ export async function lookAtWithheld(
     for (const entry of page.value.entries) {
       const state = stateOf(entry);
       lookedAt++;
-      if (state?.kind === 'withheld') reasons[state.reason] = (reasons[state.reason] ?? 0) + 1;
+      if (state?.kind !== 'withheld' && state?.kind !== 'dead-lettered') continue;
+      const reason = state.kind === 'withheld' ? state.reason : state.kind;
+      reasons[reason] = (reasons[reason] ?? 0) + 1;
     }
   }
   return { looked_at: lookedAt, reasons };
