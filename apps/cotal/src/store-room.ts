@@ -1,4 +1,4 @@
-import { type Dirent, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { readdirSync, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
@@ -33,10 +33,8 @@ export function storeSettings(
   agentsBytesMin = 0,
 ): Pick<ServerSettings, 'storeBytesMax' | 'usedBytes'> {
   const freeBytes = freeBytesOf(folder);
-  const usedBytes = bytesBelow(folder);
+  const { all: usedBytes, agents } = bytesBelow(folder, agentsAccount);
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
-  const ofAgents = agentsAccount && path.join(folder, 'jetstream', agentsAccount);
-  const agents = ofAgents && existsSync(ofAgents) ? bytesBelow(ofAgents) : 0;
   const toCome = Math.max(0, agentsBytesMin - agents);
   return {
     storeBytesMax: Math.floor(share),
@@ -65,15 +63,18 @@ export function roomBeside(folder: string, freeBytes = freeBytesOf): () => void 
   };
 }
 
-function bytesBelow(folder: string): number {
-  let bytes = 0;
-  for (const e of readdirSync(folder, { recursive: true, withFileTypes: true }))
-    if (e.isFile()) bytes += sizeOf(e);
+function bytesBelow(folder: string, agentsAccount: string | undefined) {
+  const ofAgents = agentsAccount && path.join(folder, 'jetstream', agentsAccount, path.sep);
+  const bytes = { all: 0, agents: 0 };
+  for (const e of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    if (!e.isFile()) continue;
+    const file = path.join(e.parentPath, e.name);
+    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    bytes.all += size;
+    if (ofAgents && file.startsWith(ofAgents)) bytes.agents += size;
+  }
   return bytes;
 }
-
-const sizeOf = (e: Dirent): number =>
-  statSync(path.join(e.parentPath, e.name), { throwIfNoEntry: false })?.size ?? 0;
 
 /** Where a broker can run full: all of it, and each account with a limit. What is unknown is left out. */
 export function roomsOf(o: {
