@@ -2,7 +2,8 @@ import { readdirSync, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { type ServerSettings, vaultBytesMax } from '@plane3/space';
+import { type ServerSettings, storeBytesAllowed, vaultBytesMax } from '@plane3/space';
+import type { MeshContext } from './context.ts';
 
 /** Of what the disk has for the store; the rest is for logs, keys and whoever else uses it. */
 const SHARE = 0.85;
@@ -19,6 +20,8 @@ export interface StoreRoom {
   readonly maxBytes: number;
   /** Lease and memberships have room even when it is full. */
   readonly isOfContent?: true;
+  /** Whose writes fail beyond it; none where only the daemon heeds it. */
+  readonly accounts?: readonly ('space' | 'vault')[];
 }
 
 /**
@@ -35,7 +38,8 @@ export function storeSettings(
   const freeBytes = freeBytesOf(folder);
   const { all: usedBytes, agents } = bytesBelow(folder, agentsAccount);
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
-  const toCome = Math.max(0, agentsBytesMin - agents);
+  // An account whose limit is beyond the broker's gets no streams at all.
+  const toCome = Math.min(Math.max(0, agentsBytesMin - agents), Math.floor(share) - usedBytes);
   return {
     storeBytesMax: Math.floor(share),
     usedBytes: { all: usedBytes + toCome, agents: agents + toCome },
@@ -77,16 +81,21 @@ function bytesBelow(folder: string, agentsAccount: string | undefined) {
 }
 
 /** Where a broker can run full: all of it, and each account with a limit. What is unknown is left out. */
-export function roomsOf(o: {
-  readonly agents: AccountStorage | undefined;
-  readonly vault: AccountStorage | undefined;
-  readonly bytesMax: number | undefined;
-}): StoreRoom[] {
-  const { agents, vault, bytesMax: maxBytes } = o;
+export function roomsOf(
+  { record, paths }: MeshContext,
+  agents: AccountStorage | undefined,
+  vault: AccountStorage | undefined,
+): StoreRoom[] {
+  const maxBytes = record.broker === 'external' ? undefined : storeBytesAllowed(paths.brokerConfig);
   const rooms: StoreRoom[] = [];
   if (maxBytes !== undefined && agents !== undefined && vault !== undefined)
     rooms.push(
-      { name: "the broker's store", usedBytes: agents.bytes + vault.bytes, maxBytes },
+      {
+        name: "the broker's store",
+        usedBytes: agents.bytes + vault.bytes,
+        maxBytes,
+        accounts: ['space', 'vault'],
+      },
       {
         name: 'the room for copies',
         usedBytes: vault.bytes,
@@ -99,9 +108,34 @@ export function roomsOf(o: {
       name: 'the account of the agents',
       usedBytes: agents.bytes,
       maxBytes: agents.bytesMax,
+      accounts: ['space'],
       isOfContent: true,
     });
   if (vault?.bytesMax !== undefined)
-    rooms.push({ name: 'the vault', usedBytes: vault.bytes, maxBytes: vault.bytesMax });
+    rooms.push({
+      name: 'the vault',
+      usedBytes: vault.bytes,
+      maxBytes: vault.bytesMax,
+      accounts: ['vault'],
+    });
   return rooms;
+}
+
+export function diskRoom({ record, paths }: MeshContext): StoreRoom[] {
+  if (record.broker === 'external') return [];
+  try {
+    const disk = statfsSync(paths.jetStreamFolder);
+    const maxBytes = disk.blocks * disk.bsize;
+    const usedBytes = maxBytes - disk.bavail * disk.bsize;
+    return [
+      {
+        name: `the disk of ${paths.jetStreamFolder}`,
+        usedBytes,
+        maxBytes,
+        accounts: ['space', 'vault'],
+      },
+    ];
+  } catch {
+    return []; // no store yet
+  }
 }

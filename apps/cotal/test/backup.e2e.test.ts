@@ -1,10 +1,17 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { statSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, Link, Publisher } from '@plane3/link';
 import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
-import { mint, readBackupSet, readMeshRecord, TrustStore, writeBackupSet } from '@plane3/space';
+import {
+  mint,
+  readBackupSet,
+  readMeshRecord,
+  spacePaths,
+  TrustStore,
+  writeBackupSet,
+} from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
 import { Mesh } from './cli.ts';
@@ -202,4 +209,38 @@ it.each([
   await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 1 });
   await expect.poll(() => other.ok('pending', 'carol')).not.toMatchObject({ pending: 0 });
   expect(await other.mail('carol')).toMatchObject([{ text: 'last' }]);
+});
+
+it.each(['chat', 'inbox'])('a backup whose %s fits no disk changes nothing', async (role) => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('backup', folder);
+  await post(SMALL.bytes);
+  await mesh.ok('down');
+  const set = readBackupSet(folder);
+  for (const s of set.streams) if (s.role === role) s.head.state['bytes'] = 2 ** 52;
+  writeBackupSet(folder, set);
+  const refusal = { code: 1, stderr: expect.stringContaining('make room on the disk') };
+  expect(await mesh.run('restore', folder, '--older', '--dry-run')).toMatchObject(refusal);
+  for (const m of [mesh, other])
+    expect(await m.run('restore', folder, '--older')).toMatchObject(refusal);
+  expect(new TrustStore(other.root).state('main')).toBe('absent');
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+});
+
+it('a restore counts what the broker reserves in an account as taken, and what it replaces as free', async () => {
+  const { mesh, folder } = await meshes();
+  await (await posterOf(mesh))(LARGE.bytes, 40, ['unread']); // 10 MiB
+  await mesh.ok('backup', folder);
+  await mesh.ok('down');
+  const { trustFile } = spacePaths(mesh.root, 'main');
+  const restoreWithin = (diskBytesMax: number) => {
+    const trust = JSON.parse(readFileSync(trustFile, 'utf8'));
+    writeFileSync(trustFile, JSON.stringify({ ...trust, quota: { diskBytesMax } }));
+    return mesh.run('restore', folder, '--older');
+  };
+  expect((await restoreWithin(17 << 20)).stderr).toContain('the account of the agents lacks 2 MiB');
+  expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
+  expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
 });

@@ -5,6 +5,7 @@ import { areRightsMissed } from '@plane3/deliveryd';
 import { earlierLifeOf, incarnationOf, JetStreamApi, readBucket } from '@plane3/link';
 import {
   bucketStream,
+  isPlane3Error,
   leaseRowSchema,
   Plane3Error,
   parseRecord,
@@ -22,7 +23,7 @@ import {
 } from '@plane3/space';
 import type { AdminLinks } from '@plane3/space/nats';
 import { ensureBroker, HOST } from '../broker-step.ts';
-import { type Context, openMeshContext, withAdmin } from '../context.ts';
+import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
@@ -30,6 +31,7 @@ import { proved } from '../proved.ts';
 import { cursorsOf } from './cursors.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
+import { bytesNeeded, requireRoom } from './room.ts';
 
 const PROFILE = { space: 'restorer', vault: 'restorer-vault' } as const;
 /** Exit code: nothing of what was asked was needed. */
@@ -73,18 +75,18 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     requireSameKeys(ctx, set);
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
-    const ofAgents = set.streams.filter((s) => s.account === 'space');
-    const bytes = ofAgents.reduce((sum, s) => sum + Number(s.head.state['bytes'] ?? 0), 0);
+    const bytes = bytesNeeded(ctx.names, set.streams, 'space');
     const { started } = await ensureBroker(ctx, record, trust, bytes).catch((e: unknown) => {
       // With keys and no streams the next `up` would begin an empty mesh.
       if (isNew) rmSync(ctx.paths.trustFile);
       throw e;
     });
     try {
-      const restored = await withAdmin(openMeshContext(ctx), (links) =>
-        bringBack(ctx, links, set, from, f),
-      );
-      return report(ctx, set, restored);
+      const mesh = openMeshContext(ctx);
+      return report(ctx, set, await withAdmin(mesh, (l) => bringBack(mesh, l, set, from, f)));
+    } catch (e) {
+      if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') rmSync(ctx.paths.trustFile);
+      throw e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
       if (started) await stopBroker(ctx.paths.brokerPid);
@@ -93,7 +95,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
 }
 
 async function bringBack(
-  ctx: Context,
+  ctx: MeshContext,
   links: AdminLinks,
   set: BackupSet,
   from: string,
@@ -108,6 +110,8 @@ async function bringBack(
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
   const { replace } = plan;
+  const going = goingFor(ctx.names, replace);
+  await requireRoom(ctx, links, replace, await bytesIn(links, going));
   const keep = plan.keep.map((s): Restored => {
     const now = found.streams.get(placeOf(s));
     return { ...told(s, 'kept'), messages: now?.messages ?? 0, last_seq: now?.lastSeq ?? 0 };
@@ -121,7 +125,7 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   if (f.dryRun) return coming;
-  await clear(links, replace);
+  await clear(links, going);
   const done: Restored[] = [];
   for (const s of replace) {
     ctx.out.step(`putting back ${s.name}, which the broker then reads`);
@@ -250,15 +254,30 @@ async function lookAt(links: AdminLinks, set: BackupSet): Promise<Found> {
   return { streams, cursors: await cursorsOf(await apiOf(links, 'vault'), links.names) };
 }
 
-/**
- * With the member store its hand-overs go: they are copies of entries of another time. What is cut off from here on is found by
- * the next start, which refuses stores that are missing beside others.
- */
-async function clear(links: AdminLinks, replace: readonly StreamCopy[]): Promise<void> {
-  const { dlv } = links.names.streams;
-  const hasEntries = replace.some((s) => s.role === 'inbox');
-  const names = [...replace, ...(hasEntries ? [{ account: 'space' as const, name: dlv }] : [])];
-  for (const { account, name } of names.reverse()) {
+type Place = Pick<StreamCopy, 'account' | 'name'>;
+
+/** With the member store its hand-overs go: they are copies of entries of another time. */
+const goingFor = (names: SpaceNames, replace: readonly StreamCopy[]): readonly Place[] =>
+  replace.some((s) => s.role === 'inbox')
+    ? [...replace, { account: 'space', name: names.streams.dlv }]
+    : replace;
+
+async function bytesIn(links: AdminLinks, streams: readonly Place[]) {
+  const bytes = { space: 0, vault: 0 };
+  for (const { account, name } of streams) {
+    // A restorer may delete the hand-overs, but not look at them.
+    const link = await links.get(account === 'space' ? 'operator' : 'operator-vault');
+    const info = await new JetStreamApi(link).streamInfo(name);
+    if (info.kind === 'refused' && info.reason === 'not-found') continue;
+    const { state, config } = proved(info);
+    bytes[account] += state.bytes * config.num_replicas;
+  }
+  return bytes;
+}
+
+/** What is cut off from here on is found by the next start, which refuses stores that are missing beside others. */
+async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void> {
+  for (const { account, name } of streams.toReversed()) {
     const gone = await (await apiOf(links, account)).call(`STREAM.DELETE.${name}`);
     if (gone.kind === 'refused' && gone.reason === 'not-found') continue;
     proved(gone);

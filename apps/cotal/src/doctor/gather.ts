@@ -1,8 +1,7 @@
-import { statfs } from 'node:fs/promises';
 import { judgePair, sendingRates } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import { handOverDurable, handOverDurableConfig, isPlane3Error } from '@plane3/protocol';
-import { fixedDifferences, storeBytesAllowed, streamSpecs } from '@plane3/space';
+import { fixedDifferences, streamSpecs } from '@plane3/space';
 import { type AdminLinks, Agents, verifyStreams } from '@plane3/space/nats';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { type MeshContext, withAdmin } from '../context.ts';
@@ -12,7 +11,7 @@ import { lastWords } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
-import { roomsOf, type StoreRoom } from '../store-room.ts';
+import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 
@@ -60,7 +59,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       rotating: trust.isRotating('system'),
       streams: asked.streams,
       durables: asked.durables,
-      rooms: [...(await diskRoom(mesh)), ...(asked.rooms ?? [])],
+      rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
       atBoot: supervised.at_boot,
     };
@@ -165,26 +164,14 @@ async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Aske
 }
 
 async function brokerRooms(
-  { record, paths }: MeshContext,
+  mesh: MeshContext,
   space: JetStreamApi,
   vault: JetStreamApi,
 ): Promise<StoreRoom[]> {
   const [agents, deciding] = await Promise.all([accountStorage(space), accountStorage(vault)]);
-  return roomsOf({
-    agents: agents.kind === 'done' ? agents.value : undefined,
-    vault: deciding.kind === 'done' ? deciding.value : undefined,
-    bytesMax: record.broker === 'external' ? undefined : storeBytesAllowed(paths.brokerConfig),
-  });
-}
-
-async function diskRoom({ record, paths }: MeshContext): Promise<StoreRoom[]> {
-  if (record.broker === 'external') return [];
-  try {
-    const disk = await statfs(paths.jetStreamFolder);
-    const maxBytes = disk.blocks * disk.bsize;
-    const usedBytes = maxBytes - disk.bavail * disk.bsize;
-    return [{ name: `the disk of ${paths.jetStreamFolder}`, usedBytes, maxBytes }];
-  } catch {
-    return []; // no store yet
-  }
+  return roomsOf(
+    mesh,
+    agents.kind === 'done' ? agents.value : undefined,
+    deciding.kind === 'done' ? deciding.value : undefined,
+  );
 }
