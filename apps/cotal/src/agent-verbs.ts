@@ -26,6 +26,7 @@ export interface AgentFlags {
   readonly role?: string;
   readonly name?: string;
   readonly smallMessages?: boolean;
+  readonly streamInfo?: boolean;
 }
 
 const who = (actor: string): { owner: string; actor: string } => {
@@ -61,6 +62,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     ...(f.role === undefined ? {} : { role: f.role }),
     ...(f.name === undefined ? {} : { name: f.name }),
     ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
+    ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
   };
   const issued = await withAdmin(mesh, async (links) => {
     // Of two at once each would find none and make its own.
@@ -78,9 +80,17 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     }
   });
   report(mesh, issued);
+  warnOfStreamInfo(mesh, issued);
   if (issued.row.smallMessages === undefined)
     mesh.out.note(
       `a hostile agent can damage the broker's store with large messages; unless this one is trusted: cotal agent set ${actor} --small-messages`,
+    );
+}
+
+function warnOfStreamInfo(mesh: MeshContext, { row, lifecycle: { actor } }: IssuedAgent): void {
+  if (row.streamInfo === true)
+    mesh.out.warn(
+      `${actor} can list every channel and sender, also where it may not read; to take that back: cotal agent set ${actor} --no-stream-info`,
     );
 }
 
@@ -100,12 +110,14 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
         ...(f.read === undefined ? {} : { read: f.read }),
         ...(f.write === undefined ? {} : { write: f.write }),
         ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
+        ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
       }),
     ),
   );
   const { keys } = issued.row;
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
   writeCredential(mesh, issued);
+  warnOfStreamInfo(mesh, issued);
   await confirmGone(mesh, issued.lifecycle, older);
   mesh.out.note(
     `what runs as ${actor} was disconnected and has to be started again: its key is new`,
@@ -150,6 +162,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     issued_read: a.row.issuedAllowSubscribe,
     write: a.row.allowPublish,
     small_messages: a.row.smallMessages === true,
+    stream_info: a.row.streamInfo === true,
     retired_at: isoOf(a.row.retiredAt),
   }));
   mesh.out.data(value, () =>
@@ -158,7 +171,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
       value.map((a) => [
         a.principal,
         a.uid,
-        a.read.join(' '),
+        [...a.read, ...(a.stream_info ? ['(stream info)'] : [])].join(' '),
         [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),
         a.retired_at === null ? 'living' : 'retired',
       ]),

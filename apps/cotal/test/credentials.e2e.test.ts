@@ -1,6 +1,7 @@
 import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { JetStreamApi, openLink } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import { mint, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -113,6 +114,33 @@ test('who adds an agent is told of small messages, and they hold until they are 
   expect(await large()).not.toBe(0);
   await mesh.ok('agent', 'set', 'wil', '--no-small-messages');
   expect(await large()).toBe(0);
+});
+
+test('the info of the channel stream is granted with a warning, until it is taken back', async () => {
+  const { broker } = await mesh.ok<{ broker: { url: string } }>('status');
+  const after = async (verb: string, ...flags: string[]) => {
+    const answer = await mesh.run('agent', verb, 'ina', ...flags, '--json');
+    const { creds } = answer.json<{ creds: string }>();
+    const link = await openLink({
+      name: 'ina',
+      servers: [broker.url],
+      transport: { kind: 'plain' },
+      credentials: () => readFileSync(creds),
+    });
+    const info = await new JetStreamApi(link).streamInfo(spaceNames('main').streams.chat);
+    await link.close();
+    return [info.kind, /warning:.*every channel and sender/.test(answer.stderr)];
+  };
+  expect(await after('add', '--stream-info')).toEqual(['done', true]);
+  expect(await after('renew')).toEqual(['done', false]);
+  expect(await after('set', '--read', 'team')).toEqual(['done', true]);
+  expect(await mesh.ok('agent', 'list')).toContainEqual(
+    expect.objectContaining({ name: 'ina', stream_info: true }),
+  );
+  expect(await after('set', '--no-stream-info')).toEqual(['refused', false]);
+  const again = await mesh.run('agent', 'add', 'ina', '--read', 'team', '--stream-info');
+  expect(again.stderr).toContain('[already-exists]');
+  expect(await after('set', '--stream-info')).toEqual(['done', true]);
 });
 
 test('S58 evict says whether anything stops a return', async () => {

@@ -19,6 +19,7 @@ export const agentRowSchema = rightsRowSchema.extend({
   allowPublish: z.array(z.string()).default([]),
   role: z.string().optional(),
   smallMessages: z.boolean().optional(),
+  streamInfo: z.boolean().optional(),
   /** When the lifecycle was minted: the newest answers to a name. */
   mintedAt: z.number().default(0),
   /** Keys of credentials that may still be valid, the current one last. */
@@ -36,10 +37,14 @@ export interface AgentRequest extends Principal {
   readonly name?: string;
   /** It sends no message above 16 KiB. Without that it can damage the broker's store. */
   readonly smallMessages?: boolean;
+  /** It may ask for the info of the channel stream, which lists every channel and sender. */
+  readonly streamInfo?: boolean;
 }
 
 /** What is not named stays. */
-export type RightsChange = Partial<Pick<AgentRequest, 'read' | 'write' | 'smallMessages'>>;
+export type RightsChange = Partial<
+  Pick<AgentRequest, 'read' | 'write' | 'smallMessages' | 'streamInfo'>
+>;
 
 /**
  * In so many no subject can be named that is too long for a record of the broker's store, 65,535 bytes,
@@ -70,6 +75,7 @@ export function firstRow(r: AgentRequest, key: CredentialKey, nowMs: number): Ag
     allowPublish: [...r.write],
     ...(r.role === undefined ? {} : { role: r.role }),
     smallMessages: r.smallMessages,
+    streamInfo: r.streamInfo,
     revision: 1,
     mintedAt: nowMs,
     updatedAt: nowMs,
@@ -95,6 +101,7 @@ export function changedRow(
     issuedAllowSubscribe: [...read],
     allowPublish: [...(change.write ?? row.allowPublish)],
     smallMessages: change.smallMessages ?? row.smallMessages,
+    streamInfo: change.streamInfo ?? row.streamInfo,
     revision: row.revision + 1,
     updatedAt: nowMs,
     keys: [
@@ -124,6 +131,7 @@ export const sameRights = (row: AgentRow, r: AgentRequest): boolean =>
   sameSet(row.issuedAllowSubscribe, r.read) &&
   sameSet(row.allowPublish, r.write) &&
   (r.smallMessages === undefined || r.smallMessages === (row.smallMessages ?? false)) &&
+  (r.streamInfo === undefined || r.streamInfo === (row.streamInfo ?? false)) &&
   row.role === r.role;
 
 const sameSet = (a: readonly string[], b: readonly string[]): boolean =>

@@ -24,7 +24,9 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
       .option('--read <channels>', 'channels or patterns it may read, comma separated', list)
       .option('--write <channels>', 'channels or patterns it may post to', list)
       .option('--small-messages', 'it sends 16 KiB at most: for an agent that is not trusted')
-      .option('--no-small-messages', 'it sends as much as the broker takes');
+      .option('--no-small-messages', 'it sends as much as the broker takes')
+      .option('--stream-info', 'for foreign clients: it can list every channel and sender')
+      .option('--no-stream-info', 'it gets no info of the channel stream');
   rights(verb(agent, 'add <name>', 'a principal: lifecycle, rights, durables, credential'))
     .option('--role <role>', 'answers anycasts to this role')
     .option('--name <name>', 'what mentions call it')

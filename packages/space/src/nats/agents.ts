@@ -260,6 +260,7 @@ export class Agents {
       args: {
         allowSubscribe: row.issuedAllowSubscribe,
         allowPublish: row.allowPublish,
+        agentStreamInfo: row.streamInfo === true,
         ...(row.role === undefined ? {} : { role: row.role }),
       },
     });
