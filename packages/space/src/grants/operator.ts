@@ -213,6 +213,8 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     ownInbox(userKey),
     purge(streams.dlv, 'takes the hand-overs of a retired member away'),
     streamInfo(streams.dlv, 'reads back that they are gone'),
+    streamInfo(streams.dm, 'sees up to where direct messages are owed to no later lifecycle'),
+    purge(streams.dm, 'takes the direct messages to a retired principal away'),
     ...[streams.dlv, streams.dm].flatMap((s) => [
       consumerInfo(s, '*', 'looks before it deletes'),
       consumerDelete(s, '*', 'deletes the durable of a retired member'),

@@ -17,6 +17,8 @@ import {
   historyDurable,
   type Lifecycle,
   type Outcome,
+  type Principal,
+  principalId,
   roleDurableConfig,
 } from '@plane3/protocol';
 import { fixedDifferences } from '../agents.ts';
@@ -63,6 +65,29 @@ export async function removeDurables(
   if (handOver.kind !== 'done') return handOver;
   const direct = await api.consumerDelete(dm, directDurable(member));
   return direct.kind === 'done' ? done(undefined) : direct;
+}
+
+/**
+ * Direct messages are addressed to a principal, so they go only while no lifecycle of it lives. The end
+ * of the stream is read before that is asked: whoever gets a row later gets a durable that begins behind it.
+ */
+export async function removeDirectMessages<R extends string>(
+  links: AdminLinks,
+  to: Principal,
+  living: () => Promise<Outcome<readonly unknown[], R>>,
+): Promise<Outcome<void, R | ApiRefusal>> {
+  const { prefix, streams } = links.names;
+  const api = new JetStreamApi(await links.get('deprovisioner'));
+  const info = await api.streamInfo(streams.dm);
+  if (info.kind !== 'done') return info;
+  const lives = await living();
+  if (lives.kind !== 'done') return lives;
+  const { last_seq: lastSeq } = info.value.state;
+  // A broker may take a purge below 1 for one without a bound.
+  if (lives.value.length > 0 || lastSeq === 0) return done(undefined);
+  const subject = `${prefix}.inst.${principalId(to)}.*.*`;
+  const purged = await api.purge(streams.dm, { subject, upToSeq: lastSeq + 1 });
+  return purged.kind === 'done' ? done(undefined) : purged;
 }
 
 /**

@@ -25,7 +25,14 @@ import {
   sameRights,
 } from '../agents.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
-import { endReads, endStrays, makeDurables, removeDurables, takeBack } from './agent-durables.ts';
+import {
+  endReads,
+  endStrays,
+  makeDurables,
+  removeDirectMessages,
+  removeDurables,
+  takeBack,
+} from './agent-durables.ts';
 import { pushAccount } from './claims.ts';
 import type { AdminLinks } from './links.ts';
 
@@ -158,6 +165,12 @@ export class Agents {
     for (const { lifecycle } of retired) {
       const removed = await insisting(() => removeDurables(this.#links, lifecycle));
       if (removed.kind !== 'done') return removed;
+    }
+    if (retired.length > 0) {
+      const mail = await insisting(() =>
+        removeDirectMessages(this.#links, who, () => this.#living(who)),
+      );
+      if (mail.kind !== 'done') return mail;
     }
     const strays = await insisting(() => endStrays(this.#links));
     return strays.kind === 'done' ? done(retired) : strays;
@@ -325,8 +338,8 @@ export class Agents {
 
 /** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
 async function insisting(
-  step: () => Promise<Outcome<void, ApiRefusal>>,
-): Promise<Outcome<void, ApiRefusal>> {
+  step: () => Promise<Outcome<void, AgentRefusal>>,
+): Promise<Outcome<void, AgentRefusal>> {
   for (let attempt = 1; ; attempt++) {
     const answer = await step();
     if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
