@@ -53,25 +53,43 @@ export class HoldList {
     onHold: boolean,
     isLive: (member: LifecycleKey) => boolean,
   ): Promise<Outcome<boolean>> {
-    const set = this.#turn.then(() => this.#set(member, channel, onHold, isLive));
+    const of = channel ?? null;
+    const isIt = ([m, c]: Hold): boolean => m === member && c === of;
+    return this.#inTurn(() =>
+      this.#change((holds) => {
+        if (holds.some(isIt) === onHold) return undefined;
+        const rest = holds.filter((h) => isLive(h[0]) && !isIt(h));
+        return onHold ? [...rest, [member, of]] : rest;
+      }),
+    );
+  }
+
+  has(member: LifecycleKey): boolean {
+    return this.#holds.some(([m]) => m === member);
+  }
+
+  /** Ends all pauses of a retired member. Most have none, and cost the broker nothing. */
+  forget(member: LifecycleKey): Promise<Outcome<boolean>> {
+    return this.#inTurn(async () =>
+      this.has(member) ? this.#change((holds) => holds.filter(([m]) => m !== member)) : done(false),
+    );
+  }
+
+  #inTurn(work: () => Promise<Outcome<boolean>>): Promise<Outcome<boolean>> {
+    const set = this.#turn.then(work);
     this.#turn = set.catch(() => {}); // whoever asked hears of it
     return set;
   }
 
-  async #set(
-    member: LifecycleKey,
-    channel: string | undefined,
-    onHold: boolean,
-    isLive: (member: LifecycleKey) => boolean,
+  /** `next` answers `undefined` where all is to stay. */
+  async #change(
+    next: (holds: readonly Hold[]) => readonly Hold[] | undefined,
   ): Promise<Outcome<boolean>> {
-    const of = channel ?? null;
     for (let attempt = 1; ; attempt++) {
       const loaded = await this.load();
       if (loaded.kind !== 'done') return loaded;
-      const had = this.#holds.some(([m, c]) => m === member && c === of);
-      if (had === onHold) return done(false);
-      const rest = this.#holds.filter(([m, c]) => isLive(m) && !(m === member && c === of));
-      const holds: readonly Hold[] = onHold ? [...rest, [member, of]] : rest;
+      const holds = next(this.#holds);
+      if (holds === undefined) return done(false);
       if (holds.length > HOLDS_MAX) return refused('full', `${HOLDS_MAX} pauses at most`);
       const bytes = new TextEncoder().encode(JSON.stringify({ v: 1, holds }));
       const written = await this.#bucket.put(HOLDS, bytes, loaded.value);

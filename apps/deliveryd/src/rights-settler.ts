@@ -4,6 +4,7 @@ import { done, type LifecycleKey, type Outcome, parseLifecycle } from '@plane3/p
 import type { EntryStore, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
 import type { DeadLetterBook } from './dead-letters.ts';
+import type { HoldList } from './holds.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
 
@@ -26,6 +27,7 @@ export interface SettlerParts {
   readonly reader: Reader;
   readonly registry: Registry;
   readonly gaps: GapLedger;
+  readonly holds: Pick<HoldList, 'has' | 'forget'>;
   readonly fanOut: Pick<FanOut, 'settle' | 'forget'>;
   readonly entries: Pick<EntryStore, 'members'>;
   /** Of all others the daemon of their shard takes care. */
@@ -56,7 +58,7 @@ export class RightsSettler {
    * revision of the rights when the reader began to judge what it found.
    */
   async start(judgedBy: number): Promise<Outcome<void>> {
-    const { rights, registry, gaps, entries, letters } = this.#p;
+    const { rights, registry, gaps, holds, entries, letters } = this.#p;
     this.#off = rights.view.onChange((member) => this.#changed(member));
     const [stored, dead] = await Promise.all([entries.members(), letters.members()]);
     if (stored.kind !== 'done') return stored;
@@ -65,7 +67,8 @@ export class RightsSettler {
       stored.value.has(member) ||
       dead.value.has(member) ||
       registry.hasRowOf(member) ||
-      gaps.hasRowOf(member);
+      gaps.hasRowOf(member) ||
+      holds.has(member);
     for (const [member, { value, revision }] of rights.view.entries())
       if (revision > judgedBy || (value.retiredAt !== undefined && isLeft(member)))
         this.#changed(member);
@@ -139,9 +142,11 @@ export class RightsSettler {
     const since = await this.#disposeOf(member);
     if (typeof since === 'string') return since;
     this.#p.fanOut.forget(member);
-    const forgotten = await this.#p.gaps.forget(member);
-    if (forgotten.kind !== 'done')
-      return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;
+    for (const rows of [this.#p.gaps, this.#p.holds]) {
+      const forgotten = await rows.forget(member);
+      if (forgotten.kind !== 'done')
+        return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;
+    }
     const count = before + retired.data.disposed + since;
     if (count > 0)
       this.#p.log.info(
