@@ -7,6 +7,7 @@ import type { DeadLetterBook } from './dead-letters.ts';
 import type { HoldList } from './holds.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
+import type { StateMarkers } from './state-markers.ts';
 
 /** A failed clean-up of a retired member is tried again after this. */
 const RETRY_MS = 1_000;
@@ -28,6 +29,7 @@ export interface SettlerParts {
   readonly registry: Registry;
   readonly gaps: GapLedger;
   readonly holds: Pick<HoldList, 'has' | 'forget'>;
+  readonly markers: Pick<StateMarkers, 'members' | 'expire'>;
   readonly fanOut: Pick<FanOut, 'settle' | 'forget'>;
   readonly entries: Pick<EntryStore, 'members'>;
   /** Of all others the daemon of their shard takes care. */
@@ -58,14 +60,19 @@ export class RightsSettler {
    * revision of the rights when the reader began to judge what it found.
    */
   async start(judgedBy: number): Promise<Outcome<void>> {
-    const { rights, registry, gaps, holds, entries, letters } = this.#p;
+    const { rights, registry, gaps, holds, markers, entries, letters } = this.#p;
     this.#off = rights.view.onChange((member) => this.#changed(member));
-    const [stored, dead] = await Promise.all([entries.members(), letters.members()]);
+    const [stored, dead, marked] = await Promise.all([
+      entries.members(),
+      letters.members(),
+      markers.members(),
+    ]);
     if (stored.kind !== 'done') return stored;
     if (dead.kind !== 'done') return dead;
     const isLeft = (member: LifecycleKey): boolean =>
       stored.value.has(member) ||
       dead.value.has(member) ||
+      marked.has(member) ||
       registry.hasRowOf(member) ||
       gaps.hasRowOf(member) ||
       holds.has(member);
@@ -147,6 +154,7 @@ export class RightsSettler {
       if (forgotten.kind !== 'done')
         return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;
     }
+    await this.#p.markers.expire(member);
     const count = before + retired.data.disposed + since;
     if (count > 0)
       this.#p.log.info(

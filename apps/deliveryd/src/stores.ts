@@ -12,6 +12,7 @@ import { HoldList } from './holds.ts';
 import { presenceOf } from './presence.ts';
 import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
+import { StateMarkers } from './state-markers.ts';
 import { StoreWatch } from './store-watch.ts';
 
 /** What lies at the broker, as one engine sees it. None of them knows of a runtime; the runtimes share them. */
@@ -28,6 +29,7 @@ export interface Stores {
   readonly presence: BucketView<PresenceSeen>;
   readonly gaps: GapLedger;
   readonly memberships: NatsMembershipStore;
+  readonly markers: StateMarkers;
   readonly holds: HoldList;
 }
 
@@ -64,6 +66,7 @@ export function storesOf(p: EngineParts): Stores {
       bucket: names.buckets.members,
       freshnessMs,
     }),
+    markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),
     holds: new HoldList({ ...vault, bucket: names.buckets.state }),
   };
 }

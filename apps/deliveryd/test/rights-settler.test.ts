@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
+const markers = { members: async () => new Set(), expire: async () => {} };
 const nobody = async () => done(new Map());
 
 // Each asks the broker: all at once kept everybody else waiting for ten seconds.
@@ -34,6 +35,7 @@ test('of ten thousand rights that change at once some are applied at a time, and
     },
     entries: { members: nobody },
     letters: { members: nobody },
+    markers,
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -62,6 +64,7 @@ test('rights that changed while the reader started are applied before they are c
     reader: { rightsChanged: async (member: LifecycleKey) => void applied.push(member) },
     entries: { members: nobody },
     letters: { members: nobody },
+    markers,
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -112,6 +115,7 @@ test('what waits for a member that is retired goes before its memberships end, a
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
     entries: { members: nobody },
+    markers,
     serves: () => true,
     log: { info: (line: object) => told.push(line) },
   };
@@ -147,6 +151,7 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
     entries: { members: async () => done(new Map([[mia, 1]])) },
+    markers,
     serves: () => true,
     log: { info: () => {} },
   };

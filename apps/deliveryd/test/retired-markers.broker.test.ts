@@ -1,0 +1,36 @@
+import { Bucket } from '@plane3/link';
+import { lifecycleKey } from '@plane3/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { must, NAMES, World } from './world.ts';
+
+test.each(['serves', 'is away'])(
+  'I7 the delete markers of the retired go, and of nobody else, when the daemon %s',
+  async (when) => {
+    const world = await World.start();
+    onTestFinished(() => world.stop());
+    const daemon = await world.daemon();
+    const [bob, eve] = [await world.agent('bob'), await world.agent('eve')];
+    const state = new Bucket(
+      await world.links.get('delivery-vault'),
+      undefined,
+      NAMES.buckets.state,
+    );
+    const keys = [bob, eve].flatMap((a) =>
+      ['attempts', 'confirmed', 'gaps.member'].map(
+        (kind) => `${kind}.${lifecycleKey(a.lifecycle)}`,
+      ),
+    );
+    for (const key of keys) must(await state.remove(key));
+    const revisions = () =>
+      Promise.all(keys.map(async (key) => must(await state.lastRevision(key))));
+    const before = await revisions();
+
+    if (when === 'is away') await daemon.stop();
+    const [retired] = must(await world.agents.retire(bob.lifecycle));
+    if (when === 'is away') await world.daemon();
+    await world.ask('settled', { bucket: NAMES.buckets.acl, revision: retired?.revision ?? 0 });
+    await expect.poll(revisions).toEqual([0, 0, 0, ...before.slice(3)]);
+    const stale = await state.put(keys[0] ?? '', new Uint8Array(1), before[0]);
+    expect(stale).toMatchObject({ reason: 'wrong-sequence' });
+  },
+);
