@@ -174,7 +174,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       const detached = await c.stepAside(p.reader.detach(lifecycleKey(c.caller)));
       if (detached.kind !== 'done')
         return no('unavailable', 'what was handed over is not taken back yet', 'unknown');
-      return yes({ mode: a.mode });
+      return yes({ mode: a.mode, window: 0, renewMs: ATTACH_RENEW_MS });
     },
     receipt: async (c, a) => unknownCaller(p, c) ?? p.receipts.answer(c, a),
     health: async () =>

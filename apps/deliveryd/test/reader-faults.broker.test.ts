@@ -57,7 +57,11 @@ describe.each(MODES)('by %s', (mode) => {
   test('a confirmation that comes after the copy was taken back counts', async () => {
     const { agent, taker, taken } = await holding(mode, 4);
     const before = (await counters())['pulled_before'] ?? 0;
-    await world.callAs(agent, 'detach', { mode });
+    expect(await world.callAs(agent, 'detach', { mode })).toEqual({
+      mode,
+      window: 0,
+      renewMs: expect.any(Number),
+    });
     expect(await copiesOf(world, agent)).toBe(0);
     await confirmAll(taken.slice(1));
     await expect.poll(async () => (await counters())['pulled_before']).toBe(before + 3);

@@ -7,10 +7,6 @@ import canonicalize from 'canonicalize';
  */
 export type Digest = string;
 
-const DIGEST = /^sha256:[0-9a-f]{64}$/;
-
-export const isDigest = (text: string): boolean => DIGEST.test(text);
-
 /** The hex of a digest, as it stands in the subject of a published artifact. */
 export const digestHex = (digest: Digest): string => digest.slice('sha256:'.length);
 

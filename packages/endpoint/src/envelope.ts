@@ -1,6 +1,5 @@
 import { ENDPOINT_CODES, type ErrorCode, isId, parsePrincipal } from '@plane3/protocol';
 import * as z from 'zod';
-import { isDigest } from './digest.ts';
 
 /** Request and reply envelopes (wire contract section 6, SPEC 13). Unknown fields are errors. */
 export const ENVELOPE_VERSION = 1;
@@ -30,7 +29,8 @@ const effectSchema = z.enum(['executed', 'not-executed', 'unknown']);
 export type Effect = z.infer<typeof effectSchema>;
 
 const idToken = z.string().refine(isId, { message: 'not an id' });
-const digest = z.string().refine(isDigest, { message: 'not a digest' });
+/** Whatever is not the command's own is a `contract-mismatch`, however it looks. */
+const digest = z.unknown();
 
 const senderSchema = z.strictObject({
   id: z.string().refine((t) => parsePrincipal(t) !== undefined, { message: 'not a principal' }),

@@ -126,8 +126,7 @@ function addresseeOf(at: RequestSubject, raw: unknown): Addressee {
 function digestFlaw(request: Request, command: Command): Flaw | undefined {
   const free = command.name === DESCRIBE_COMMAND;
   const { inputDigest, outputDigest } = request.op;
-  const agrees = (given: string | undefined, own: string) =>
-    given === undefined ? free : given === own;
+  const agrees = (given: unknown, own: string) => (given === undefined ? free : given === own);
   if (agrees(inputDigest, command.inputDigest) && agrees(outputDigest, command.outputDigest))
     return undefined;
   return flaw('contract-mismatch', `the digests are not those of ${command.name}`);
