@@ -16,8 +16,13 @@ export async function channelSet(
     proved(await setChannel(l, channel, { deliveryClass })),
   );
   if (deliveryClass === 'durable') await confirmSeen(mesh, set.revision);
-  const value = { channel, class: deliveryClass, revision: set.revision };
-  mesh.out.data(value, () => `${channel} is ${deliveryClass}`);
+  const changed = set.before?.deliveryClass !== deliveryClass;
+  const value = { channel, class: deliveryClass, revision: set.revision, changed };
+  mesh.out.data(value, () =>
+    changed
+      ? `${channel} is ${deliveryClass}`
+      : `${channel} was ${deliveryClass} already, nothing changed`,
+  );
 }
 
 /**

@@ -112,7 +112,7 @@ export async function leave(mesh: MeshContext, channel: string, name: string): P
   const { leaveCursor, disposed, alreadyLeft } = left.value;
   mesh.out.data({ channel, leave_cursor: leaveCursor, disposed, already_left: alreadyLeft }, () =>
     alreadyLeft
-      ? `${channel}: had left already`
+      ? `${channel}: ${name} was no member, ${disposed === 0 ? 'nothing changed' : `${disposed} pending entries disposed of`}`
       : `${channel}: left at ${leaveCursor}, ${disposed} pending entries disposed of`,
   );
 }

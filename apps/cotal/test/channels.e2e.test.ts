@@ -18,3 +18,15 @@ it('a channel is not called durable while a daemon may still take its posts for 
     process.kill(daemon.pid, 'SIGCONT');
   }
 });
+
+it('I64 the same class again, and a leave of no membership, say that nothing changed', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  await mesh.ok('up');
+  const set = ['channel', 'set', 'lobby', '--class', 'live'];
+  expect(await mesh.ok(...set)).toMatchObject({ changed: true });
+  expect(await mesh.ok(...set)).toMatchObject({ changed: false });
+  expect((await mesh.run(...set)).stdout).toContain('nothing changed');
+  await mesh.ok('agent', 'add', 'bob', '--read', 'lobby');
+  expect((await mesh.run('leave', 'team', '--as', 'bob')).stdout).toContain('nothing changed');
+});

@@ -31,7 +31,9 @@ export async function setChannel(
   links: AdminLinks,
   channel: string,
   change: ChannelConfig,
-): Promise<Outcome<ConfiguredChannel, ChannelRefusal>> {
+): Promise<
+  Outcome<ConfiguredChannel & { readonly before: ChannelConfig | undefined }, ChannelRefusal>
+> {
   if (!isChannel(channel) && channel !== CHANNEL_DEFAULTS_KEY)
     throw new Plane3Error('settings-invalid', { detail: `not a channel: ${channel}` });
   const checked = channelConfigSchema.safeParse(change);
@@ -46,7 +48,7 @@ export async function setChannel(
   const put = await bucket.put(channel, value, known.value?.revision ?? 0);
   if (put.kind === 'refused' && put.reason === 'wrong-sequence')
     return refused('conflict', put.detail);
-  return put.kind === 'done' ? done({ channel, config, revision: put.value }) : put;
+  return put.kind === 'done' ? done({ channel, config, revision: put.value, before: old }) : put;
 }
 
 /** Every configured channel and the defaults, by name. */
