@@ -1,3 +1,5 @@
+import { isActor } from '@plane3/protocol';
+
 /** Which mesh a printed command is about, as far as it has to be said. */
 export interface Place {
   /** Absent: the bare command finds it from where it is read. */
@@ -25,4 +27,12 @@ export function located(text: string, place: Place): string {
     const missing = options.filter((o) => !command.includes(o.name)).map((o) => ` ${o.text}`);
     return command + missing.join('') + found.slice(command.length);
   });
+}
+
+const AGENT_NAME = /(?<=(?:\bagent [a-z]+|\bpending|--as) )NAME\b/g;
+
+/** Commands in `text` name the agent that was asked about, where that is one which they can take. */
+export function named(text: string, agent: string | undefined): string {
+  const actor = agent?.replace(/^local\./, '');
+  return actor !== undefined && isActor(actor) ? text.replaceAll(AGENT_NAME, actor) : text;
 }

@@ -2,7 +2,7 @@ import { ERRORS } from '@plane3/protocol';
 import { failureOf } from '@plane3/space';
 import ora, { type Ora } from 'ora';
 import pc from 'picocolors';
-import { located, type Place } from './hints.ts';
+import { located, named, type Place } from './hints.ts';
 
 /**
  * The one way to the terminal: standard output is data, standard error is messages. With
@@ -11,6 +11,8 @@ import { located, type Place } from './hints.ts';
 export interface OutputOptions {
   readonly json: boolean;
   readonly quiet: boolean;
+  /** Whom the command line names. */
+  readonly agent?: string | undefined;
 }
 
 /** What takes longer is said to go on. */
@@ -73,7 +75,7 @@ export class Output {
 
   /** The text with every command in it as it has to be typed here. */
   runnable(text: string): string {
-    return located(text, this.#place);
+    return located(named(text, this.#o.agent), this.#place);
   }
 
   /** A message for the person at the terminal. */

@@ -34,8 +34,12 @@ export function program(
       .option('--root <dir>', 'folder that holds .cotal (default: the nearest one)')
       .option('--json', 'machine-readable output')
       .option('--quiet', 'no messages on standard error');
+  let agent: string | undefined;
+  p.hook('preAction', (_, command) => {
+    agent = agentOf(command);
+  });
   const context = (o: Globals): Context => {
-    const out = new Output({ json: o.json === true, quiet: o.quiet === true });
+    const out = new Output({ json: o.json === true, quiet: o.quiet === true, agent });
     onOutput(out);
     const isToStay = ['follow', 'foreground'].some((name) => name in o);
     if (!isToStay) out.working();
@@ -72,6 +76,12 @@ Examples:
 Exit codes: ${[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 70, 124].join(' ')} (docs/reference/cli.md)`,
   );
   return p;
+}
+
+function agentOf(command: Command): string | undefined {
+  const o = command.opts<{ as?: string; for?: string }>();
+  const first = command.registeredArguments[0]?.name();
+  return first === 'name' || first === 'principal' ? command.args[0] : (o.as ?? o.for);
 }
 
 function addExamples(command: Command, words: readonly string[]): void {

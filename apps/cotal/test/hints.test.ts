@@ -1,6 +1,6 @@
 import { ERRORS } from '@plane3/protocol';
 import { expect, test } from 'vitest';
-import { located } from '../src/hints.ts';
+import { located, named } from '../src/hints.ts';
 import { unknownCommands } from './command-lines.ts';
 
 test('S84 a printed command names the mesh that it is about, wherever it stands in the text', () => {
@@ -28,4 +28,10 @@ test('S84 a printed command names the mesh that it is about, wherever it stands 
 test('every command that the error catalogue names can be typed', () => {
   for (const [code, { help }] of Object.entries(ERRORS))
     expect(unknownCommands(located(help, { space: 'main' })), code).toEqual([]);
+});
+
+test('only the name of an agent is filled in, and only with one', () => {
+  const hint = 'cotal up --space NAME, or: cotal agent renew NAME';
+  expect(named(hint, 'local.bob')).toBe('cotal up --space NAME, or: cotal agent renew bob');
+  for (const no of [undefined, 'a; b', 'other.bob']) expect(named(hint, no)).toBe(hint);
 });
