@@ -1,4 +1,4 @@
-import type { LeaseStatus } from '@plane3/lease';
+import type { Identity } from '@plane3/lease';
 import type { Publisher } from '@plane3/link';
 import { bucketSubject, leaseKey, type SpaceNames } from '@plane3/protocol';
 
@@ -12,9 +12,8 @@ export class LeaseDisplay {
     this.#subject = bucketSubject(names.buckets.lease, leaseKey(shard));
   }
 
-  show(status: LeaseStatus, holder: string, ready: boolean): void {
-    const { incarnation } = status;
-    const body = JSON.stringify({ holder, incarnation, ready, since: Date.now() });
+  show(identity: Identity, ready: boolean): void {
+    const body = JSON.stringify({ ...identity, ready });
     // Lost or refused: the next renewal shows it again.
     this.#publisher.publishWith(this.#subject, new TextEncoder().encode(body), undefined, () => {});
   }

@@ -236,6 +236,6 @@ class Session {
         must('feed', await feed.remove(key));
         this.#written.delete(key);
       }
-    must('feed', await feed.put(FEED_KEY, encode({ observedAt })));
+    must('feed', await feed.put(FEED_KEY, encode({ live: [], durable: [], observedAt })));
   }
 }

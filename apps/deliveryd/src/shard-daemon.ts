@@ -343,7 +343,7 @@ export class ShardDaemon {
 
   #notice(n: LeaseNotice): void {
     const { log } = this.#p;
-    if (n.kind === 'renewed') this.#display.show(this.#lease.status(), HOLDER, n.ready);
+    if (n.kind === 'renewed') this.#display.show(this.#lease.identity, n.ready);
     else if (n.kind === 'regained') {
       log.info({ event: 'lease.regained', component: 'lease', how: n.how }, 'mine again');
       const doubts = this.#doubts; // there may be another one before its turn comes

@@ -40,6 +40,12 @@ test('live and durable stand apart, and who goes goes from the feed', async () =
   await expect.poll(() => shown('local.ann')).toBeUndefined();
 });
 
+test('the row that tells the age has the shape of every row', async () => {
+  await expect
+    .poll(() => shown('=feed'))
+    .toEqual({ live: [], durable: [], observedAt: expect.any(Number) });
+});
+
 test('S60 a feed that lost its view of the memberships shows its age, and comes back with what changed', async () => {
   const carol = await world.agent('carol');
   const before = (await shown('=feed'))?.observedAt ?? Infinity;

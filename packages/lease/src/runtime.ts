@@ -32,7 +32,8 @@ import { TTL_MS_MIN, timingOf } from './timing.ts';
 export class LeaseRuntime {
   readonly #ports: LeasePorts;
   readonly #settings: LeaseSettings;
-  readonly #identity: Identity;
+  /** What each row of this process says of it. */
+  readonly identity: Identity;
   readonly #listeners = new Set<(n: LeaseNotice) => void>();
   readonly #queue: LeaseEvent[] = [];
   #state: LeaseState | undefined;
@@ -52,7 +53,7 @@ export class LeaseRuntime {
   constructor(ports: LeasePorts, settings: LeaseSettings) {
     this.#ports = ports;
     this.#settings = settings;
-    this.#identity = {
+    this.identity = {
       holder: settings.holder,
       incarnation: settings.incarnation,
       since: ports.clock.wallMs(),
@@ -80,7 +81,7 @@ export class LeaseRuntime {
     const s = this.#state;
     if (s?.phase !== 'held') return inDoubt(s);
     const leaseRevision = s.term.tookRevision;
-    const { incarnation } = this.#identity;
+    const { incarnation } = this.identity;
     const { fences, timers, clock } = this.#ports;
     const seqs = { inbox: 0, dlv: 0 };
     for (const name of ['inbox', 'dlv'] as const) {
@@ -141,7 +142,7 @@ export class LeaseRuntime {
     const nowMs = this.#now();
     return {
       phase: s?.phase ?? 'idle',
-      incarnation: this.#identity.incarnation,
+      incarnation: this.identity.incarnation,
       ttlMs: s?.timing.ttlMs,
       ready: held?.ready ?? false,
       revision: held?.term.revision,
@@ -182,7 +183,7 @@ export class LeaseRuntime {
       return refusedWith({ kind: 'expiry-broken', detail });
     }
     if (this.#closing) return cancelled;
-    this.#state ??= initial(this.#identity, timing);
+    this.#state ??= initial(this.identity, timing);
     const answer = new Promise<Acquired>((ok) => {
       this.#acquired = ok;
     });
