@@ -54,6 +54,7 @@ function bookOf() {
         return done(store.isAtLeader ? messageOf(inStore[seq - FIRST_SEQ] ?? []) : undefined);
       },
       deleteSeq: async () => done(true),
+      nextOf: async () => done(undefined),
     } as unknown as JetStreamApi,
     publisher: {
       publish: async (_subject: string, _body: Uint8Array, headers: HeaderList) => {
