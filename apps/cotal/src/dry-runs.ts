@@ -28,7 +28,7 @@ export async function wouldRetire(mesh: MeshContext, actor: string): Promise<voi
   mesh.out.data(value, () =>
     living.length === 0
       ? `${actor}: retired already, nothing to do`
-      : `${actor}: would retire ${value.would_retire.join(', ')}, revoke ${value.credentials} credentials and dispose of ${entries} entries and ${value.dead_letters} dead letters`,
+      : `${actor}: would retire ${value.would_retire.join(', ')}, revoke ${value.credentials} credentials and dispose of ${entries} entries, ${value.dead_letters} dead letters and the direct messages to it`,
   );
 }
 
