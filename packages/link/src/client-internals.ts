@@ -48,6 +48,23 @@ ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: Protoco
   return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
 };
 
+/**
+ * Whoever is on the way can have written a greeting that came before TLS. A broker from 2.12 on says
+ * it all again within TLS, right behind its first answer to a ping.
+ */
+export const isGreetedUnproved = (nc: NatsConnection): boolean =>
+  greetsBeforeTls((nc as unknown as { protocol: ProtocolHandler }).protocol);
+const greetsBeforeTls = ({ options: { tls } }: ProtocolHandler): boolean =>
+  tls !== null && tls !== undefined && tls.handshakeFirst !== true;
+
+/** The client would dial the addresses of such a greeting, and do without headers on its word. */
+const { processInfo } = ProtocolHandler.prototype;
+ProtocolHandler.prototype.processInfo = function processWarily(this: ProtocolHandler, line) {
+  if (this.infoReceived || !greetsBeforeTls(this)) return processInfo.call(this, line);
+  const info = { ...JSON.parse(new TextDecoder().decode(line)), headers: true, connect_urls: [] };
+  return processInfo.call(this, Buffer.from(JSON.stringify(info)));
+};
+
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
 const { parse } = Parser.prototype;
 Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameReader }, chunk) {

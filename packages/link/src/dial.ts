@@ -9,7 +9,7 @@ import {
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
 import { API_HEAD, type ErrorCode, Plane3Error } from '@plane3/protocol';
-import { abandonDial } from './client-internals.ts';
+import { abandonDial, isGreetedUnproved } from './client-internals.ts';
 import { type Credential, type CredentialSource, readCredential } from './credential.ts';
 import type { LinkOptions } from './link-types.ts';
 import { demanded, tlsOptions } from './transport.ts';
@@ -55,7 +55,7 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
       ignoreAuthErrorAbort: true,
       noAsyncTraces: true,
       noEcho: options.echo === false,
-    }),
+    }).then(withProvedGreeting),
   );
   const nc = await connecting.catch((e: unknown) => {
     throw asPlane3Error(e, { ...options, transport }, performance.now() - beganMs);
@@ -64,6 +64,16 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   const privateHead = credential?.privateHead ?? API_HEAD;
   const payloadBytesMax = credential?.payloadBytesMax ?? Infinity;
   return { nc, dialler, userKey, inboxPrefix, privateHead, payloadBytesMax };
+}
+
+async function withProvedGreeting(nc: NatsConnection): Promise<NatsConnection> {
+  try {
+    if (isGreetedUnproved(nc)) await nc.flush();
+    return nc;
+  } catch (e) {
+    await nc.close();
+    throw e;
+  }
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   type Status,
 } from '@nats-io/nats-core';
 import { done, type Outcome, Plane3Error, refused, unknown } from '@plane3/protocol';
-import { abandonDial } from './client-internals.ts';
+import { abandonDial, isGreetedUnproved } from './client-internals.ts';
 import { type Dialler, dial, isRefusal } from './dial.ts';
 import type { Denial, LinkEvent, LinkOptions, LinkSubscription } from './link-types.ts';
 import { within } from './waits.ts';
@@ -272,7 +272,13 @@ export class Link {
       this.#connected = true;
       this.#generation++;
       this.#dialler.accepted();
-      this.#readServerInfo();
+      if (!isGreetedUnproved(this.nc)) this.#readServerInfo();
+      // Until then what the last broker said holds. A loss in between brings another try.
+      else
+        this.nc.flush().then(
+          () => this.#readServerInfo(),
+          () => {},
+        );
       for (const listener of [...this.#restorations]) this.guard('restored', listener, undefined);
       this.#emit('reconnected', { planned: this.#planned });
       this.#planned = false;

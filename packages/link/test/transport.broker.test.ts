@@ -1,5 +1,5 @@
-import { createServer, type Server } from 'node:net';
-import { openLink, type Transport } from '@plane3/link';
+import { connect, createServer, type Server } from 'node:net';
+import { type Link, openLink, type Transport } from '@plane3/link';
 import { eventually, makeCertificates } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { later } from './support/cleanup.ts';
@@ -49,6 +49,59 @@ test('TLS is served with the right authority, through a reconnect too', async ()
   await m.nats.restart();
   await eventually(() => l.generation === 2 && l.connected);
   expect(relay.captured('toServer')).not.toContain(token);
+});
+
+/** Somebody on the way, who has no key: it changes the greeting, and passes the rest on unread. */
+async function forger(port: number, lies: object): Promise<number> {
+  const server = createServer((client) => {
+    const broker = connect(port, '127.0.0.1');
+    for (const [one, other] of [
+      [client, broker],
+      [broker, client],
+    ] as const)
+      one.on('error', () => other.destroy());
+    client.pipe(broker);
+    broker.once('data', (line) => {
+      const info = JSON.parse(line.toString().slice('INFO '.length));
+      client.write(`INFO ${JSON.stringify({ ...info, ...lies })}\r\n`);
+      broker.pipe(client);
+    });
+  });
+  await new Promise<void>((ok) => server.listen(0, '127.0.0.1', ok));
+  later(server, (s) => s.close());
+  return (server.address() as { port: number }).port;
+}
+
+test('I49 what a greeting says before TLS is not believed, at the first connect or a later one', async () => {
+  const m = await mesh({ extra: serverTls() });
+  const { creds } = await m.mint();
+  const transport = { kind: 'tls', caFile: certificates.caFile } as const;
+  const to = (port: number) => link(`localhost:${port}`, { transport, credentials: () => creds });
+  const factsOf = (l: Link) => [l.maxPayload, l.serverVersion, l.isClustered];
+  const truth = await to(m.nats.port);
+  const lies = {
+    max_payload: 4_000,
+    version: '2.9.0',
+    ...(truth.isClustered ? { jetstream: true } : { cluster: 'made-up' }),
+    headers: false,
+    connect_urls: ['127.0.0.1:1'],
+  };
+  const l = await to(await forger(m.nats.port, lies));
+  const believed = [factsOf(l)];
+  l.onRestored(() => believed.push(factsOf(l)));
+  const added = (async () => {
+    const urls: string[] = [];
+    for await (const s of l.nc.status()) if (s.type === 'update') urls.push(...(s.added ?? []));
+    return urls;
+  })();
+  await l.redial();
+  await l.flush();
+  believed.push(factsOf(l));
+  expect(believed).toEqual(Array(3).fill(factsOf(truth)));
+  // The broker says this in a header.
+  await expect(l.nc.request('nobody', '', { timeout: 10_000 })).rejects.toThrow(/no responders/);
+  await l.close();
+  expect(await added).toEqual([]);
 });
 
 test('TLS before the greeting is served where the record says so', async () => {
