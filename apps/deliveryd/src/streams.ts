@@ -40,11 +40,14 @@ async function refuseLostStore(c: Connections, names: SpaceNames): Promise<void>
 
 const isReplicated = (r: StreamReport): boolean => (r.replicas ?? 1) > 1;
 
-/** Lease time is the mesh's own choice; the lease package checks it itself. */
+/**
+ * Lease time is the mesh's own choice, which the lease package checks itself, and so is how long posts are
+ * kept. What else lies in the vault would expire without a word to anybody (I12).
+ */
 const CHOSEN: readonly string[] = ['max_age', 'duplicate_window'];
 
 function withoutChoices(r: StreamReport): StreamReport {
-  if (r.kind !== 'mismatch') return r;
+  if (r.kind !== 'mismatch' || (r.account === 'vault' && r.role !== 'lease')) return r;
   const differences = r.differences.filter((d) => !CHOSEN.includes(d.field));
   return differences.length === 0 ? { ...r, kind: 'same' } : { ...r, differences };
 }

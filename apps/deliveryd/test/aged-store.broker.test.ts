@@ -1,0 +1,28 @@
+import { JetStreamApi } from '@plane3/link';
+import { bucketStream } from '@plane3/protocol';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { must, NAMES, World } from './world.ts';
+
+const HOUR_NS = 3_600e9;
+const { streams, buckets } = NAMES;
+
+let world: World;
+beforeAll(async () => {
+  world = await World.start();
+});
+afterAll(() => world.stop());
+
+test.each([
+  streams.inbox,
+  streams.dead,
+  ...[buckets.members, buckets.acl, buckets.state].map(bucketStream),
+])('I12 no daemon starts where %s lets what it holds expire', async (stream) => {
+  await world.provision();
+  const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
+  const { config } = must(await vault.streamInfo(stream));
+  must(await vault.call(`STREAM.UPDATE.${stream}`, { ...config, max_age: HOUR_NS }));
+  await expect(world.daemon().then((d) => d.stop())).rejects.toMatchObject({
+    code: 'stream-mismatch',
+    message: expect.stringContaining(stream),
+  });
+});
