@@ -41,8 +41,9 @@ export interface FeedParts {
  */
 export class MembershipFeed {
   readonly #p: FeedParts;
-  readonly #stopping = new AbortController();
-  #running: Promise<void> | undefined;
+  /** None while it is stopped. */
+  #stopping: AbortController | undefined;
+  #running = Promise.resolve();
   #state: Pick<StatusPart, 'state' | 'since' | 'reason'> = {
     state: 'starting',
     since: Date.now(),
@@ -55,11 +56,16 @@ export class MembershipFeed {
   }
 
   start(): void {
-    this.#running ??= this.#supervise();
+    if (this.#stopping !== undefined) return;
+    this.#stopping = new AbortController();
+    const { signal } = this.#stopping;
+    this.#running = this.#running.then(() => this.#supervise(signal));
   }
 
+  /** It writes nothing from the call on, until it is started again. */
   async stop(): Promise<void> {
-    this.#stopping.abort();
+    this.#stopping?.abort();
+    this.#stopping = undefined;
     await this.#running;
   }
 
@@ -68,28 +74,29 @@ export class MembershipFeed {
     return { ...this.#state, counters: { sessions: this.#sessions, ...ageMs } };
   }
 
-  async #supervise(): Promise<void> {
+  async #supervise(stop: AbortSignal): Promise<void> {
     let backOffMs = BACK_OFF_MS_MIN;
-    while (!this.#stopping.signal.aborted) {
+    while (!stop.aborted) {
       const before = this.#observedAt;
       this.#sessions++;
-      const session = new Session(this.#p);
+      const session = new Session(this.#p, stop);
       try {
         await session.open();
-        for (;;) {
+        while (!stop.aborted) {
           const fromMs = performance.now();
           this.#observedAt = await session.look();
           this.#is('serving');
           const tookMs = performance.now() - fromMs;
-          if (!(await this.#pause(Math.max(this.#p.everyMs, tookMs / BUSY_SHARE_MAX)))) break;
+          await pause(Math.max(this.#p.everyMs, tookMs / BUSY_SHARE_MAX), stop);
         }
       } catch (e) {
-        this.#is('down', isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e));
+        if (!stop.aborted)
+          this.#is('down', isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e));
       } finally {
         await session.close();
       }
       if (this.#observedAt !== before) backOffMs = BACK_OFF_MS_MIN;
-      if (!(await this.#pause(backOffMs))) return;
+      await pause(backOffMs, stop);
       backOffMs = Math.min(BACK_OFF_MS_MAX, backOffMs * 2);
     }
   }
@@ -100,18 +107,12 @@ export class MembershipFeed {
     this.#state = { state, since: Date.now(), ...why };
     this.#p.log.info({ event: `feed.${state}`, component: 'feed', ...why }, 'membership feed');
   }
-
-  /** False: it was stopped meanwhile. */
-  async #pause(ms: number): Promise<boolean> {
-    const { signal } = this.#stopping;
-    await pause(ms, signal);
-    return !signal.aborted;
-  }
 }
 
 /** From the connections to the first fault. */
 class Session {
   readonly #p: FeedParts;
+  readonly #stop: AbortSignal;
   readonly #links: Link[] = [];
   readonly #written = new Map<string, string>();
   #members: BucketView<MembershipRow> | undefined;
@@ -127,7 +128,8 @@ class Session {
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
-  constructor(p: FeedParts) {
+  constructor(p: FeedParts, stop: AbortSignal) {
+    this.#stop = stop;
     this.#p = p;
   }
 
@@ -224,18 +226,21 @@ class Session {
 
   /** Only what changed, and last the row that vouches for all of them. */
   async #write(rows: ReadonlyMap<string, FeedRow>, observedAt: number): Promise<void> {
-    const feed = this.#feed as Bucket;
+    const feed = (): Bucket => {
+      this.#stop.throwIfAborted();
+      return this.#feed as Bucket;
+    };
     for (const [principal, row] of rows) {
       const text = JSON.stringify(row);
       if (this.#written.get(principal) === text) continue;
-      must('feed', await feed.put(principal, encode({ ...row, observedAt })));
+      must('feed', await feed().put(principal, encode({ ...row, observedAt })));
       this.#written.set(principal, text);
     }
     for (const key of [...this.#written.keys()])
       if (key !== FEED_KEY && !rows.has(key)) {
-        must('feed', await feed.remove(key));
+        must('feed', await feed().remove(key));
         this.#written.delete(key);
       }
-    must('feed', await feed.put(FEED_KEY, encode({ live: [], durable: [], observedAt })));
+    must('feed', await feed().put(FEED_KEY, encode({ live: [], durable: [], observedAt })));
   }
 }

@@ -175,8 +175,7 @@ export class ShardDaemon {
     this.#turn = serving.catch(() => {}); // whoever starts it hears why
     try {
       await orStopped(serving);
-      if (shard === 0) this.#lodger.start();
-      if (shard === 0) this.#feed.start();
+      this.#startLodgers();
     } catch (e) {
       await within(
         ENGINE_STOP_MAX_MS,
@@ -187,6 +186,14 @@ export class ShardDaemon {
       void serving.catch(() => this.#engine?.quiesce());
       throw e;
     }
+  }
+
+  /** They go by the lease alone: a term that cannot begin holds up no timer. */
+  #startLodgers(): void {
+    if (this.#p.shard.index !== 0 || !this.#served || this.#closing !== undefined) return;
+    if (this.#lease.status().phase !== 'held') return;
+    this.#lodger.start();
+    this.#feed.start();
   }
 
   async #acquireAndServe(): Promise<void> {
@@ -245,10 +252,10 @@ export class ShardDaemon {
   }
 
   async #close(): Promise<Closed> {
-    const lodger = Promise.all([this.#lodger.stop(), this.#feed.stop()]);
+    const feed = this.#feed.stop();
     await within(
       ENGINE_STOP_MAX_MS,
-      this.#turn.then(() => this.#engine?.stop()).catch(() => {}),
+      Promise.allSettled([this.#turn.then(() => this.#engine?.stop()), this.#lodger.stop()]),
     );
     // A restart that is not through has left no time for an orderly stop; one that has begun goes on.
     void this.#engine?.quiesce();
@@ -256,7 +263,7 @@ export class ShardDaemon {
     const { rowLeft } = await this.#lease.release();
     if (rowLeft)
       this.#p.log.warn({ event: 'lease.left', component: 'lease' }, 'the row is left to expire');
-    await lodger;
+    await feed;
     return { leaseReleased: !rowLeft };
   }
 
@@ -336,6 +343,9 @@ export class ShardDaemon {
   async #quiesce(reason: string): Promise<void> {
     this.#p.log.warn({ event: 'lease.doubt', component: 'lease', reason }, 'quiesced');
     this.#doubts++;
+    // They take nothing new from here on. Their connections may need long to close.
+    void this.#lodger.stop();
+    void this.#feed.stop();
     const engine = this.#engine;
     this.#engine = undefined;
     await engine?.quiesce();
@@ -346,6 +356,7 @@ export class ShardDaemon {
     if (n.kind === 'renewed') this.#display.show(this.#lease.identity, n.ready);
     else if (n.kind === 'regained') {
       log.info({ event: 'lease.regained', component: 'lease', how: n.how }, 'mine again');
+      this.#startLodgers();
       const doubts = this.#doubts; // there may be another one before its turn comes
       this.#turn = this.#turn.then(() => this.#restart(doubts));
     } else if (n.kind === 'lost')

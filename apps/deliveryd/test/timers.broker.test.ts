@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { JetStreamApi, type StoredMessage } from '@plane3/link';
-import { chatSubject } from '@plane3/protocol';
+import { bucketStream, chatSubject } from '@plane3/protocol';
 import { eventually, startRelay } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { older } from './rewriting.ts';
@@ -228,3 +228,28 @@ async function delivers(): Promise<void> {
   const { items } = await member.receive({ waitMs: 30_000 });
   expect(items.map((i) => i.text)).toEqual(['hello']);
 }
+
+test('I28 a daemon that doubts its lease arms nothing and shows no memberships, until it is its own again', async () => {
+  const daemon = await world.daemon({ ...SETTINGS, feedEveryMs: 200 });
+  const h = await host();
+  await expect.poll(part).toMatchObject({ state: 'serving' });
+  const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
+  const lease = bucketStream(NAMES.buckets.lease);
+  const { config } = must(await vault.streamInfo(lease));
+  must(await vault.call(`STREAM.UPDATE.${lease}`, { ...config, max_msg_size: 1 }));
+  await eventually(() => daemon.log.some((l) => l.event === 'timers.stopped'), {
+    timeoutMs: 40_000,
+  });
+  const feedSeq = async () =>
+    must(await (await provisioner()).streamInfo(bucketStream(NAMES.buckets.membership))).state
+      .last_seq;
+  must(await h.timers.request('a', Date.now() + 600_000));
+  const shown = await feedSeq();
+  await sleep(1_500); // in which nothing is to happen
+  expect(await lastOf(h.subject('a', 'armed'))).toBeUndefined();
+  expect(await feedSeq()).toBe(shown);
+
+  must(await vault.call(`STREAM.UPDATE.${lease}`, config));
+  await armed(h, 'a');
+  await expect.poll(feedSeq).toBeGreaterThan(shown);
+});
