@@ -288,17 +288,22 @@ async function confirm(mesh: MeshContext, item: Item): Promise<void> {
 /** A direct message has no channel. */
 const placeOf = ({ channel }: Shown): string => channel ?? 'direct';
 
-const jsonOf = ({ channel, seq, id, from, text, data }: Shown) => ({
+const jsonOf = ({ channel, seq, id, from, text, data, message: { parts } }: Shown) => ({
   channel: channel ?? null,
   seq: seq ?? null,
   id,
   from,
   text,
   data: data ?? null,
+  ...(parts.every((p) => p.kind === 'text' || p.kind === 'data') ? {} : { parts }),
 });
 
-const humanText = (s: Shown): string =>
-  `${placeOf(s)} ${s.seq ?? '-'}  ${s.from}: ${printable(s.text)}`;
+/** With every part: what is printed is confirmed. */
+function humanText(s: Shown): string {
+  const others = s.message.parts.filter((p) => p.kind !== 'text').map((p) => JSON.stringify(p));
+  const all = [s.text, ...others].filter((text) => text !== '').join('  ');
+  return `${placeOf(s)} ${s.seq ?? '-'}  ${s.from}: ${printable(all)}`;
+}
 
 /** Whether it was taken by whoever reads the output. */
 function show(mesh: MeshContext, item: Item): Promise<boolean> {

@@ -4,11 +4,34 @@ import { expect, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
 import { drain, leave, notJoined, untilTold } from '../src/member-verbs.ts';
 
+const itemOf = (parts: object[]) =>
+  ({
+    kind: 'durable',
+    text: 'x',
+    message: { parts },
+    confirm: async () => done(undefined),
+  }) as Item;
+
+test('I57 every part of a post is printed before it is confirmed', async () => {
+  const parts = [
+    { kind: 'data', data: { n: 41 } },
+    { kind: 'artifact', name: 'plan.pdf' },
+    { kind: 'my.own', mood: 'calm' },
+  ];
+  const line = vi.fn(async (_value: object, _human: () => string) => true);
+  const receive = async () => ({ items: [itemOf(parts)], notices: [], mail: 'some', more: 0 });
+  const mesh = { out: { line } } as unknown as MeshContext;
+  await drain(mesh, { receive } as unknown as Member, { max: 1 }, new AbortController().signal);
+  const [value, human] = line.mock.calls[0] ?? [];
+  expect(value).toMatchObject({ parts });
+  expect(human?.()).toMatch(/: x .*41.*plan\.pdf.*calm/);
+});
+
 test('who follows stays, however much has come', async () => {
   const stop = new AbortController();
   const line = vi.fn(async () => true);
   const out = { line, note: () => {}, warn: () => {} };
-  const item = { kind: 'durable', text: 'x', confirm: async () => done(undefined) } as Item;
+  const item = itemOf([{ kind: 'text', text: 'x' }]);
   const receive = vi.fn(async ({ maxEntries }: { maxEntries: number }) => {
     if (line.mock.calls.length >= 5_000) stop.abort();
     return { items: Array(maxEntries).fill(item), notices: [], mail: 'some', more: 0 };

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Item, Received } from '@plane3/member';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
@@ -245,4 +246,15 @@ test('S172 what a slow broker hands out after the read was given up is there for
   expect(texts({ items: got })).toEqual(['late']);
   expect(performance.now() - fromMs).toBeLessThan(30_000); // the ack wait is 60 s
   await confirm(got);
+});
+
+test('I57 a read says how much more there is also behind a window that is full by its bytes', async () => {
+  const bob = await absent('heavy');
+  const member = await world.member(bob);
+  await member.receive();
+  await post(Array.from({ length: 12 }, () => kib(200)));
+  await pendingIs(bob, 12);
+  await sleep(1_000); // the daemon is asked once a second
+  const { items, more } = await member.receive({ waitMs: 30_000 });
+  expect(items.length + more).toBe(12);
 });

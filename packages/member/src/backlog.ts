@@ -2,6 +2,8 @@ import type { AttachData } from '@plane3/endpoint';
 
 /** The daemon is asked again for what waits behind a full window at most this often. */
 const ASK_EVERY_MS = 1_000;
+/** With so much the window may be full by its bytes: only the daemon knows how large the next post is. */
+const HEAVY_BYTES = 64 << 10;
 
 /**
  * How much waits at the daemon behind what it has handed over: by its last answer, less what has
@@ -33,7 +35,7 @@ export class Backlog {
   }
 
   /** With a full window more may wait than was told, and only the daemon knows. */
-  isDue(held: number, nowMs: number): boolean {
-    return held >= this.#window && nowMs - this.#atMs >= ASK_EVERY_MS;
+  isDue(held: number, heldBytes: number, nowMs: number): boolean {
+    return (held >= this.#window || heldBytes >= HEAVY_BYTES) && nowMs - this.#atMs >= ASK_EVERY_MS;
   }
 }

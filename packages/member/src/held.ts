@@ -10,7 +10,7 @@ export interface HeldFacts {
 export class Held {
   readonly #posts = new Map<
     Seen,
-    { readonly atMs: number; readonly channel: string | undefined }
+    { readonly atMs: number; readonly channel: string | undefined; readonly bytes: number }
   >();
 
   get facts(): HeldFacts {
@@ -18,10 +18,17 @@ export class Held {
     return { count: this.#posts.size, oldestAtMs: oldest?.atMs };
   }
 
+  /** Of the posts alone: they take the daemon's window. */
+  get postBytes(): number {
+    let bytes = 0;
+    for (const p of this.#posts.values()) if (p.channel !== undefined) bytes += p.bytes;
+    return bytes;
+  }
+
   /** Whether it is new here. `channel`: none of a direct message. */
-  add(seen: Seen, channel: string | undefined): boolean {
+  add(seen: Seen, { channel, bytes }: { channel: string | undefined; bytes: number }): boolean {
     if (this.#posts.has(seen)) return false;
-    this.#posts.set(seen, { atMs: performance.now(), channel });
+    this.#posts.set(seen, { atMs: performance.now(), channel, bytes });
     return true;
   }
 

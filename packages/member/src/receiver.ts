@@ -178,7 +178,7 @@ export class Receiver {
     o.signal?.addEventListener('abort', wake);
     let end = await this.#begin();
     try {
-      const isDue = this.#backlog.isDue(this.held.count, performance.now());
+      const isDue = this.#backlog.isDue(this.held.count, this.#held.postBytes, performance.now());
       let attachedNow = attachment.mode === 'none' || isDue;
       let asked = await this.#look(max, { attach: attachedNow, pull: true });
       // A notice ends the wait, but says nothing of whether there is mail.
@@ -310,7 +310,7 @@ export class Receiver {
     const put = this.#p.mailbox.putDurable(copy, token);
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
-    if (put.kind !== 'held' || !this.#held.add(put.seen, copy.channel)) return;
+    if (put.kind !== 'held' || !this.#held.add(put.seen, copy)) return;
     if (copy.kind === 'post') this.#backlog.came();
   }
 

@@ -225,11 +225,11 @@ describe('what waits at the daemon', () => {
 
   test('is asked for again only behind a full window, and once a second', () => {
     const backlog = new Backlog();
-    expect(backlog.isDue(64, 5_000)).toBe(false);
+    expect(backlog.isDue(64, 0, 5_000)).toBe(false);
     backlog.answered(answer, 0, 5_000);
-    expect(backlog.isDue(63, 9_000)).toBe(false);
-    expect(backlog.isDue(64, 5_900)).toBe(false);
-    expect(backlog.isDue(64, 6_000)).toBe(true);
+    expect(backlog.isDue(63, 0, 9_000)).toBe(false);
+    expect(backlog.isDue(64, 0, 5_900)).toBe(false);
+    expect(backlog.isDue(64, 0, 6_000)).toBe(true);
   });
 });
 
