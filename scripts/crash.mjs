@@ -114,7 +114,8 @@ async function populate(world) {
     return made;
   });
   const people = [
-    ...['ann', 'bob', 'cyd'].map((a) => new ClientPerson(world, agents[a], DURABLE)),
+    ...['ann', 'bob'].map((a) => new ClientPerson(world, agents[a], DURABLE)),
+    new ClientPerson(world, agents.cyd, DURABLE, 'dlv'),
     new ClientPerson(world, agents.dan, ['alpha']),
     ...CROWD.map((a, n) => new (n % 2 ? ClientPerson : ForeignPerson)(world, agents[a], DURABLE)),
     ...['old', 'fox', 'gus'].map((a) => new ForeignPerson(world, agents[a], DURABLE)),

@@ -99,11 +99,21 @@ class Person {
 }
 
 export class ClientPerson extends Person {
+  constructor(world, agent, channels, handOver = 'direct') {
+    super(world, agent, channels);
+    this.handOver = handOver;
+  }
+
   async session(forMs, drain) {
     const { world } = this;
     this.sessions++;
     const link = await this.openLink();
-    const options = { space: world.mesh.space, lifecycle: this.lifecycle, link };
+    const options = {
+      space: world.mesh.space,
+      lifecycle: this.lifecycle,
+      link,
+      handOver: this.handOver,
+    };
     const m = await Member.open(options).catch(async (e) => {
       await link.close();
       throw e;

@@ -115,6 +115,30 @@ test('history is read whichever broker serves it', async () => {
     expect(await member.history('team')).toMatchObject({ kind: 'done' });
 });
 
+// A replicated consumer says that a pull has ended before it sends what was pulled.
+test.each([
+  { end: 'count', count: 20, length: 5, maxEntries: 4 },
+  { end: 'bytes', count: 5, length: 900_000, maxEntries: 64 },
+  { end: 'shortage', count: 3, length: 5, maxEntries: 64 },
+])('a pull that ends by $end brings all that the brokers gave out', async (o) => {
+  const { link, lifecycle } = await cluster.present(`by_${o.end}`, { broker: 'n1' });
+  const member = await Member.open({ space: 'main', lifecycle, link });
+  onTestFinished(() => member.close());
+  const sent: string[] = [];
+  while (sent.length < o.count)
+    sent.push(must(await member.direct(lifecycle, 'x'.repeat(o.length))).id);
+  const got: string[] = [];
+  const gotAfterRead = async () => {
+    for (const item of (await member.receive({ maxEntries: o.maxEntries })).items) {
+      got.push(item.id);
+      await item.confirm();
+    }
+    return got;
+  };
+  // What is dropped comes again, but only after a minute.
+  await expect.poll(gotAfterRead, { timeout: PATIENT.timeoutMs }).toEqual(sent);
+});
+
 test('a request whose subject an agent has had a route replace is nobody’s', async () => {
   // At the hub: every agent is behind a route.
   const settings = await cluster.settings({ broker: 'hub' });

@@ -19,6 +19,8 @@ const NO_MESSAGES = 404;
 const REQUEST_TIMEOUT = 408;
 const CONFLICT = 409;
 const NO_RESPONDERS = 503;
+/** On a status: how many of the messages that were asked for were not given out. */
+const UNSERVED_HEADER = 'Nats-Pending-Messages';
 
 export interface PullOptions {
   readonly batch: number;
@@ -57,6 +59,7 @@ export class PullConsumer {
     let cancel: () => void = () => undefined;
     const answer = new Promise<Outcome<number, PullRefusal>>((resolve) => {
       let count = 0;
+      let due = o.batch;
       if (!this.#link.connected) {
         resolve(refused('offline', 'not connected'));
         return;
@@ -64,10 +67,12 @@ export class PullConsumer {
       const sub = this.#link.nc.subscribe(inbox, {
         callback: (error, m) => {
           if (error !== null) end(unknown(error.message));
-          else if (m.subject === inbox) end(statusOf(m, count, o));
-          else {
+          else if (m.subject === inbox) {
+            due = givenOut(m, o);
+            if (count >= due) end(statusOf(m, count, o));
+          } else {
             onCopy(m);
-            if (++count >= o.batch) end(done(count));
+            if (++count >= due) end(done(count));
           }
         },
       });
@@ -117,6 +122,15 @@ export class PullConsumer {
       ? refused('binding-lost', 'the consumer is not there')
       : unknown('no answer to a pull');
   }
+}
+
+/**
+ * How many messages a status says that the pull has got. They may come behind it: a replicated consumer
+ * sends a status at once, and a message only when its replicas have noted that.
+ */
+function givenOut(status: Msg, { batch }: PullOptions): number {
+  const unserved = Number.parseInt(status.headers?.get(UNSERVED_HEADER) ?? '', 10);
+  return Number.isNaN(unserved) ? 0 : batch - unserved;
 }
 
 function statusOf(m: Msg, count: number, o: PullOptions): Outcome<number, PullRefusal> {
