@@ -1,4 +1,4 @@
-import type { Msg, NatsConnection } from '@nats-io/nats-core';
+import type { ConnectionOptions, Msg, NatsConnection } from '@nats-io/nats-core';
 import {
   Kind,
   MsgHdrsImpl,
@@ -53,16 +53,25 @@ ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: Protoco
  * it all again within TLS, right behind its first answer to a ping.
  */
 export const isGreetedUnproved = (nc: NatsConnection): boolean =>
-  greetsBeforeTls((nc as unknown as { protocol: ProtocolHandler }).protocol);
-const greetsBeforeTls = ({ options: { tls } }: ProtocolHandler): boolean =>
+  greetsBeforeTls((nc as unknown as { protocol: ProtocolHandler }).protocol.options);
+const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
   tls !== null && tls !== undefined && tls.handshakeFirst !== true;
 
-/** The client would dial the addresses of such a greeting, and do without headers on its word. */
-const { processInfo } = ProtocolHandler.prototype;
-ProtocolHandler.prototype.processInfo = function processWarily(this: ProtocolHandler, line) {
-  if (this.infoReceived || !greetsBeforeTls(this)) return processInfo.call(this, line);
-  const info = { ...JSON.parse(new TextDecoder().decode(line)), headers: true, connect_urls: [] };
-  return processInfo.call(this, Buffer.from(JSON.stringify(info)));
+/**
+ * The client believes such a greeting. With a `tls_available` that is truthy and not `true` it sends its
+ * credential in clear. It dials its addresses, does without headers on its word, and parses what stands
+ * behind it as if that had come within TLS. So it gets one line of our making.
+ */
+const { peekInfo } = NodeTransport.prototype;
+NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
+  if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
+  return peekInfo.call(this).then((said) => {
+    // Without either the client refuses by itself.
+    const isOffered = Boolean(said.tls_required || said.tls_available);
+    const info = { ...said, tls_required: isOffered, headers: true, connect_urls: [] };
+    this.yields = [Buffer.from(`INFO ${JSON.stringify(info)}\r\n`)];
+    return info;
+  });
 };
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */

@@ -52,7 +52,7 @@ test('TLS is served with the right authority, through a reconnect too', async ()
 });
 
 /** Somebody on the way, who has no key: it changes the greeting, and passes the rest on unread. */
-async function forger(port: number, lies: object): Promise<number> {
+async function forger(port: number, lies: object, behind = ''): Promise<number> {
   const server = createServer((client) => {
     const broker = connect(port, '127.0.0.1');
     for (const [one, other] of [
@@ -63,7 +63,7 @@ async function forger(port: number, lies: object): Promise<number> {
     client.pipe(broker);
     broker.once('data', (line) => {
       const info = JSON.parse(line.toString().slice('INFO '.length));
-      client.write(`INFO ${JSON.stringify({ ...info, ...lies })}\r\n`);
+      client.write(`INFO ${JSON.stringify({ ...info, ...lies })}\r\n${behind}`);
       broker.pipe(client);
     });
   });
@@ -86,7 +86,7 @@ test('I49 what a greeting says before TLS is not believed, at the first connect 
     headers: false,
     connect_urls: ['127.0.0.1:1'],
   };
-  const l = await to(await forger(m.nats.port, lies));
+  const l = await to(await forger(m.nats.port, lies, 'PONG\r\nPONG\r\n'));
   const believed = [factsOf(l)];
   l.onRestored(() => believed.push(factsOf(l)));
   const added = (async () => {
@@ -104,6 +104,22 @@ test('I49 what a greeting says before TLS is not believed, at the first connect 
   expect(await added).toEqual([]);
 });
 
+test('I49 a message that comes in clear behind the greeting reaches no subscriber', async () => {
+  const m = await mesh({ extra: serverTls() });
+  const { creds } = await m.mint();
+  const forged = [1, 2, 3, 4].map((sid) => `MSG talk ${sid} 6\r\nforged\r\n`).join('');
+  const l = await link(`localhost:${await forger(m.nats.port, {}, forged)}`, {
+    transport: { kind: 'tls', caFile: certificates.caFile },
+    credentials: () => creds,
+  });
+  const heard: string[] = [];
+  await l.subscribe('talk', (message) => heard.push(message.string()));
+  await l.redial();
+  l.publish('talk', Buffer.from('true'));
+  await l.flush();
+  expect(heard).toEqual(['true']);
+});
+
 test('TLS before the greeting is served where the record says so', async () => {
   const m = await mesh({ extra: serverTls('handshake_first: true') });
   const { creds } = await m.mint();
@@ -118,6 +134,9 @@ test.each([
   ['that offers no TLS', {}],
   ['that lies about TLS', { tls_required: true }],
   ['that offers TLS', { tls_available: true }],
+  ['that offers TLS by a number', { tls_available: 1 }],
+  ['that offers TLS by a text', { tls_available: 'true', tls_required: 0 }],
+  ['that demands TLS by a number', { tls_required: 1 }],
 ])('a listener %s gets no credential byte when TLS is demanded', async (_, info) => {
   const fake = await standIn(info);
   const m = await mesh();
