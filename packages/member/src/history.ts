@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import {
   chatFilter,
@@ -25,6 +26,9 @@ const ABANDONED_AFTER_NS = 30_000_000_000;
  * on a busy machine one read in thirty found it missing, or went unanswered.
  */
 const CLUSTER_TRIES_MAX = 3;
+/** And one in fifty met the one that was just deleted. The pause grows by so much with each try. */
+const MAKE_TRIES_MAX = 5;
+const MAKE_AGAIN_MS = 20;
 const SHARED = unknown('another process reads the history of this lifecycle');
 
 export type HistoryRefusal = 'permission-denied' | 'rejected';
@@ -162,7 +166,11 @@ export class HistoryReader {
   }
 
   /** The consumer made anew. */
-  async #make(channel: string, start: Start): Promise<Outcome<ConsumerInfo, HistoryRefusal>> {
+  async #make(
+    channel: string,
+    start: Start,
+    tries = 1,
+  ): Promise<Outcome<ConsumerInfo, HistoryRefusal>> {
     const ended = await this.#end();
     if (ended.kind !== 'done') return ended;
     const made = await this.#api.consumerCreate(this.#stream, {
@@ -173,6 +181,10 @@ export class HistoryReader {
       inactive_threshold: ABANDONED_AFTER_NS,
       ...start,
     });
+    if (made.kind === 'refused' && made.reason === 'conflict' && tries < MAKE_TRIES_MAX) {
+      await sleep(MAKE_AGAIN_MS * tries);
+      return this.#make(channel, start, tries + 1);
+    }
     if (made.kind === 'refused' && made.reason !== 'permission-denied')
       return refused('rejected', made.detail);
     return made.kind === 'done' ? made : inOurWords(made);

@@ -1,8 +1,8 @@
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { chatFilter, historyDurable } from '@plane3/protocol';
+import { chatFilter, historyDurable, refused } from '@plane3/protocol';
 import { type NatsProc, startNats } from '@plane3/testkit';
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HistoryReader } from '../src/history.ts';
 import {
   ALICE,
@@ -173,3 +173,12 @@ test.each([
     expect(await mine.read('team', { last: 10 })).toMatchObject({ kind: 'unknown' });
   },
 );
+
+test('a consumer that is still there after its deletion, as on a cluster, fails no read', async () => {
+  const create = vi.spyOn(JetStreamApi.prototype, 'consumerCreate');
+  onTestFinished(() => create.mockRestore());
+  for (let i = 0; i < 3; i++) create.mockResolvedValueOnce(refused('conflict'));
+  expect(await reader.read('team', { last: 1 })).toMatchObject({ value: { posts: [{}] } });
+  create.mockResolvedValue(refused('conflict'));
+  expect(await reader.read('team', { last: 1 })).toMatchObject({ reason: 'rejected' });
+});
