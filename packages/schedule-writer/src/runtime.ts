@@ -138,7 +138,7 @@ export class ScheduleWriter {
     await this.#ending;
     // An attempt that was still opening closes what it opened.
     await this.#atMost(this.#stopGraceMs, this.#running);
-    if (!wasStopped) this.#emit({ event: 'timers.stopped' });
+    if (!wasStopped && this.status().state === 'stopped') this.#emit({ event: 'timers.stopped' });
   }
 
   status(): WriterStatus {
