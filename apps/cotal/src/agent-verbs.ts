@@ -81,6 +81,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   });
   report(mesh, issued);
   warnOfStreamInfo(mesh, issued);
+  warnOfSkipped(mesh, issued);
   if (issued.row.smallMessages === undefined)
     mesh.out.note(
       `a hostile agent can damage the broker's store with large messages; unless this one is trusted: cotal agent set ${actor} --small-messages`,
@@ -94,8 +95,20 @@ function warnOfStreamInfo(mesh: MeshContext, { row, lifecycle: { actor } }: Issu
     );
 }
 
-export const renewed = (mesh: MeshContext, actor: string): Promise<IssuedAgent> =>
-  withAdmin(mesh, async (links) => proved(await agentsOf(mesh, links).renew(who(actor))));
+function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgent): void {
+  if (skipsDirect === true)
+    mesh.out.warn(
+      `the direct durable of ${lifecycle.actor} was lost, and where it began is not on record: direct messages that were unread are skipped`,
+    );
+}
+
+export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
+  const issued = await withAdmin(mesh, async (l) =>
+    proved(await agentsOf(mesh, l).renew(who(actor))),
+  );
+  warnOfSkipped(mesh, issued);
+  return issued;
+}
 
 export async function renewAgent(mesh: MeshContext, actor: string): Promise<void> {
   report(mesh, await renewed(mesh, actor));
@@ -118,6 +131,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
   writeCredential(mesh, issued);
   warnOfStreamInfo(mesh, issued);
+  warnOfSkipped(mesh, issued);
   await confirmGone(mesh, issued.lifecycle, older);
   mesh.out.note(
     `what runs as ${actor} was disconnected and has to be started again: its key is new`,

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { JetStreamApi } from '@plane3/link';
-import { chatFilter, handOverDurable, handOverSubject } from '@plane3/protocol';
+import { chatFilter, directDurable, handOverDurable, handOverSubject } from '@plane3/protocol';
 import { runProgram } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RunningDaemon } from './running-daemon.ts';
@@ -83,11 +83,14 @@ test('the doctor finds changed settings of streams and durables, and its repair 
   const maker = new JetStreamApi(await world.links.get('provisioner'));
   const filter_subject = handOverSubject(NAMES.prefix, agent.lifecycle);
   must(await maker.consumerCreate(dlv, { durable_name: name, filter_subject, ack_policy: 'none' }));
+  const { lifecycle: emil } = await world.agent('emil');
+  must(await remover.consumerDelete(NAMES.streams.dm, directDurable(emil)));
 
   const found = await json<{ findings: { id: string; what: string; repair: string }[] }>('doctor');
   const named = (id: string) => found.findings.find((f) => f.id === id);
   expect(named('stream-changed')?.what).toContain(dead);
   expect(named('durable-changed')).toMatchObject({ repair: 'cotal agent renew dora' });
+  expect(found.findings.map((f) => f.repair)).toContain('cotal agent renew emil');
   expect((await cotal('agent', 'renew', 'dora')).code).toBe(0);
   const { config: now } = must(await maker.consumerInfo(dlv, name));
   expect(now.ack_policy).toBe('explicit');

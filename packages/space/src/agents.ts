@@ -22,6 +22,10 @@ export const agentRowSchema = rightsRowSchema.extend({
   streamInfo: z.boolean().optional(),
   /** When the lifecycle was minted: the newest answers to a name. */
   mintedAt: z.number().default(0),
+  /** Its direct messages lie behind `frontier` of that life of their stream; `at` by the broker's clock. */
+  directBegin: z
+    .looseObject({ incarnation: z.string(), frontier: z.number(), at: z.number() })
+    .optional(),
   /** Keys of credentials that may still be valid, the current one last. */
   keys: z.array(z.looseObject({ key: z.string(), expiresAt: z.number() })).default([]),
   /** When the broker removes the row of a retired lifecycle. */

@@ -1,6 +1,6 @@
 import { JetStreamApi, Publisher } from '@plane3/link';
-import { directDurable, type Outcome } from '@plane3/protocol';
-import { type AdminLinks, Agents } from '@plane3/space/nats';
+import { directDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
+import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 
@@ -73,3 +73,54 @@ test.each([
     expect(await owed('bob')).toBe(1);
   },
 );
+
+async function loseDurable({ lifecycle }: Agent): Promise<void> {
+  const remover = new JetStreamApi(await links.get('deprovisioner'));
+  value(await remover.consumerDelete(broker.names.streams.dm, directDurable(lifecycle)));
+}
+async function rewrite({ lifecycle, row, revision }: Agent, directBegin: unknown): Promise<void> {
+  const bytes = Buffer.from(JSON.stringify({ ...row, directBegin }));
+  value(await (await links.bucket('acl')).put(lifecycleKey(lifecycle), bytes, revision));
+}
+/** With one message from before its time, and two of its own. */
+async function addAmidMail(actor: string): Promise<Agent> {
+  await sendTo(actor);
+  const agent = await add(actor);
+  await sendTo(actor);
+  await sendTo(actor);
+  return agent;
+}
+
+test('I22 a direct durable that was lost begins again where its lifecycle did', async () => {
+  const cid = await addAmidMail('cid');
+  for (const again of [() => agents.renew(cid.lifecycle), () => agents.set(cid.lifecycle, {})]) {
+    await loseDurable(cid);
+    value(await again());
+    expect(await owed('cid')).toBe(2);
+  }
+});
+
+test('a row without that place learns it at a renewal, or says that mail may be skipped', async () => {
+  const [cid, dan] = [await addAmidMail('cid'), await addAmidMail('dan')];
+  for (const agent of [cid, dan]) await rewrite(agent, undefined);
+  value(await agents.renew(cid.lifecycle));
+  for (const agent of [cid, dan]) await loseDurable(agent);
+  expect(value(await agents.renew(cid.lifecycle)).skipsDirect).toBeUndefined();
+  expect(value(await agents.renew(dan.lifecycle)).skipsDirect).toBe(true);
+  expect([await owed('cid'), await owed('dan')]).toEqual([2, 0]);
+});
+
+test('a place in another stream, or beyond the end, hides no new mail and shows no old', async () => {
+  for (const [actor, other, expected] of [
+    ['younger', { incarnation: 'x', at: 1 }, 4],
+    ['older', { incarnation: 'x', frontier: 0 }, 1],
+    ['shorter', { frontier: 99 }, 1],
+  ] as const) {
+    const agent = await addAmidMail(actor);
+    await rewrite(agent, { ...agent.row.directBegin, ...other });
+    await loseDurable(agent);
+    value(await agents.renew(agent.lifecycle));
+    await sendTo(actor);
+    expect(await owed(actor), actor).toBe(expected);
+  }
+});

@@ -30,7 +30,7 @@ export type BrokerFacts =
       readonly reads?: boolean;
     };
 
-/** A hand-over durable that is not as its member needs it; the daemon cannot change that. */
+/** A durable that is not as its member needs it; the daemon cannot change that. */
 export interface WrongDurable {
   readonly agent: string;
   readonly detail: string;

@@ -1,6 +1,11 @@
 import { judgePair, sendingRates } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
-import { handOverDurable, handOverDurableConfig, isPlane3Error } from '@plane3/protocol';
+import {
+  directDurable,
+  handOverDurable,
+  handOverDurableConfig,
+  isPlane3Error,
+} from '@plane3/protocol';
 import { fixedDifferences, streamSpecs } from '@plane3/space';
 import { type AdminLinks, Agents, verifyStreams } from '@plane3/space/nats';
 import { brokerPart, strangerOf } from '../broker-look.ts';
@@ -15,7 +20,7 @@ import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 
-/** Agents whose durables are looked at, one question each. */
+/** Agents whose durables are looked at, two questions each. */
 const AGENTS_MAX = 200;
 
 /**
@@ -140,7 +145,7 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   }
 }
 
-/** Hand-over durables of living agents, as far as the broker's settings of them cannot be changed. */
+/** Durables of living agents that are missing, or hand over with settings that cannot be changed. */
 async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done')
@@ -150,6 +155,10 @@ async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Aske
   const wrong: WrongDurable[] = [];
   for (const { lifecycle } of living) {
     const { actor: agent } = lifecycle;
+    const direct = await api.consumerInfo(mesh.names.streams.dm, directDurable(lifecycle));
+    if (direct.kind === 'unknown') return { durables: wrong, unread: direct.cause };
+    if (direct.kind === 'refused' && direct.reason === 'not-found')
+      wrong.push({ agent, detail: 'the one for direct messages is missing' });
     const found = await api.consumerInfo(mesh.names.streams.dlv, handOverDurable(lifecycle));
     if (found.kind === 'unknown') return { durables: wrong, unread: found.cause };
     if (found.kind === 'refused') {

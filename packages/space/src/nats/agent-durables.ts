@@ -21,8 +21,9 @@ import {
   principalId,
   roleDurableConfig,
 } from '@plane3/protocol';
-import { fixedDifferences } from '../agents.ts';
+import { type AgentRow, fixedDifferences } from '../agents.ts';
 import { CONSUMERS_MAX } from '../streams.ts';
+import { beginIn } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
 
 /** Of one bucket, for all processes with one credential: each shard of the daemon is one. */
@@ -32,8 +33,8 @@ const FOLLOWERS_MAX = 100;
 export async function makeDurables(
   links: AdminLinks,
   member: Lifecycle,
-  role: string | undefined,
-): Promise<Outcome<void, ApiRefusal>> {
+  { role, directBegin }: AgentRow,
+): Promise<Outcome<{ readonly skipsDirect?: true }, ApiRefusal>> {
   const { names } = links;
   const link = await links.get('provisioner');
   const api = new JetStreamApi(link);
@@ -45,11 +46,18 @@ export async function makeDurables(
   if (dlv.kind !== 'done') return dlv;
   const frontier = await api.streamInfo(names.streams.dm);
   if (frontier.kind !== 'done') return frontier;
-  const { last_seq: lastSeq } = frontier.value.state;
-  const dmConfig = directDurableConfig(names, member, lastSeq);
+  const { last_seq: lastSeq, messages } = frontier.value.state;
+  const begin = beginIn(frontier.value, directBegin);
+  const dmConfig = directDurableConfig(names, member, begin?.frontier ?? lastSeq);
   const dm = await ensureDurable(api, names.streams.dm, dmConfig);
-  if (dm.kind !== 'done' || role === undefined) return dm;
-  return ensureDurable(api, names.streams.task, roleDurableConfig(names, role));
+  if (dm.kind !== 'done') return dm;
+  if (role !== undefined) {
+    const task = await ensureDurable(api, names.streams.task, roleDurableConfig(names, role));
+    if (task.kind !== 'done') return task;
+  }
+  return done(
+    dm.value === 'made' && begin === undefined && messages > 0 ? { skipsDirect: true } : {},
+  );
 }
 
 /** What it had in its hands, and the durables by which it got it. */
@@ -69,7 +77,7 @@ export async function removeDurables(
 
 /**
  * Direct messages are addressed to a principal, so they go only while no lifecycle of it lives. The end
- * of the stream is read before that is asked: whoever gets a row later gets a durable that begins behind it.
+ * of the stream is read before that is asked: whoever gets a row later is owed nothing up to there.
  */
 export async function removeDirectMessages<R extends string>(
   links: AdminLinks,
@@ -130,19 +138,19 @@ async function ensureDurable(
   stream: string,
   config: DurableConfig,
   { bringsBack = true } = {},
-): Promise<Outcome<void, ApiRefusal>> {
+): Promise<Outcome<'made' | 'found', ApiRefusal>> {
   const known = await api.consumerInfo(stream, config.durable_name);
   if (known.kind === 'done') {
-    if (!bringsBack) return done(undefined);
+    if (!bringsBack) return done('found');
     const back = await api.consumerBringBack(known.value);
-    return back.kind === 'done' ? done(undefined) : back;
+    return back.kind === 'done' ? done('found') : back;
   }
   if (known.kind === 'unknown' || known.reason !== 'not-found') return known;
   const made = await api.consumerCreate(stream, config as NamedConsumerConfig);
-  if (made.kind === 'done') return done(undefined);
+  if (made.kind === 'done') return done('made');
   // The daemon makes missing ones too, and may have been first, with settings of its own.
   const now = await api.consumerInfo(stream, config.durable_name);
-  return now.kind === 'done' ? done(undefined) : made;
+  return now.kind === 'done' ? done('made') : made;
 }
 
 /**

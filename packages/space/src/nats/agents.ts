@@ -34,6 +34,7 @@ import {
   takeBack,
 } from './agent-durables.ts';
 import { pushAccount } from './claims.ts';
+import { beginNow, beginOf } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
 
 export interface Agent {
@@ -46,6 +47,8 @@ export interface Agent {
 export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
   readonly minted: Minted;
+  /** Its direct durable was lost, and where that began is not known: the new one begins at the end. */
+  readonly skipsDirect?: true;
 }
 
 export type AgentRefusal =
@@ -101,7 +104,10 @@ export class Agents {
     const lifecycle = { owner: request.owner, actor: request.actor, uid: newUid() };
     const key = newUserKey();
     const expiresAtMs = Date.now() + this.#lifetimeMs;
-    const row = firstRow(request, { publicKey: key.publicKey, expiresAtMs }, Date.now());
+    const begin = await beginNow(this.#links);
+    if (begin.kind !== 'done') return begin;
+    const first = firstRow(request, { publicKey: key.publicKey, expiresAtMs }, Date.now());
+    const row = { ...first, directBegin: begin.value };
     const minted = await this.#sign(lifecycle, row, key);
     const written = await this.#write(lifecycle, row, 0);
     if (written.kind !== 'done') return written;
@@ -231,7 +237,10 @@ export class Agents {
     const key = await this.#keyOf(agent.lifecycle);
     const isUsable =
       key !== undefined && !(key.publicKey in this.#links.trust.revocations('space'));
-    return this.#reissue(agent, isUsable ? key : newUserKey());
+    const begin = await beginOf(this.#links, agent.lifecycle, agent.row.directBegin);
+    if (begin.kind !== 'done') return begin;
+    const row = { ...agent.row, directBegin: begin.value };
+    return this.#reissue({ ...agent, row }, isUsable ? key : newUserKey());
   }
 
   /** Row and credential; with a change of rights what was had by those of before ends in between. */
@@ -282,14 +291,14 @@ export class Agents {
   /** Durables, and only then is the credential given out. */
   async #equip(issued: IssuedAgent): Promise<Outcome<IssuedAgent, AgentRefusal>> {
     const { lifecycle, row } = issued;
-    const durables = await makeDurables(this.#links, lifecycle, row.role);
+    const durables = await makeDurables(this.#links, lifecycle, row);
     if (durables.kind !== 'done') return durables;
     // Whoever has changed the rights since has refused this one too: it must not take the place of
     // the one that came after it.
     const now = await (await this.#links.bucket('acl')).get(lifecycleKey(lifecycle));
     if (now.kind !== 'done') return now;
     return now.value?.revision === issued.revision
-      ? done(issued)
+      ? done({ ...issued, ...durables.value })
       : refused('conflict', `the rights of ${principalId(lifecycle)} changed meanwhile`);
   }
 
