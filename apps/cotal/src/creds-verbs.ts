@@ -6,7 +6,7 @@ import { Holder } from './holder.ts';
 import { inTurn } from './mesh-lock.ts';
 import { ago, isoOf, printable } from './output.ts';
 import { refusalOf } from './refusal.ts';
-import { ADOPT_DEADLINE_MS, lastReport } from './renewal.ts';
+import { ADOPT_DEADLINE_MS, lastReport, writtenForDaemon } from './renewal.ts';
 import { managerPart } from './status.ts';
 import { rotatePair } from './system-rotation.ts';
 import { table } from './table.ts';
@@ -51,18 +51,24 @@ export async function listCreds(mesh: MeshContext): Promise<number> {
   return isWell && report?.state === 'owner' ? 0 : ERRORS['not-serving'].exitCode;
 }
 
-/** Whether the daemon has in force what lies in its store; `null`: there is none to ask. */
+/** Whether the daemon has in force what lies in this root; `null`: there is none to ask. */
 async function adopt(mesh: MeshContext): Promise<true | null> {
   const holder = await Holder.open(mesh, 'manager');
   try {
     const answer = await holder.call('reload-creds', {}, ADOPT_DEADLINE_MS);
     if (answer === undefined) return null;
     if (!answer.ok) throw refusalOf(answer);
-    const kept = answer.data.credentials.find((c) => c.state === 'kept');
+    const written = writtenForDaemon(mesh);
+    const kept = answer.data.credentials.find(
+      (c) => c.state === 'kept' || !written.includes(c.fingerprint ?? ''),
+    );
     if (kept === undefined) return true;
     throw new Plane3Error('credential-refused', {
-      detail: `signed, and not taken up by the daemon: ${kept.where}: ${kept.reason ?? ''}`,
-      help: 'the next daemon takes them: cotal down --keep-broker && cotal up',
+      detail: `signed, and not taken up by the daemon: ${kept.where}: ${kept.reason ?? 'another store'}`,
+      help:
+        kept.state === 'kept'
+          ? 'the next daemon takes them: cotal down --keep-broker && cotal up'
+          : `copy them there from ${mesh.paths.credentialsFolder}, or start the daemon on those files`,
     });
   } finally {
     await holder.close();

@@ -14,6 +14,7 @@ import {
   STANDING,
 } from './credentials.ts';
 import { Holder } from './holder.ts';
+import { mtimeOf } from './last-words.ts';
 import { ifFree } from './mesh-lock.ts';
 import { proved } from './proved.ts';
 
@@ -53,6 +54,10 @@ export function lastReport(mesh: MeshContext): RenewalReport | undefined {
   }
 }
 
+/** Fingerprints of the daemon's credentials as they lie in this root. */
+export const writtenForDaemon = ({ paths }: MeshContext): string[] =>
+  READ_BY_DAEMON.map((n) => fingerprintOf(readFileSync(paths.credential(n))));
+
 /**
  * One owner of renewal. Each pass looks at the files themselves, so that neither a restart nor a
  * suspended machine moves a renewal: those of the manager first, because it asks for everything
@@ -66,7 +71,7 @@ export class Renewal {
   #lease: RenewalLease | undefined;
   /** Leases of the space: who is in charge of delivery. */
   #rows: Bucket | undefined;
-  /** Incarnation of the daemon that has proved its store. */
+  /** Incarnation of the daemon that has proved its store, and when the files were written. */
   #proved: string | undefined;
   #unadopted = false;
   /** Questions under way. */
@@ -184,14 +189,17 @@ export class Renewal {
 
   /**
    * Why the daemon in charge does not read what is written here; undefined: it does, or there is
-   * none. Asked anew for every process that takes charge.
+   * none. Asked anew for every process that takes charge, and after each writing: until then a copy passes.
    */
   async #otherStore(): Promise<string | undefined> {
     const inCharge = await this.#inCharge();
-    if (inCharge === undefined || inCharge === this.#proved) return undefined;
+    const { paths } = this.#mesh;
+    const writtenMs = () => READ_BY_DAEMON.map((n) => mtimeOf(paths.credential(n)));
+    const asked = [inCharge, ...writtenMs()].join();
+    if (inCharge === undefined || asked === this.#proved) return undefined;
+    if (writtenMs().includes(undefined)) return undefined; // a lost file is issued anew first
     const holder = await this.#open();
     try {
-      const { paths } = this.#mesh;
       const files = READ_BY_DAEMON.map((n) => readFileSync(paths.credential(n)));
       const challenge = randomBytes(24).toString('hex');
       const where = READ_BY_DAEMON.map((n) => paths.credential(n)).join(', ');
@@ -202,9 +210,10 @@ export class Renewal {
         PROOF_DEADLINE_MS,
       );
       if (answer?.ok !== true) return undefined; // it starts or goes: the next pass asks again
+      if (asked !== [inCharge, ...writtenMs()].join()) return undefined; // renewed by hand meanwhile
       if (answer.data.proof !== storeProof({ role: 'daemon', challenge, files }))
         return `the daemon reads ${answer.data.where}, renewed is ${where}`;
-      this.#proved = inCharge;
+      this.#proved = asked;
       return undefined;
     } finally {
       await holder.close();
@@ -224,9 +233,7 @@ export class Renewal {
     try {
       const answer = await holder.call('reload-creds', {}, ADOPT_DEADLINE_MS);
       if (answer?.ok !== true) return `not adopted: ${answer?.message ?? 'nobody in charge'}`;
-      const written = READ_BY_DAEMON.map((n) =>
-        fingerprintOf(readFileSync(this.#mesh.paths.credential(n))),
-      );
+      const written = writtenForDaemon(this.#mesh);
       const kept = answer.data.credentials.find(
         (c) => c.fingerprint === null || !written.includes(c.fingerprint),
       );

@@ -31,7 +31,7 @@ export async function status(mesh: MeshContext): Promise<number> {
   const agent = soleAgent(mesh);
   if (agent !== undefined) return peerStatus(mesh, agent);
   const asOf = Date.now();
-  const [broker, manager, process, answer, credentials, backstop, supervised] = await Promise.all([
+  const [broker, manager, process, answer, files, backstop, supervised] = await Promise.all([
     brokerPart(mesh),
     managerPart(mesh),
     daemonProcess(mesh),
@@ -41,6 +41,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     supervision(mesh),
   ]);
   const daemon = daemonPart(mesh, process, answer, broker.state);
+  const credentials = withInForce(files, answer.data?.parts['credentials']);
   const states = [broker.state, daemon.state, ...answer.shards.map((s) => s.state)];
   if (mesh.record.mode === 'auth') states.push(credentials.state);
   // That of another machine is looked at there.
@@ -222,6 +223,13 @@ async function credentialsPart(
   const ends = { ends_at: isoOf(endsMs) };
   if (bad.length === 0) return { state: 'serving', since: isoOf(signedMs), reason: null, ...ends };
   return { state: 'degraded', since: null, reason: bad.join('; '), ...ends };
+}
+
+/** The files of this root may be well while what the daemon has in force is not. */
+function withInForce<P extends PartReport>(files: P, inForce: StatusPart | undefined): P {
+  if (inForce?.state !== 'degraded') return files;
+  const reasons = [files.reason ?? [], `at the daemon: ${inForce.reason ?? inForce.state}`].flat();
+  return { ...files, state: 'degraded', since: null, reason: reasons.join('; ') };
 }
 
 const PARTS = [

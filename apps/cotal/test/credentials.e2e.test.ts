@@ -1,10 +1,14 @@
 import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createLogger } from '@plane3/deliveryd';
 import { JetStreamApi, openLink } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import { mint, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openContext, openMeshContext } from '../src/context.ts';
+import { Output } from '../src/output.ts';
+import { lastReport, Renewal } from '../src/renewal.ts';
 import { killRecorded, Mesh } from './cli.ts';
 
 interface Creds {
@@ -178,10 +182,29 @@ test('S65 S72 a daemon that comes later and reads another store than the one tha
   const status = await mesh.run('status', '--json');
   expect(status.code).toBe(3);
   expect(status.stdout).toContain('renewal refused');
-  for (const program of [daemon, manager]) {
-    program.signal('SIGTERM');
-    await program.exit();
-  }
+  manager.signal('SIGTERM');
+  await manager.exit();
+
+  // I54 I55: copies pass for the store until that is written.
+  copyFileSync(paths().credential('delivery'), creds);
+  copyFileSync(paths().credential('delivery-vault'), vault);
+  const out = new Output({ json: true, quiet: true });
+  const context = openMeshContext(openContext({ root: mesh.root }, out));
+  const next = new Renewal(context, createLogger({ space: 'main', level: 'silent' }));
+  await next.pass();
+  expect.soft(lastReport(context)?.state).toBe('owner');
+  const byHand = await mesh.run('creds', 'renew');
+  expect.soft(byHand).toMatchObject({ code: 7, stderr: expect.stringContaining(creds) });
+  await next.pass();
+  expect.soft(lastReport(context)?.state).toBe('refused');
+  await next.close();
+  rmSync(creds);
+  await mesh.run('creds', 'renew');
+  expect.soft((await mesh.run('status', '--json')).json()).toMatchObject({
+    parts: { credentials: { reason: expect.stringContaining('is not in force') } },
+  });
+  daemon.signal('SIGTERM');
+  await daemon.exit();
   await mesh.ok('up');
 });
 
