@@ -22,6 +22,8 @@ import { spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
 
 const MANAGER_TIMEOUT_MS = 10_000;
+/** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
+const OF_TIMERS: readonly StreamReport['role'][] = ['timer-requests', 'timers'];
 
 interface ManagerStep {
   readonly pid: number;
@@ -93,7 +95,12 @@ async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolea
       const own = specs.filter((s) => s.account === account);
       reports.push(...proved(await provisionStreams(link, own, { giveUpLost })));
     }
-    requireWhole(reports);
+    const unfit = reports.filter((r) => r.kind === 'mismatch' && OF_TIMERS.includes(r.role));
+    requireWhole(reports.filter((r) => !unfit.includes(r)));
+    for (const { name } of unfit)
+      mesh.out.warn(
+        `${name} cannot be repaired, and timers may stand still until it is deleted at the broker and made anew; what differs: cotal doctor`,
+      );
     proved(await writeDefaults(await links.get('provisioner-vault'), mesh.names, 'durable'));
     const changed = reports.filter((r) => r.kind === 'created' || r.kind === 'repaired');
     for (const r of changed) mesh.out.note(`${r.name}: ${r.kind}`);

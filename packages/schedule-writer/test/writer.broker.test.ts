@@ -261,12 +261,23 @@ describe('faults', () => {
       'schedules are off',
     ],
     ['no armed subject', { subjects: ['cotal.main.ept.*.*.*.*.fire'] }, 'does not take'],
+    ['a short age', { max_age: 3_600e9 }, 'max_age'],
+    ['no disk', { storage: 'memory' }, 'storage'],
   ])('a timer stream with %s is named', async (_, timers, why) => {
     await space.makeStreams({ timers });
     const w = start();
     await expect.poll(() => w.status().state).toBe('unavailable');
     expect(w.status().why).toContain('stream-mismatch: EPT_main');
     expect(w.status().why).toContain(why);
+  });
+
+  it('a request stream that one author could clear is named', async () => {
+    await space.makeStreams();
+    const name = space.names.streams.timerRequests;
+    const subjects = ['cotal.main.ept.*.*.*.*.schedule'];
+    await space.api('s', `STREAM.UPDATE.${name}`, { name, subjects, allow_rollup_hdrs: true });
+    const w = start();
+    await expect.poll(() => w.status().why).toContain('roll-ups must be off');
   });
 
   it('a durable deleted under it is made again', async () => {

@@ -1,5 +1,12 @@
 import type { ApiRefusal, ConsumerInfo, JetStreamApi, StreamInfo } from '@plane3/link';
-import { done, type NotDone, type Outcome, refused, type SpaceNames } from '@plane3/protocol';
+import {
+  done,
+  type NotDone,
+  type Outcome,
+  refused,
+  type SpaceNames,
+  TIMER_AGE_MS_MAX,
+} from '@plane3/protocol';
 import type { OpenRefusal } from '../ports.ts';
 
 /** The first broker that fires schedules; older ones take them without effect. */
@@ -56,6 +63,8 @@ export async function checkStreams(
 function requestStreamFault({ config }: StreamInfo, prefix: string): string | undefined {
   const { allow_msg_schedules } = config as { allow_msg_schedules?: boolean };
   if (allow_msg_schedules === true) return 'schedules must be off where agents publish';
+  if (config.allow_rollup_hdrs) return 'roll-ups must be off where agents publish';
+  if (config.storage !== 'file') return `storage ${config.storage}, needs file`;
   return missingSubject(config.subjects, [`${prefix}.ept.*.*.*.*.schedule`]);
 }
 
@@ -67,6 +76,9 @@ function timerStreamFault({ config }: StreamInfo, prefix: string): string | unde
   // The broker makes room by dropping the oldest, which are timers that nobody would miss.
   for (const limit of ['max_msgs', 'max_bytes', 'max_msgs_per_subject'] as const)
     if (config[limit] > 0) return `${limit} is ${config[limit]}: armed timers would be dropped`;
+  if (config.max_age > 0 && config.max_age < TIMER_AGE_MS_MAX * NS_PER_MS)
+    return `max_age is ${config.max_age / NS_PER_MS} ms: armed timers would be dropped`;
+  if (config.storage !== 'file') return `storage ${config.storage}, needs file`;
   const subjects = ['armed', 'fire'].map((verb) => `${prefix}.ept.*.*.*.*.${verb}`);
   return missingSubject(config.subjects, subjects);
 }
