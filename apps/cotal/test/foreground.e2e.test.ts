@@ -55,7 +55,9 @@ it("another machine's daemon takes the lease over: the broker goes on, for it an
 it('a first start that is refused leaves no manager behind', async () => {
   const mesh = new Mesh();
   const up = `DELIVERYD_NONSENSE=1 cotal up --foreground --root ${mesh.root}`;
-  expect(await mesh.type(up)).toBe(3);
+  const said = path.join(mesh.root, 'said');
+  expect(await mesh.type(`${up} 2>${said}`)).toBe(9);
+  expect(readFileSync(said, 'utf8')).toMatch(/the daemon said: .*nonsense/i);
   expect(readFileSync(spacePaths(mesh.root, 'main').managerLog, 'utf8')).toContain('manager.exit');
   expect(leftovers(mesh)).toEqual([]);
   await mesh.end();

@@ -1,10 +1,10 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, fstatSync, readFileSync, rmSync } from 'node:fs';
 import { ERRORS, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { failureOf, spacePaths, writeSecretFile } from '@plane3/space';
 import { Command, CommanderError } from 'commander';
 import { type Delivery, startDelivery } from './delivery.ts';
 import { keepSmall } from './idle-collection.ts';
-import { createFileLogger, type Logger } from './log.ts';
+import { createFileLogger, createLogger, type Logger } from './log.ts';
 import { ProcessRecord } from './process-record.ts';
 import { resolveSettings, type Settings, type SettingsInput } from './settings.ts';
 
@@ -60,22 +60,27 @@ export async function runDeliveryd(
   try {
     return await serve(settings, log);
   } catch (e) {
-    const error = failureOf(e);
-    log.fatal(
-      {
-        event: 'daemon.exit',
-        code: error.code,
-        exit: error.exitCode,
-        reason: error.message,
-        context: error.context,
-        ...(error.code === 'defect' ? { stack: e instanceof Error ? e.stack : String(e) } : {}),
-      },
-      `${error.message}; repair: ${error.help}`,
-    );
-    return error.exitCode;
+    return logFailure(log, e);
   } finally {
     log.flush();
   }
+}
+
+/** The last line; answers the exit code. */
+function logFailure(log: Logger, e: unknown): number {
+  const error = failureOf(e);
+  log.fatal(
+    {
+      event: 'daemon.exit',
+      code: error.code,
+      exit: error.exitCode,
+      reason: error.message,
+      context: error.context,
+      ...(error.code === 'defect' ? { stack: e instanceof Error ? e.stack : String(e) } : {}),
+    },
+    `${error.message}; repair: ${error.help}`,
+  );
+  return error.exitCode;
 }
 
 async function serve(settings: Settings, log: Logger): Promise<number> {
@@ -195,6 +200,8 @@ function armSignals(log: Logger): SignalStop {
 
 function reportStartFailure(e: unknown): number {
   if (e instanceof CommanderError) return e.exitCode === 0 ? 0 : ERRORS.usage.exitCode;
+  // After a detached start that file is the log, where `up` and `status` look for the reason.
+  if (fstatSync(2).isFile()) return logFailure(createLogger({ space: '', level: 'fatal' }), e);
   const error = failureOf(e);
   process.stderr.write(`error: ${error.message} [${error.code}]\nrepair: ${error.help}\n`);
   return error.exitCode;
