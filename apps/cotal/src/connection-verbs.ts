@@ -13,6 +13,7 @@ import { localAgent, type MeshContext, withAdmin } from './context.ts';
 import { Holder } from './holder.ts';
 import { printable } from './output.ts';
 import { proved } from './proved.ts';
+import { refusalOf } from './refusal.ts';
 
 /** Several sweeps of a large mesh, and a kick for each connection. */
 const ASK_DEADLINE_MS = 20_000;
@@ -38,6 +39,7 @@ async function ask<C extends DeliveryCommand>(
     const answer = await holder.call(command, args, ASK_DEADLINE_MS);
     if (answer === undefined) throw new Plane3Error('not-serving');
     if (answer.ok) return answer.data;
+    if (answer.code === 'permission-denied') throw refusalOf(answer);
     const cause = answer.details?.find((d) => d.kind === CAUSE_KIND)?.['code'];
     const code = typeof cause === 'string' && cause in ERRORS ? (cause as ErrorCode) : answer.code;
     throw new Plane3Error(code, { detail: answer.message });

@@ -6,6 +6,7 @@ import { Bucket, type Link } from '@plane3/link';
 import { type LeaseRow, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type MeshContext, openStanding } from './context.ts';
 import { proved } from './proved.ts';
+import { LEASE_UNREAD_KIND } from './refusal.ts';
 import { type RowRead, type Seat, seatOf } from './seat.ts';
 
 const ASK_DEADLINE_MS = 1_000;
@@ -85,11 +86,15 @@ export class Holder {
     return proved(await readShardCount(this.#state)) ?? 1;
   }
 
-  async #readRow(shard: number): Promise<RowRead> {
+  async #readRow(shard: number): Promise<RowRead & { readonly isDenied?: boolean }> {
     const entry = await this.#row.get(leaseKey(shard));
     if (entry.kind === 'unknown') return { kind: 'unreadable', why: entry.cause };
     if (entry.kind === 'refused')
-      return { kind: 'unreadable', why: `${entry.reason}: ${entry.detail}` };
+      return {
+        kind: 'unreadable',
+        why: `${entry.reason}: ${entry.detail}`,
+        isDenied: entry.reason === 'permission-denied',
+      };
     if (entry.value === undefined) return { kind: 'none' };
     const row = parseRecord(leaseRowSchema, entry.value.value);
     if (row === undefined) return { kind: 'unreadable', why: 'the row is none of a daemon' };
@@ -123,9 +128,17 @@ export class Holder {
     deadlineMs: number,
     shard = 0,
   ): Promise<CallResult<DeliveryCalls[C]['data']> | undefined> {
-    const row = await this.row(shard);
-    if (row === undefined) return undefined;
-    const { incarnation: instanceId } = row;
+    const read = await this.#readRow(shard);
+    if (read.kind === 'none') return undefined;
+    if (read.kind === 'unreadable')
+      return {
+        ok: false,
+        code: read.isDenied === true ? 'permission-denied' : 'unavailable',
+        message: `the lease cannot be read: ${read.why}`,
+        details: [{ kind: LEASE_UNREAD_KIND }],
+        outcome: 'not-executed',
+      };
+    const { incarnation: instanceId } = read.row;
     return this.#caller.call(command, args, { deadlineMs, instanceId });
   }
 

@@ -2,10 +2,15 @@ import type { CallFailure } from '@plane3/endpoint/nats';
 import { NO_RESPONDERS_KIND } from '@plane3/endpoint/nats';
 import { Plane3Error } from '@plane3/protocol';
 
+/** Never on the wire: who is to be asked could not be read. */
+export const LEASE_UNREAD_KIND = 'lease-unread';
+
 /** A refusal of the daemon as the failure of a verb. That nobody serves has one code and one repair. */
 export function refusalOf({ code, message, details }: CallFailure): Plane3Error {
   if (details?.some((d) => d.kind === NO_RESPONDERS_KIND) === true)
     return new Plane3Error('not-serving', { detail: message });
+  if (details?.some((d) => d.kind === LEASE_UNREAD_KIND) === true)
+    return new Plane3Error(code, { detail: message, help: 'see what is wrong: cotal doctor' });
   return new Plane3Error(code, {
     detail: message,
     ...(code === 'contract-mismatch'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Link } from '@plane3/link';
 import { parseRequest, replySubject, spaceNames } from '@plane3/protocol';
-import { readMeshRecord, spacePaths } from '@plane3/space';
+import { mint, readMeshRecord, spacePaths, TrustStore, writeSecretFile } from '@plane3/space';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Holder } from '../src/holder.ts';
@@ -64,4 +64,17 @@ it('S51: the verbs of an operator, too, take the answer of nobody else', async (
   const fromMs = Date.now();
   for (let i = 0; i < 50; i++)
     expect((await ask(context(), 'pending', {})).asOf, `question ${i}`).toBeGreaterThan(fromMs);
+});
+
+it('I56: a lease that may not be read is not one that nobody holds', async () => {
+  const { names, paths } = context();
+  const trust = new TrustStore(mesh.root).open('main');
+  const blind = await mint({ trust, names, profile: 'provisioner-vault', args: {} });
+  writeSecretFile(paths.credential('manager-vault'), blind.creds);
+  const holder = await Holder.open(context(), 'manager');
+  const answer = await holder.call('health', {}, 1_000).finally(() => holder.close());
+  expect(answer).toMatchObject({
+    code: 'permission-denied',
+    message: expect.stringContaining('the lease cannot be read'),
+  });
 });
