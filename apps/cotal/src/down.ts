@@ -7,6 +7,7 @@ import {
   stopBroker,
   stopProcess,
 } from '@plane3/broker';
+import { recordedDaemons } from '@plane3/deliveryd';
 import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
@@ -77,7 +78,8 @@ export async function stopAll(
   out.step('the daemon takes back what is unconfirmed, then the rest stops');
   const starting = await stopStartingDaemon(paths.deliveryStartingPid);
   const recorded = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
-  const daemon = recorded === 'was-gone' ? starting : recorded;
+  const all = [starting, recorded, ...(await stopOtherDaemons(paths.deliveryPid))];
+  const daemon = (['killed', 'stopped'] as const).find((how) => all.includes(how)) ?? recorded;
   const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';
@@ -103,6 +105,14 @@ async function stopStartingDaemon(file: string): Promise<Part> {
   const stopped = running && (await stopProcess(running, { graceMs: DAEMON_GRACE_MS }));
   await rm(file, { force: true });
   return stopped ?? 'was-gone';
+}
+
+/** Those of other shards and those that stand by; at once, or one would take over from the other. */
+async function stopOtherDaemons(file: string): Promise<Part[]> {
+  const others = await recordedDaemons(file);
+  const ends = await Promise.all(others.map((d) => stopProcess(d, { graceMs: DAEMON_GRACE_MS })));
+  if (ends.includes('killed')) await recordedDaemons(file); // removes what those have left
+  return ends;
 }
 
 async function stopRecorded(file: string, graceMs: number): Promise<Part> {

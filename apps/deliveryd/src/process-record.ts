@@ -1,7 +1,9 @@
-import { utimes } from 'node:fs/promises';
+import { readdir, utimes } from 'node:fs/promises';
+import path from 'node:path';
 import {
   ownIdentity,
   type PidRecord,
+  readPidFile,
   removePidRecord,
   runningOf,
   writePidRecord,
@@ -16,13 +18,33 @@ export interface DaemonFacts {
 /** The record's time is moved on so often: what a kill leaves behind tells when it was. */
 const SIGN_OF_LIFE_MS = 2_000;
 
+const besideOf = (file: string, pid: number): string => file.replace(/pid$/, `${pid}.pid`);
+
+/**
+ * Every daemon of a root that provably runs. `file` names one only, so each has a record beside it;
+ * those of the dead are removed here.
+ */
+export async function recordedDaemons(file: string): Promise<PidRecord[]> {
+  const running: PidRecord[] = [];
+  for (const name of await readdir(path.dirname(file)).catch(() => [])) {
+    const beside = besideOf(file, Number(name.split('.').at(-2)));
+    if (path.basename(beside) !== name) continue;
+    const found = await readPidFile(beside);
+    if (found.kind !== 'record' || found.standing === 'unprovable') continue;
+    if (found.standing === 'proved-ours') running.push(found.record);
+    else await removePidRecord(beside, found.record);
+  }
+  return running;
+}
+
 /**
  * The daemon's own record of itself, written after it holds the lease, or where it stands by and no other
- * daemon of this root has one; removed only if its own.
+ * daemon of this root has one; removed only if its own. The one beside it is written in any case.
  */
 export class ProcessRecord {
   readonly #file: string;
   #signs: NodeJS.Timeout | undefined;
+  #self: PidRecord | undefined;
   #record: PidRecord<DaemonFacts> | undefined;
 
   constructor(file: string) {
@@ -31,6 +53,10 @@ export class ProcessRecord {
 
   async write(facts: DaemonFacts): Promise<void> {
     const self = await ownIdentity();
+    // What the killed have left does not pile up, and is in nobody's way.
+    if (this.#self === undefined) await recordedDaemons(this.#file).catch(() => {});
+    this.#self = self;
+    await writePidRecord(besideOf(this.#file, self.pid), self);
     if (facts.incarnation === '' && (await this.#isOthers(self.pid))) return;
     this.#record = { ...self, ...facts };
     await writePidRecord(this.#file, this.#record);
@@ -48,5 +74,7 @@ export class ProcessRecord {
   async remove(): Promise<void> {
     clearInterval(this.#signs);
     if (this.#record !== undefined) await removePidRecord(this.#file, this.#record);
+    if (this.#self !== undefined)
+      await removePidRecord(besideOf(this.#file, this.#self.pid), this.#self);
   }
 }
