@@ -14,10 +14,13 @@ import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type LocatedBroker, locateBroker, runningOf } from '@plane3/broker';
-import { ERRORS, Plane3Error } from '@plane3/protocol';
+import { ERRORS, type ErrorCode, Plane3Error } from '@plane3/protocol';
 import { makeFolders, readMeshRecord } from '@plane3/space';
 import type { Context } from './context.ts';
+import { daemonProcess } from './daemon-step.ts';
+import { lastWords } from './last-words.ts';
 import { requireKeys } from './made-before.ts';
+import { printable } from './output.ts';
 import { isTemporary, type UnitFacts, unitText, wantedBy } from './service-unit.ts';
 import { ownerOf } from './spawn.ts';
 
@@ -33,6 +36,8 @@ export interface Supervision {
   readonly state: 'supervised' | 'not supervised';
   /** Process that follows the mesh in the foreground. */
   readonly pid: number | null;
+  /** That process goes on without a daemon, and why the last one ended. */
+  readonly no_daemon: { readonly code: ErrorCode; readonly reason: string } | null;
   readonly unit: string | null;
   readonly scope: Scope | null;
   readonly at_boot: boolean;
@@ -76,6 +81,14 @@ function hindrances(ctx: Context, scope: Scope): string[] {
   return why;
 }
 
+async function noDaemon(ctx: Context): Promise<Supervision['no_daemon']> {
+  if (readMeshRecord(ctx.root, ctx.space)?.mode === 'open') return null;
+  if ((await daemonProcess(ctx)).kind !== 'none') return null;
+  // One that was killed left its record and no word.
+  const said = existsSync(ctx.paths.deliveryPid) ? undefined : lastWords(ctx.paths.deliveryLog);
+  return { code: said?.code ?? 'not-serving', reason: said?.text ?? 'killed, or not started yet' };
+}
+
 export async function supervision(ctx: Context): Promise<Supervision> {
   const follower = await runningOf(ctx.paths.supervisorPid);
   const scope = scopeOf(ctx);
@@ -83,6 +96,7 @@ export async function supervision(ctx: Context): Promise<Supervision> {
   return {
     state: follower !== undefined ? 'supervised' : 'not supervised',
     pid: follower?.pid ?? null,
+    no_daemon: follower === undefined ? null : await noDaemon(ctx),
     unit: scope === undefined ? null : unitFile(ctx, scope),
     scope: scope ?? null,
     at_boot: reasons.length === 0,
@@ -132,19 +146,23 @@ export async function serviceUninstall(ctx: Context): Promise<void> {
   );
 }
 
-/** 0 only if the mesh is followed now and would come back after a reboot. */
+/** 0 only if the mesh is followed now, has a daemon here or elsewhere, and would come back after a reboot. */
 export const serviceStatus = async (ctx: Context): Promise<number> => {
   const code = await show(ctx);
-  const { state } = await supervision(ctx);
-  return state === 'supervised' ? code : ERRORS['not-serving'].exitCode;
+  const { state, no_daemon: none } = await supervision(ctx);
+  const hasDaemon = none === null || none.code === 'lease-held';
+  return state === 'supervised' && hasDaemon ? code : ERRORS['not-serving'].exitCode;
 };
 
 async function show(ctx: Context): Promise<number> {
   const s = await supervision(ctx);
   const start = `systemctl ${s.scope === 'user' ? '--user ' : ''}start ${unitName(ctx)}`;
+  const why = s.no_daemon?.reason;
+  const now = why === undefined ? s.state : `${s.state}, without a daemon`;
   ctx.out.data({ space: ctx.space, ...s }, () =>
     [
-      `now      ${s.state}${s.pid === null ? '' : `  pid ${s.pid}`}`,
+      `now      ${now}${s.pid === null ? '' : `  pid ${s.pid}`}`,
+      ...(why === undefined ? [] : [`daemon   ${ctx.out.runnable(printable(why))}`]),
       `unit     ${s.unit ?? ctx.out.runnable('none: cotal service install')}`,
       `at boot  ${s.at_boot ? 'starts' : `does not start: ${s.reasons.join('; ')}`}`,
       ...(s.unit !== null && s.pid === null ? [`start it  ${start}`] : []),

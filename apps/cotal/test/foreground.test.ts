@@ -8,6 +8,7 @@ import { type Context, type MeshContext, openContext } from '../src/context.ts';
 import { ensureDaemon } from '../src/daemon-step.ts';
 import { claim, inForeground, keepUp } from '../src/foreground.ts';
 import { Output } from '../src/output.ts';
+import { serviceStatus } from '../src/service.ts';
 
 let root: string;
 let ctx: Context;
@@ -81,4 +82,17 @@ it('a daemon that stands by is said to be that, at once', async () => {
   const wishes = { wait: false, acceptRecreated: false, serveTimeoutMs: 60_000 };
   const started = ensureDaemon(ctx as MeshContext, wishes);
   await expect(started).rejects.toMatchObject({ code: 'lease-held' });
+});
+
+it('I45: the status of a service says that it goes on without a daemon, and why', async () => {
+  await claim(ctx);
+  const last = { event: 'daemon.exit', code: 'store-recreated', msg: 'CHAT is new' };
+  writeFileSync(ctx.paths.deliveryLog, JSON.stringify(last));
+  const data = vi.spyOn(ctx.out, 'data').mockImplementation(() => {});
+  await serviceStatus(ctx);
+  expect(data.mock.lastCall?.[0]).toMatchObject({ no_daemon: { code: 'store-recreated' } });
+  expect(data.mock.lastCall?.[1]()).toMatch(/supervised, without a daemon.*CHAT is new/s);
+  await daemonRuns('next');
+  await serviceStatus(ctx);
+  expect(data.mock.lastCall?.[0]).toMatchObject({ no_daemon: null });
 });
