@@ -71,6 +71,7 @@ it('a daemon whose first start takes longer than anybody waits is followed, not 
 });
 
 it('a daemon that is slower than anybody waits is not ended', async () => {
+  mkdirSync(path.dirname(ctx.paths.deliveryLog), { recursive: true }); // as a real start does
   const wishes = { wait: false, acceptRecreated: false, serveTimeoutMs: 0 };
   const started = ensureDaemon(ctx as MeshContext, wishes);
   await expect(started).rejects.toMatchObject({ code: 'not-serving' });
