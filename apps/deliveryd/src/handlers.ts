@@ -326,7 +326,8 @@ function withLetters(
   if (reader === undefined || kept === undefined) return parts;
   const { count, oldestAgeMs } = kept;
   const told = `${count} dead letters, oldest ${age(oldestAgeMs ?? 0)}: cotal dead-letters`;
-  const reason = reader.reason ?? (count > 0 ? told : undefined);
+  const all = reader.reason === undefined ? told : `${reader.reason}; ${told}`;
+  const reason = count > 0 ? all : reader.reason;
   const counters = {
     ...reader.counters,
     dead_letters_kept: count,

@@ -69,15 +69,23 @@ function readerTrouble({ reader, storeMissing }: StatusFacts): string | undefine
   return `entries of ${reader.untold} members were found by the watchdog only, again and again`;
 }
 
+/** It stalls its own member only, so nothing looks degraded for it. */
+function unfitIn({ unfitDurables: all }: ReaderStatus): string | undefined {
+  if (all.length === 0) return undefined;
+  return `${all.length} durables cannot be made right (${all[0]}): cotal doctor`;
+}
+
 function readerPart(f: StatusFacts): StatusPart {
   const { reader, fenceRepairs, sinceMs: since } = f;
-  const reason = readerTrouble(f);
+  const trouble = readerTrouble(f);
+  const reason = trouble ?? unfitIn(reader);
   return {
-    state: reader.phase === 'serving' && reason === undefined ? 'serving' : 'degraded',
+    state: reader.phase === 'serving' && trouble === undefined ? 'serving' : 'degraded',
     since,
     ...(reason === undefined ? {} : { reason }),
     counters: flatCounters({
       ...reader.counters,
+      durables_unfit: reader.unfitDurables.length,
       fence_repairs: fenceRepairs,
       oldest_unconfirmed_ms: reader.oldestUnconfirmed?.ageMs ?? 0,
       attached: reader.attached,

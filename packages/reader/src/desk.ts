@@ -47,7 +47,7 @@ export type ReaderEvent =
       readonly kind: 'durables-corrected';
       readonly made: number;
       readonly repaired: number;
-      /** Left as they are: the sweep tries again while their member is attached. */
+      /** Left as they are: the sweep tries again, and tells of the same refusal no more. */
       readonly failed: number;
       readonly differences: readonly string[];
     }

@@ -1,4 +1,4 @@
-import type { LifecycleKey } from '@plane3/protocol';
+import { done, type LifecycleKey } from '@plane3/protocol';
 import { eachOf, type Term, untilAnswered } from './desk.ts';
 
 /** Durables made at a time. */
@@ -7,11 +7,15 @@ const MADE_AT_ONCE = 8;
 const TOLD_MAX = 8;
 /** Sweeps between two looks at the durables of attached members. */
 const SWEEPS_PER_LOOK = 3;
+/** Unfit durables that one look asks for besides, in turns. */
+const UNFIT_PER_LOOK_MAX = 64;
 /** A pull that was waiting already when somebody looked counts for this long, then it is looked again. */
 const WAITING_HOLD_MS = 60_000;
 
 /** `undefined`: nobody could say in time, or the durable cannot be made right. */
 export type DurableWork = 'present' | 'made' | 'repaired' | undefined;
+
+type Answer = NonNullable<DurableWork> | { readonly detail: string };
 
 export interface KeeperParts {
   /** Takes away what a durable that is made anew would give out although it is confirmed. */
@@ -30,6 +34,8 @@ export interface KeeperParts {
 export class DurableKeeper {
   readonly #term: Term;
   readonly #parts: KeeperParts;
+  /** Why each could not be made right; the one that was tried last comes last. */
+  readonly #unfit = new Map<LifecycleKey, { readonly why: string; isTold: boolean }>();
   #owed = true;
   #looking = false;
   #sweeps = 0;
@@ -47,18 +53,31 @@ export class DurableKeeper {
     return off;
   }
 
+  get unfit(): string[] {
+    return Array.from(this.#unfit.values(), (u) => u.why);
+  }
+
   /** Makes or repairs the durable of one member. */
   async ensure(member: LifecycleKey): Promise<DurableWork> {
     const term = this.#term;
     // Its last pull may still count when its durable was taken away for good.
     if (term.ports.rights.rowOf(member)?.retiredAt !== undefined) return 'present';
     const deadlineMs = term.nowMs() + term.settings.ackWaitMs;
-    const o = await untilAnswered(term, deadlineMs, () =>
-      term.ports.handOver.ensureDurable(member, () => this.#parts.clear(member)),
-    );
+    const o = await untilAnswered<Answer, string>(term, deadlineMs, async () => {
+      const a = await term.ports.handOver.ensureDurable(member, () => this.#parts.clear(member));
+      // A refusal of this one durable is an answer: to ask again would hold up the look at all others.
+      return a.kind === 'refused' && a.reason !== 'missing' ? done(a) : a;
+    });
     // Nobody can say whether it is there: looked at again with the next sweep.
     if (o.kind === 'unknown') this.#owed = true;
     if (o.kind !== 'done') return undefined;
+    const before = this.#unfit.get(member);
+    this.#unfit.delete(member);
+    if (typeof o.value !== 'string') {
+      const why = o.value.detail;
+      this.#unfit.set(member, before?.why === why ? before : { why, isTold: false });
+      return undefined;
+    }
     if (o.value !== 'present') term.counters.durables[o.value]++;
     return o.value;
   }
@@ -78,11 +97,19 @@ export class DurableKeeper {
     if (this.#looking || this.#term.ports.durables === undefined) return;
     if (!this.#owed && !attachedToo) return;
     this.#looking = true;
-    void (
-      this.#owed ? this.#lookAtAll() : this.#ensureAll([...this.#parts.attached()], [])
-    ).finally(() => {
+    void (this.#owed ? this.#lookAtAll() : this.#ensureAll(this.#watched(), [])).finally(() => {
       this.#looking = false;
     });
+  }
+
+  /** The unfit ones too, attached or not: nobody tells of a repair by hand. */
+  #watched(): LifecycleKey[] {
+    for (const member of this.#unfit.keys()) {
+      const row = this.#term.ports.rights.rowOf(member);
+      if (row === undefined || row.retiredAt !== undefined) this.#unfit.delete(member);
+    }
+    const unfit = [...this.#unfit.keys()].slice(0, UNFIT_PER_LOOK_MAX);
+    return [...new Set([...this.#parts.attached(), ...unfit])];
   }
 
   async #lookAtAll(): Promise<void> {
@@ -108,17 +135,24 @@ export class DurableKeeper {
     await this.#ensureAll(wrong, [...differences]);
   }
 
-  /** However many there are, one event tells of them. */
+  /** However many there are, one event tells of them; of one that stays unfit, only the first. */
   async #ensureAll(
     members: readonly LifecycleKey[],
     differences: readonly string[],
   ): Promise<void> {
     const count = { made: 0, repaired: 0, failed: 0 };
+    const texts = new Set(differences);
     await eachOf(this.#term, members, MADE_AT_ONCE, async (m) => {
       const work = await this.ensure(m);
+      const unfit = this.#unfit.get(m);
+      if (unfit !== undefined) {
+        if (unfit.isTold) return;
+        unfit.isTold = true;
+        if (texts.size < TOLD_MAX) texts.add(unfit.why);
+      }
       if (work !== 'present') count[work ?? 'failed']++;
     });
     if (count.made + count.repaired + count.failed > 0)
-      this.#term.emit({ kind: 'durables-corrected', ...count, differences });
+      this.#term.emit({ kind: 'durables-corrected', ...count, differences: [...texts] });
   }
 }

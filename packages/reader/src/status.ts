@@ -16,6 +16,8 @@ export interface ReaderStatus {
   readonly handOverMissing: boolean;
   /** Members whose entries only the watchdog has found, twice in a row: something is not told of. */
   readonly untold: number;
+  /** Of each durable that cannot be made right, why: its member's entries wait in the store. */
+  readonly unfitDurables: readonly string[];
   /** Copies within reach of members now. */
   readonly handedOver: number;
   readonly openPublishes: number;
@@ -45,6 +47,7 @@ export function statusOf(
   }
   return {
     handOverMissing: term?.handOverMissing ?? false,
+    unfitDurables: term?.keeper.unfit ?? [],
     ...count,
     openPublishes: term?.issuer.open ?? 0,
     leavingParked: term?.leaver.parked ?? 0,

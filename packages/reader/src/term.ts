@@ -62,7 +62,7 @@ export class ReaderTerm implements Term {
   readonly late: LateAcks;
   readonly listener: Listener;
   readonly attacher: Attacher;
-  readonly #keeper: DurableKeeper;
+  readonly keeper: DurableKeeper;
   readonly #reconciler: Reconciler;
   readonly #marker: Marker;
   readonly modes: ModalHandOver;
@@ -116,11 +116,11 @@ export class ReaderTerm implements Term {
       direct: o.ports.direct,
       deskOf: (member) => this.#deskOf(member),
       forget: (desk) => this.#detach(desk),
-      ensureDurable: (member) => void this.#keeper.ensure(member),
-      unheard: (member) => this.#keeper.unheard(member),
+      ensureDurable: (member) => void this.keeper.ensure(member),
+      unheard: (member) => this.keeper.unheard(member),
     });
     this.#reconciler = new Reconciler(this, { recaller, listener: this.listener, modes: o.modes });
-    this.#keeper = new DurableKeeper(this, {
+    this.keeper = new DurableKeeper(this, {
       clear: (member) => this.#clear(member),
       present: (member, forMs) => this.attachmentNews({ kind: 'present', member, forMs }),
       attached: () => this.#attachedByDurable(),
@@ -186,7 +186,7 @@ export class ReaderTerm implements Term {
     if (news.kind !== 'done') return news;
     this.#keep(news.value);
     if (this.#ended) return unknown(ENDED_AT_START);
-    this.#closers.push(this.strays.open(), this.#keeper.open(), this.#reconciler.open());
+    this.#closers.push(this.strays.open(), this.keeper.open(), this.#reconciler.open());
     void reckon(this, this.charges, this.leaver);
     this.#nextSweep();
     return done(undefined);
@@ -345,7 +345,7 @@ export class ReaderTerm implements Term {
         else void this.recaller.recall(desk, (e) => this.judge(e).kind !== 'allow', d.cause);
         break;
       case 'unheard':
-        void this.#keeper.unheard(desk.member);
+        void this.keeper.unheard(desk.member);
         break;
       case 'detached':
         void this.#detach(desk);
@@ -412,7 +412,7 @@ export class ReaderTerm implements Term {
     const nowMs = this.nowMs();
     this.late.forget(nowMs);
     this.crashes.sweep();
-    this.#keeper.sweep();
+    this.keeper.sweep();
     this.#reconciler.sweep();
     this.leaver.retry();
     const all = ++this.#sweeps % SWEEPS_PER_REJUDGE === 0;
