@@ -151,7 +151,10 @@ const FIXED = ['filter_subject', 'ack_policy', 'deliver_policy'] as const;
 export function fixedDifferences(
   wanted: DurableConfig,
   found: Readonly<Partial<Record<(typeof FIXED)[number], string>>>,
+  isPaused = false,
 ): string | undefined {
+  // No credential of a mesh may end a pause.
+  if (isPaused) return 'it is paused';
   const wrong = FIXED.filter((k) => found[k] !== wanted[k]);
   return wrong.length === 0
     ? undefined

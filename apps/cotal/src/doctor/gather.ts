@@ -166,7 +166,7 @@ async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Aske
       continue;
     }
     const wanted = handOverDurableConfig(mesh.names, lifecycle);
-    const detail = fixedDifferences(wanted, found.value.config);
+    const detail = fixedDifferences(wanted, found.value.config, found.value.paused);
     if (detail !== undefined) wrong.push({ agent, detail });
   }
   return { durables: wrong };

@@ -18,17 +18,24 @@ export interface Difference {
 /** `undefined`: it is as it should be. */
 export function differenceOf(found: ConsumerInfo, wanted: DurableConfig): Difference | undefined {
   const wrong = CHECKED.filter((k) => found.config[k] !== wanted[k]);
-  if (wrong.length === 0) return undefined;
+  const texts = wrong.map(
+    (k) => `${k} ${textOf(k, found.config[k])}, wanted ${textOf(k, wanted[k])}`,
+  );
+  if (found.config.headers_only === true) texts.push('headers_only true, wanted false');
+  // An update leaves a pause as it is, and the daemon has no right to end one.
+  const isPaused = found.paused === true;
+  if (isPaused) texts.push(`paused until ${found.config.pause_until}, wanted running`);
+  if (texts.length === 0) return undefined;
   return {
-    texts: wrong.map((k) => `${k} ${textOf(k, found.config[k])}, wanted ${textOf(k, wanted[k])}`),
-    changeable: wrong.every((k) => (CHANGEABLE as readonly string[]).includes(k)),
+    texts,
+    changeable: !isPaused && wrong.every((k) => (CHANGEABLE as readonly string[]).includes(k)),
   };
 }
 
 /** The found settings with the changeable ones as they are wanted. */
 export function corrected(found: ConsumerInfo, wanted: DurableConfig): ConsumerConfig {
   const { ack_wait, max_deliver, max_ack_pending } = wanted;
-  return { ...found.config, ack_wait, max_deliver, max_ack_pending };
+  return { ...found.config, ack_wait, max_deliver, max_ack_pending, headers_only: false };
 }
 
 const textOf = (key: Checked, value: unknown): string =>

@@ -111,7 +111,8 @@ async function clearWrong(
   const { dlv } = links.names.streams;
   const found = await api.consumerInfo(dlv, wanted.durable_name);
   if (found.kind !== 'done') return found.kind === 'unknown' ? found : done(undefined);
-  if (fixedDifferences(wanted, found.value.config) === undefined) return done(undefined);
+  if (fixedDifferences(wanted, found.value.config, found.value.paused) === undefined)
+    return done(undefined);
   const purged = await takeBack(links, member, 'deprovisioner');
   if (purged.kind !== 'done') return purged;
   const remover = new JetStreamApi(await links.get('deprovisioner'));
