@@ -150,6 +150,16 @@ describe('the member store', () => {
 });
 
 describe('the consumer', () => {
+  test('paused: another one takes its place, which is counted, and no post is lost', async () => {
+    const f = await mesh.started();
+    const name = (await mesh.consumer())?.name;
+    await mesh.call(`CONSUMER.PAUSE.${chat}.${name}`, { pause_until: '2100-01-01T00:00:00Z' });
+    await say();
+    await expect.poll(() => f.status().counters.recoveries).toBe(1);
+    await covered(mesh, f);
+    expect(await mesh.copies()).toHaveLength(1);
+  });
+
   test('S162 deleted with no post under way: made again behind the cursor, and not running meanwhile', async () => {
     const f = await mesh.started();
     for (let i = 0; i < 3; i++) await say();

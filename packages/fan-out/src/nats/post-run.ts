@@ -216,6 +216,10 @@ export class NatsPostRun implements PostRun {
       this.breakOff('the consumer was replaced');
       return false;
     }
+    if (info.paused === true) {
+      this.breakOff('the consumer was paused');
+      return false;
+    }
     const handedOut = info.delivered.consumer_seq;
     if (handedOut > this.consumerSeq && this.missing !== undefined && seen === this.consumerSeq) {
       this.breakOff(`messages up to ${handedOut} of the consumer did not arrive`);
