@@ -34,6 +34,7 @@ export const HEADER = {
   msgId: 'Nats-Msg-Id',
   expectSubject: 'Nats-Expected-Last-Subject-Sequence-Subject',
   expectSubjectSeq: 'Nats-Expected-Last-Subject-Sequence',
+  expectStream: 'Nats-Expected-Stream',
   expectLastId: 'Nats-Expected-Last-Msg-Id',
   ttl: 'Nats-TTL',
   batchId: 'Nats-Batch-Id',

@@ -1,0 +1,55 @@
+import {
+  HEADER,
+  handOverSubject,
+  handSubject,
+  type Outcome,
+  Plane3Error,
+  replySubject,
+  unknown,
+} from '@plane3/protocol';
+import type { EngineParts } from './engine.ts';
+
+const NOTHING = new Uint8Array(0);
+
+/**
+ * Proves the rights to reply and to hand over, which nothing else of a start uses, by empty messages
+ * to a lifecycle that nobody has. Only the broker's permission error counts against them: no agent
+ * can bring one about.
+ * @throws Plane3Error `permission-denied`, with the subjects.
+ */
+export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
+  const { space: link, spaceWrites } = p.connections;
+  if (!link.connected) return unknown('disconnected');
+  if (!p.lease.trusted()) return unknown('the lease is not trusted now');
+  const {
+    names: { prefix },
+    incarnation: instanceId,
+    epoch,
+  } = p;
+  const caller = { owner: 'local', actor: 'delivery', uid: instanceId };
+  const reply = replySubject(prefix, {
+    endpoint: 'delivery',
+    instanceId,
+    epoch,
+    caller,
+    nonce: instanceId,
+  });
+  const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
+  const denied: string[] = [];
+  const off = link.onDenied(({ subject }) => {
+    if ([reply, hand, copy].includes(subject)) denied.push(subject);
+  });
+  const { generation } = link;
+  link.publish(reply, NOTHING);
+  link.publish(hand, NOTHING);
+  // No stream has that name, so it is not stored.
+  await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
+  const flushed = await link.flush();
+  off();
+  if (denied.length > 0)
+    throw new Plane3Error('permission-denied', {
+      detail: `the daemon may not publish on ${denied.join(', ')}`,
+      help: 'start it with the credential that this issues: cotal up',
+    });
+  return generation === link.generation ? flushed : unknown('disconnected');
+}
