@@ -35,6 +35,8 @@ export interface StoreWatchParts {
    * fan-out its old cursors.
    */
   readonly onShorter: (detail: string) => void;
+  /** Told of each change: the store is gone, or one of its name is there again. */
+  readonly onMissing?: (isMissing: boolean) => void;
 }
 
 /** The last message that the broker said it had stored; a cursor has no id. */
@@ -193,8 +195,11 @@ export class StoreWatch {
       (info.value.state.last_seq < end || info.value.state.first_seq > end);
     // A leader that was cut off, and does not know yet, may have answered.
     if (isShorter && returns === this.#returns && !this.#isEndOpen) void this.#lookAtEnd();
-    if (info.kind !== 'unknown')
-      this.isMissing = info.kind === 'refused' && info.reason === 'not-found';
+    const isMissing = info.kind === 'refused' && info.reason === 'not-found';
+    if (info.kind !== 'unknown' && isMissing !== this.isMissing) {
+      this.isMissing = isMissing;
+      this.#p.onMissing?.(isMissing);
+    }
     const max = bytesMax();
     if (max === undefined) this.#room = Number.POSITIVE_INFINITY;
     else {

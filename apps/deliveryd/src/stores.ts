@@ -49,6 +49,11 @@ export function storesOf(p: EngineParts): Stores {
     payloadMax: () => connections.space.maxPayload,
     onRestored: (look) => connections.vault.onRestored(look),
     onShorter: p.onFenceLost,
+    onMissing: (isMissing) => {
+      const facts = { component: 'store', stream: names.streams.inbox };
+      if (isMissing) p.log.error({ event: 'store.missing', ...facts }, 'the member store is gone');
+      else p.log.info({ event: 'store.present', ...facts }, 'there is a member store again');
+    },
   });
   return {
     chat,

@@ -64,6 +64,27 @@ test('where nobody knows what the broker may store nothing is refused, and a los
   expect([count, watch.isMissing]).toEqual([1, true]);
 });
 
+test('a store that goes and one that is back are each told once', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const [there, gone] = [done({}), refused('not-found', '')];
+  const answers = [there, gone, unknown('timeout'), gone];
+  const vault = { streamInfo: async () => answers.shift() ?? there } as unknown as JetStreamApi;
+  const told: boolean[] = [];
+  const watch = new StoreWatch({
+    ...quiet,
+    vault,
+    space: vault,
+    stream: 'INBOX',
+    bytesMax: () => undefined,
+    onMissing: (isMissing) => told.push(isMissing),
+  });
+  await watch.start();
+  await vi.advanceTimersByTimeAsync(60_000);
+  watch.stop();
+  expect(told).toEqual([true, false]);
+});
+
 /** On a broker that can go away and come back, with what is told of it. */
 function watchOf(vault: JetStreamApi) {
   let look = (): void => {};
