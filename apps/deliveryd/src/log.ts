@@ -45,8 +45,8 @@ const folding = (noise: SteadyNoise): LogMethod =>
       method.apply(this, args);
       return;
     }
-    const { event, phase = '', by } = (facts ?? {}) as Record<string, unknown>;
-    const unwritten = by === undefined ? noise.admit(`${event} ${phase}`) : 0;
+    const { event, component, phase = '', by } = (facts ?? {}) as Record<string, unknown>;
+    const unwritten = by === undefined ? noise.admit(`${event} ${component} ${phase}`) : 0;
     if (unwritten === undefined) return;
     if (unwritten > 0) args[0] = { ...(facts as object), unwritten } as never;
     method.apply(this, args);

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { fanOutLog } from '../src/fan-out-log.ts';
 import { createLogger } from '../src/log.ts';
 
 it('writes JSON lines with event and space, and no secret', () => {
@@ -28,4 +29,30 @@ it('counts what repeats instead of repeating it, and writes every act of an oper
   expect(lines.length).toBeLessThan(20);
   for (let i = 0; i < 50; i++) log.info({ event: 'entry.released', by: 'local.operator' }, 'asked');
   expect(lines.length).toBeGreaterThanOrEqual(60);
+});
+
+function written() {
+  const lines: { msg: string }[] = [];
+  const destination = { write: (line: string) => void lines.push(JSON.parse(line)) };
+  return { lines, log: createLogger({ space: 'main', level: 'info', destination }) };
+}
+
+it('does not take the loss of one link for a repetition of that of another', () => {
+  const { lines, log } = written();
+  for (let outage = 0; outage < 3; outage++)
+    for (const name of 'abcdefg')
+      log.warn({ event: 'link.lost', component: `link.${name}` }, 'lost');
+  expect(lines).toHaveLength(21);
+});
+
+it('tells each trouble of fan-out once until it runs again, however often it tries', () => {
+  const { lines, log } = written();
+  const write = fanOutLog(log);
+  for (let outage = 0; outage < 2; outage++) {
+    for (const trouble of ['source-broken', 'unreachable', 'unreachable', 'unreachable'] as const)
+      for (const phase of ['backing-off', 'recovering'] as const)
+        write({ kind: 'phase', phase, reason: { trouble, detail: '' } });
+    write({ kind: 'phase', phase: 'running', reason: undefined });
+    expect(lines.splice(0).map((l) => l.msg)).toEqual(['backing-off', 'backing-off', 'running']);
+  }
 });
