@@ -25,6 +25,8 @@ export interface Desk {
   directUntilMs: number;
   /** Presence that names no way may be that of the program which attached directly. */
   isRenewedUnsaid: boolean;
+  /** By channel: entries that were judged left and removed before the disposal came to them, which counts them. */
+  disposedAhead?: Map<string, number>;
   /** When its machine is told the time out of turn, and how that is called off. */
   wakeAtMs: number | undefined;
   cancelWake: () => void;

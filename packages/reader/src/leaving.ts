@@ -193,20 +193,33 @@ export class Leaver {
     const cause = this.causeOf(facts.storeSeq);
     const isLetter = cause === 'dead-letter' && !this.#burier.has(facts.storeSeq);
     const counted = cause === 'confirmed' || isLetter ? cause : reason;
-    if (gone) this.#count(facts, counted);
+    const isFirst = gone && this.#count(facts, counted);
     if (gone && cause !== undefined) this.#takenOut.add(facts.storeSeq);
     this.#left(facts);
-    return gone && counted === reason;
+    return isFirst && counted === reason;
+  }
+
+  /** How many entries of the channel, or of all, have gone as left that no disposal has counted. Told once. */
+  takeDisposedAhead(member: LifecycleKey, channel: string | undefined): number {
+    const ahead = this.#deskOf(member)?.disposedAhead;
+    let sum = 0;
+    for (const [of, count] of ahead ?? [])
+      if ((channel ?? of) === of && ahead?.delete(of)) sum += count;
+    return sum;
   }
 
   #gone(d: Departure, gone: boolean): void {
     const { ports } = this.#term;
-    const { storeSeq, entry } = d.facts;
+    const { storeSeq, entry, channel } = d.facts;
     this.#known.delete(storeSeq);
     this.#storeSeqs.delete(entry.member, storeSeq);
     const isCounted = this.#takenOut.delete(storeSeq);
-    if (gone && !isCounted) this.#count(d.facts, d.cause);
+    const isFirst = gone && !isCounted && this.#count(d.facts, d.cause);
     const desk = this.#deskOf(entry.member);
+    if (isFirst && d.cause === 'left' && desk !== undefined) {
+      desk.disposedAhead ??= new Map();
+      desk.disposedAhead.set(channel, (desk.disposedAhead.get(channel) ?? 0) + 1);
+    }
     this.#left(d.facts);
     if (d.copySeq !== undefined) {
       if (desk === undefined) void ports.handOver.removeCopy(d.copySeq);
@@ -215,8 +228,9 @@ export class Leaver {
     this.onGone();
   }
 
-  #count(facts: EntryFacts, cause: LeaveCause): void {
-    if (this.#counted.has(facts.storeSeq)) return;
+  /** `false`: it was counted before. */
+  #count(facts: EntryFacts, cause: LeaveCause): boolean {
+    if (this.#counted.has(facts.storeSeq)) return false;
     this.#counted.add(facts.storeSeq);
     this.#countedInOrder.push(facts.storeSeq);
     if (this.#counted.size > COUNTED_MAX) this.#counted.delete(this.#countedInOrder.shift() ?? 0);
@@ -224,6 +238,7 @@ export class Leaver {
     ports.progress.removed?.(facts, cause);
     if (cause === 'confirmed') counters.confirmed++;
     else if (cause !== 'dead-letter') add(counters.disposed, cause);
+    return true;
   }
 
   #left({ entry: { member }, entryId, storeSeq }: EntryFacts): void {

@@ -250,9 +250,8 @@ export async function disposeOf(
   if (!isAll) return unknown('fan-out has not passed all of them yet');
   // Who asked may look at the dead letters next: none of these may be added behind that.
   const isBuried = await until(term, deadlineMs, () => !leaver.isBurying(meant));
-  return isBuried || isKnownToAll
-    ? done(count)
-    : unknown('one of them is just becoming a dead letter');
+  if (!isBuried && !isKnownToAll) return unknown('one of them is just becoming a dead letter');
+  return done(count + leaver.takeDisposedAhead(d.member, d.channel));
 }
 
 /** Whether it came to hold in time. */
