@@ -10,6 +10,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
+import { requireStreamsFinished } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
@@ -86,6 +87,7 @@ async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolea
   const { replicas, leaseTtlMs } = mesh.record;
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
+    await requireStreamsFinished(links, specs);
     const reports: StreamReport[] = [];
     for (const [account, profile] of [
       ['space', 'provisioner'],

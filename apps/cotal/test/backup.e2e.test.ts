@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, Link, Publisher } from '@plane3/link';
@@ -106,7 +106,10 @@ async function restoreCutOff(mesh: Mesh, folder: string, role: 'records' | 'inbo
   writeBackupSet(folder, { ...set, streams });
   expect((await mesh.run('restore', folder)).code).not.toBe(0);
   writeBackupSet(folder, set);
-  expect((await mesh.run('up')).stderr).toContain('finish it: cotal restore');
+  for (const flags of [[], ['--accept-recreated']])
+    expect((await mesh.run('up', ...flags)).stderr).toContain('finish it: cotal restore');
+  const store = readdirSync(spacePaths(mesh.root, 'main').jetStreamFolder, { recursive: true });
+  expect(store.map((f) => path.basename(String(f)))).not.toContain(names.streams.chat);
 }
 
 it('a backup of large streams that are being written to brings back a copy of each of its posts', async () => {
