@@ -10,7 +10,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
-import { requireStreamsFinished } from './backup/cut-off.ts';
+import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
@@ -50,6 +50,7 @@ export async function ensureMesh(
   o: DaemonWishes,
 ): Promise<WholeMesh> {
   const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+  if (!o.acceptRecreated) requireRootFinished(ctx.paths);
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   ctx.out.step('starting the broker, which reads its store first');
@@ -61,6 +62,7 @@ export async function ensureMesh(
     if (isNew && wanted.broker === 'external') rmSync(ctx.paths.meshRecord, { force: true });
     throw e;
   });
+  if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
   await finishRotation(mesh);
   ctx.out.step('waiting until manager and daemon serve');

@@ -247,3 +247,18 @@ it('a restore counts what the broker reserves in an account as taken, and what i
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
   expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
 });
+
+it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {
+  const { mesh, other, folder } = await meshes();
+  await mesh.ok('backup', folder);
+  await mesh.ok('down');
+  const set = readBackupSet(folder);
+  for (const s of set.streams) s.head.config['retention'] = 'unheard-of';
+  writeBackupSet(folder, set);
+  for (const m of [mesh, other]) {
+    expect((await m.run('restore', folder, '--older')).code).toBe(3);
+    expect((await m.run('up')).stderr).toContain('finish it: cotal restore');
+  }
+  await other.ok('up', '--accept-recreated');
+  await other.ok('up');
+});

@@ -31,6 +31,8 @@ export interface SpacePaths {
   readonly root: string;
   readonly key: string;
   readonly meshRecord: string;
+  /** There from the first change that a restore makes until its last. */
+  readonly restoreMark: string;
   /** 0700: the trust chain of every space of this root. */
   readonly authFolder: string;
   readonly trustFile: string;
@@ -77,6 +79,7 @@ export function spacePaths(root: string, space: string): SpacePaths {
     root,
     key,
     meshRecord: join(cotal, `mesh.${key}.json`),
+    restoreMark: join(cotal, `restore.${key}.unfinished`),
     authFolder: join(cotal, 'auth'),
     trustFile: join(cotal, 'auth', `trust.${key}.json`),
     revokedFolder: join(cotal, 'auth', `revoked.${key}`),

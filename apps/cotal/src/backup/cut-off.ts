@@ -1,6 +1,21 @@
-import type { StreamSpec } from '@plane3/space';
+import { existsSync, rmSync } from 'node:fs';
+import { Plane3Error } from '@plane3/protocol';
+import { type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, requireWhole, verifyStreams } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
+
+/** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
+export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.restoreMark, '');
+
+export const unmarkRoot = (paths: SpacePaths): void => rmSync(paths.restoreMark, { force: true });
+
+export function requireRootFinished(paths: SpacePaths): void {
+  if (!existsSync(paths.restoreMark)) return;
+  throw new Plane3Error('failed-precondition', {
+    detail: `a restore into ${paths.root} was cut off`,
+    help: 'finish it: cotal restore DIR',
+  });
+}
 
 /**
  * Before anything is made: a new channel stream would acknowledge posts that the rest of the restore

@@ -29,6 +29,7 @@ import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
 import { cursorsOf } from './cursors.ts';
+import { markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -77,15 +78,14 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     const trust = new TrustStore(ctx.root).open(ctx.space);
     const bytes = bytesNeeded(ctx.names, set.streams, 'space');
     const { started } = await ensureBroker(ctx, record, trust, bytes).catch((e: unknown) => {
-      // With keys and no streams the next `up` would begin an empty mesh.
-      if (isNew) rmSync(ctx.paths.trustFile);
+      if (isNew) takeKeysBack(ctx);
       throw e;
     });
     try {
       const mesh = openMeshContext(ctx);
       return report(ctx, set, await withAdmin(mesh, (l) => bringBack(mesh, l, set, from, f)));
     } catch (e) {
-      if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') rmSync(ctx.paths.trustFile);
+      if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
       throw e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
@@ -125,6 +125,7 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   if (f.dryRun) return coming;
+  if (replace.length > 0) markRoot(ctx.paths);
   await clear(links, going);
   const done: Restored[] = [];
   for (const s of replace) {
@@ -137,6 +138,7 @@ async function bringBack(
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
   }
   for (const s of replace) await markFinished(await apiOf(links, s.account), s);
+  unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];
 }
@@ -217,6 +219,7 @@ async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord
  * and is put last: cut off before it, all of this is done again, or revoked keys would be let in.
  */
 function putKeys(ctx: Context, set: BackupSet): void {
+  markRoot(ctx.paths);
   const cotal = path.join(ctx.root, COTAL_FOLDER);
   for (const file of set.files.toReversed()) {
     const target = path.join(cotal, file.path);
@@ -224,6 +227,12 @@ function putKeys(ctx: Context, set: BackupSet): void {
       throw new Plane3Error('settings-invalid', { detail: `the backup names ${file.path}` });
     if (!existsSync(target)) writeSecretFile(target, Buffer.from(file.base64, 'base64'));
   }
+}
+
+/** Of a restore that cannot be made in this root, and has changed no stream. */
+function takeKeysBack({ paths }: Context): void {
+  rmSync(paths.trustFile);
+  unmarkRoot(paths);
 }
 
 function requireSameKeys(ctx: Context, set: BackupSet): void {
@@ -275,7 +284,6 @@ async function bytesIn(links: AdminLinks, streams: readonly Place[]) {
   return bytes;
 }
 
-/** What is cut off from here on is found by the next start, which refuses stores that are missing beside others. */
 async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void> {
   for (const { account, name } of streams.toReversed()) {
     const gone = await (await apiOf(links, account)).call(`STREAM.DELETE.${name}`);
