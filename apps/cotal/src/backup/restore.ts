@@ -28,6 +28,7 @@ import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
+import { outwaitTransfers } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
 import { markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
@@ -101,6 +102,8 @@ async function bringBack(
   from: string,
   f: RestoreFlags,
 ): Promise<readonly Restored[]> {
+  ctx.out.step('looking at what the mesh has');
+  if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
   const found = await lookAt(links, set);
   const plan = planRestore(set.streams, found, f.older);
