@@ -1,5 +1,7 @@
+import type { StreamInfo } from '@plane3/link';
+import { done } from '@plane3/protocol';
 import { beforeEach, expect, it } from 'vitest';
-import { outwaitTransfers, type Time } from '../src/backup/cluster.ts';
+import { outwaitTransfers, requirePeers, type Time } from '../src/backup/cluster.ts';
 
 let nowMs = 0;
 const time: Time = {
@@ -17,4 +19,27 @@ it('only a cluster is given the time to abandon the transfer of an earlier resto
   expect(nowMs).toBe(0);
   await outwaitTransfers({ isClustered: true }, time);
   expect(nowMs).toBeGreaterThan(6_000);
+});
+
+const peer = (name: string) => ({ name, current: true, active: 1e6 });
+
+/** A stream on three brokers, of which the third differs so, or is none of its peers. */
+const stream = (third: () => object | undefined) => async () => {
+  const replicas = [peer('node-2'), ...(third() ? [{ ...peer('node-3'), ...third() }] : [])];
+  return done({ config: { name: 'CHAT', num_replicas: 3 }, cluster: { replicas } } as StreamInfo);
+};
+
+it.each([
+  [{ offline: true }, 'node-3'],
+  [{ active: 5e9 }, 'node-3'],
+  [{ active: 0, current: false }, 'node-3'],
+  [undefined, 'lacks a broker'],
+])('a broker that is away is told: %j', async (third, told) => {
+  const looks = [stream(() => ({})), stream(() => third)];
+  await expect(requirePeers(looks, time)).rejects.toThrow(told);
+});
+
+it('one that answers a moment later, and lags, is there', async () => {
+  const late = stream(() => ({ current: false, lag: 9, active: nowMs < 1_000 ? 0 : 1e6 }));
+  await expect(requirePeers([late], time)).resolves.toBeUndefined();
 });

@@ -1,8 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link } from '@plane3/link';
+import type { Link, StreamInfo } from '@plane3/link';
+import { type Outcome, Plane3Error } from '@plane3/protocol';
+import { proved } from '../proved.ts';
 
 /** A broker gives a transfer up after five seconds without a piece; the rest is slack. */
 const ABANDONED_WITHIN_MS = 8_000;
+/** A follower answers its leader each second; the broker calls it offline much later. */
+const HEARD_WITHIN_NS = 3e9;
+/** A leader that was just elected has not heard of all yet. */
+const PRESENT_WITHIN_MS = 3_000;
+const LOOK_EVERY_MS = 250;
 
 export interface Time {
   nowMs(): number;
@@ -20,4 +27,33 @@ export async function outwaitTransfers(
   time = REAL_TIME,
 ): Promise<void> {
   if (link.isClustered) await time.sleep(ABANDONED_WITHIN_MS);
+}
+
+/** Asks the leader of one stream. */
+export type Look = () => Promise<Outcome<StreamInfo>>;
+
+function absentOf({ config, cluster }: StreamInfo): string[] {
+  const peers = cluster?.replicas ?? [];
+  if (peers.length < config.num_replicas - 1) return [`${config.name} lacks a broker`];
+  // Of one that was never heard the time is 0.
+  return peers
+    .filter((p) => p.offline || p.active > HEARD_WITHIN_NS || (!p.active && !p.current))
+    .map((p) => `broker ${p.name} of ${config.name} is away`);
+}
+
+/** A cluster deletes a stream while one of its brokers is away, and then cannot make it again. */
+export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
+  for (const look of looks) {
+    const untilMs = time.nowMs() + PRESENT_WITHIN_MS;
+    for (;;) {
+      const absent = absentOf(proved(await look()));
+      if (absent.length === 0) break;
+      if (time.nowMs() >= untilMs)
+        throw new Plane3Error('failed-precondition', {
+          detail: `${absent.join(', ')}: no stream was changed`,
+          help: 'start or replace that broker, then try again',
+        });
+      await time.sleep(LOOK_EVERY_MS);
+    }
+  }
 }

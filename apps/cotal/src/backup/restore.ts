@@ -28,7 +28,7 @@ import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
-import { outwaitTransfers } from './cluster.ts';
+import { type Look, outwaitTransfers, requirePeers } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
 import { markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
@@ -114,6 +114,8 @@ async function bringBack(
     });
   const { replace } = plan;
   const going = goingFor(ctx.names, replace);
+  const standing = set.streams.filter((s) => found.streams.has(placeOf(s)));
+  if (replace.length > 0) await requirePeers(looksAt(links, standing));
   await requireRoom(ctx, links, replace, await bytesIn(links, going));
   const keep = plan.keep.map((s): Restored => {
     const now = found.streams.get(placeOf(s));
@@ -249,6 +251,9 @@ function requireSameKeys(ctx: Context, set: BackupSet): void {
 
 const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise<JetStreamApi> =>
   new JetStreamApi(await links.get(PROFILE[account]));
+
+const looksAt = (links: AdminLinks, streams: readonly Place[]): Look[] =>
+  streams.map((s) => async () => (await apiOf(links, s.account)).streamInfo(s.name));
 
 async function lookAt(links: AdminLinks, set: BackupSet): Promise<Found> {
   const streams = new Map<string, Standing>();
