@@ -1,7 +1,12 @@
 import type { StreamInfo } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { done, unknown } from '@plane3/protocol';
 import { beforeEach, expect, it } from 'vitest';
-import { outwaitTransfers, requirePeers, type Time } from '../src/backup/cluster.ts';
+import {
+  awaitFollowers,
+  outwaitTransfers,
+  requirePeers,
+  type Time,
+} from '../src/backup/cluster.ts';
 
 let nowMs = 0;
 const time: Time = {
@@ -42,4 +47,20 @@ it.each([
 it('one that answers a moment later, and lags, is there', async () => {
   const late = stream(() => ({ current: false, lag: 9, active: nowMs < 1_000 ? 0 : 1e6 }));
   await expect(requirePeers([late], time)).resolves.toBeUndefined();
+});
+
+it('a follower is waited for while it comes nearer, though it seemed current at first', async () => {
+  const slow = stream(() => ({ lag: nowMs < 500 ? 0 : Math.max(0, 300_000 - nowMs) }));
+  await awaitFollowers([slow], time);
+  expect(nowMs).toBeGreaterThan(301_000);
+});
+
+it.each([
+  ['node-3 lacks 7', stream(() => ({ current: false, lag: 7 })), 62_000],
+  ['node-3 of CHAT is away', stream(() => ({ active: 5e9, lag: nowMs })), 62_000],
+  ['no leader', async () => unknown('no leader'), 62_000],
+  ['node-3 lacks', stream(() => ({ lag: nowMs + 1 })), 3_600_000],
+])('the wait for followers ends: %s', async (told, look, afterMs) => {
+  await expect(awaitFollowers([look], time)).rejects.toThrow(told);
+  expect(nowMs).toBe(afterMs);
 });

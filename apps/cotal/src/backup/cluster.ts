@@ -9,6 +9,11 @@ const ABANDONED_WITHIN_MS = 8_000;
 const HEARD_WITHIN_NS = 3e9;
 /** A leader that was just elected has not heard of all yet. */
 const PRESENT_WITHIN_MS = 3_000;
+/** A follower counts as current until it asks for the content, and again before it has stored the last. */
+const SETTLE_MS = 2_000;
+/** Followers that come no nearer within this have stopped. */
+const PROGRESS_WITHIN_MS = 60_000;
+const FOLLOWED_WITHIN_MS = 60 * 60_000;
 const LOOK_EVERY_MS = 250;
 
 export interface Time {
@@ -56,4 +61,38 @@ export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Pr
       await time.sleep(LOOK_EVERY_MS);
     }
   }
+}
+
+/** A copy goes to the leader alone: until the others have fetched it, it is lost with that broker. */
+export async function awaitFollowers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
+  const untilMs = time.nowMs() + FOLLOWED_WITHIN_MS;
+  await time.sleep(SETTLE_MS);
+  for (const look of looks) await followed(look, untilMs, time);
+  await time.sleep(SETTLE_MS);
+  for (const look of looks) await followed(look, untilMs, time);
+}
+
+async function followed(look: Look, untilMs: number, time: Time): Promise<void> {
+  let last = { detail: '', sinceMs: 0 };
+  for (;;) {
+    const info = await look();
+    const detail = info.kind === 'unknown' ? info.cause : behindOf(proved(info)).join(', ');
+    if (detail === '') return;
+    if (detail !== last.detail) last = { detail, sinceMs: time.nowMs() };
+    if (time.nowMs() >= Math.min(untilMs, last.sinceMs + PROGRESS_WITHIN_MS))
+      throw new Plane3Error('failed-precondition', {
+        detail,
+        help: 'see that all brokers run and have room, then finish it: cotal restore DIR',
+      });
+    await time.sleep(LOOK_EVERY_MS);
+  }
+}
+
+function behindOf(info: StreamInfo): string[] {
+  const absent = absentOf(info);
+  if (absent.length > 0) return absent;
+  return (info.cluster?.replicas ?? [])
+    .filter((p) => !p.current || p.lag)
+    .map((p) => `broker ${p.name} lacks ${p.lag ?? 'some'} messages of ${info.config.name}`)
+    .sort();
 }

@@ -28,7 +28,7 @@ import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
-import { type Look, outwaitTransfers, requirePeers } from './cluster.ts';
+import { awaitFollowers, type Look, outwaitTransfers, requirePeers } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
 import { markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
@@ -141,6 +141,11 @@ async function bringBack(
     const { config, state } = s.head;
     if (config['deny_purge'] && !config['allow_msg_ttl'] && messages < state.messages)
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
+  }
+  if (replace.some((s) => Number(s.head.config['num_replicas']) > 1)) {
+    ctx.out.step('waiting until the other brokers have all of it');
+    // Also what is kept: a restore that was cut off may have put it back a moment ago.
+    await awaitFollowers(looksAt(links, set.streams));
   }
   for (const s of replace) await markFinished(await apiOf(links, s.account), s);
   unmarkRoot(ctx.paths);
