@@ -1,8 +1,9 @@
 import type { StreamInfo } from '@plane3/link';
-import { done, unknown } from '@plane3/protocol';
+import { done, refused, unknown } from '@plane3/protocol';
 import { beforeEach, expect, it } from 'vitest';
 import {
   awaitFollowers,
+  deleteStream,
   outwaitTransfers,
   requirePeers,
   type Time,
@@ -24,6 +25,14 @@ it('only a cluster is given the time to abandon the transfer of an earlier resto
   expect(nowMs).toBe(0);
   await outwaitTransfers({ isClustered: true }, time);
   expect(nowMs).toBeGreaterThan(6_000);
+});
+
+it('a deletion without an answer is repeated, but not for ever', async () => {
+  const silentFor = (tries: number) => ({
+    call: async () => (tries-- > 0 ? unknown('timeout') : refused('not-found' as const, '')),
+  });
+  await deleteStream(silentFor(2), 'CHAT');
+  await expect(deleteStream(silentFor(3), 'CHAT')).rejects.toThrow('timeout');
 });
 
 const peer = (name: string) => ({ name, current: true, active: 1e6 });

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link, StreamInfo } from '@plane3/link';
+import type { JetStreamApi, Link, StreamInfo } from '@plane3/link';
 import { type Outcome, Plane3Error } from '@plane3/protocol';
 import { proved } from '../proved.ts';
 
@@ -15,6 +15,7 @@ const SETTLE_MS = 2_000;
 const PROGRESS_WITHIN_MS = 60_000;
 const FOLLOWED_WITHIN_MS = 60 * 60_000;
 const LOOK_EVERY_MS = 250;
+const DELETE_TRIES_MAX = 3;
 
 export interface Time {
   nowMs(): number;
@@ -32,6 +33,15 @@ export async function outwaitTransfers(
   time = REAL_TIME,
 ): Promise<void> {
   if (link.isClustered) await time.sleep(ABANDONED_WITHIN_MS);
+}
+
+/** A cluster deletes what an abandoned transfer has left without an answer: the next try proves it. */
+export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string): Promise<void> {
+  const ask = () => api.call(`STREAM.DELETE.${name}`);
+  let gone = await ask();
+  for (let tries = 1; gone.kind === 'unknown' && tries < DELETE_TRIES_MAX; tries++)
+    gone = await ask();
+  if (gone.kind !== 'refused' || gone.reason !== 'not-found') proved(gone);
 }
 
 /** Asks the leader of one stream. */

@@ -28,7 +28,13 @@ import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
-import { awaitFollowers, type Look, outwaitTransfers, requirePeers } from './cluster.ts';
+import {
+  awaitFollowers,
+  deleteStream,
+  type Look,
+  outwaitTransfers,
+  requirePeers,
+} from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
 import { markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
@@ -298,11 +304,8 @@ async function bytesIn(links: AdminLinks, streams: readonly Place[]) {
 }
 
 async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void> {
-  for (const { account, name } of streams.toReversed()) {
-    const gone = await (await apiOf(links, account)).call(`STREAM.DELETE.${name}`);
-    if (gone.kind === 'refused' && gone.reason === 'not-found') continue;
-    proved(gone);
-  }
+  for (const { account, name } of streams.toReversed())
+    await deleteStream(await apiOf(links, account), name);
 }
 
 /** The proof that no post will be passed unseen: each stored position lies within the channel stream. */
