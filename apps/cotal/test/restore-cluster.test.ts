@@ -4,10 +4,13 @@ import { beforeEach, expect, it } from 'vitest';
 import {
   awaitFollowers,
   deleteStream,
+  isRemnant,
+  onceLed,
   outwaitTransfers,
   requirePeers,
   type Time,
 } from '../src/backup/cluster.ts';
+import { proved } from '../src/proved.ts';
 
 let nowMs = 0;
 const time: Time = {
@@ -49,7 +52,7 @@ it.each([
   [{ active: 0, current: false }, 'node-3'],
   [undefined, 'lacks a broker'],
 ])('a broker that is away is told: %j', async (third, told) => {
-  const looks = [stream(() => ({})), stream(() => third)];
+  const looks = [stream(() => third), stream(() => third)];
   await expect(requirePeers(looks, time)).rejects.toThrow(told);
 });
 
@@ -72,4 +75,25 @@ it.each([
 ])('the wait for followers ends: %s', async (told, look, afterMs) => {
   await expect(awaitFollowers([look], time)).rejects.toThrow(told);
   expect(nowMs).toBe(afterMs);
+});
+
+it('a broker that has left one stream and answers for another is there', async () => {
+  const looks = [stream(() => ({ active: 9e9 })), stream(() => ({}))];
+  await expect(requirePeers(looks, time)).resolves.toBeUndefined();
+});
+
+it.each([
+  [0, 9e9, true],
+  [1, 9e9, false],
+  [0, 1e6, false],
+])('a stream up to %i, a peer silent for %i ns: remnant %s', async (last_seq, active, is) => {
+  const info = proved(await stream(() => ({ active }))());
+  expect(isRemnant({ ...info, state: { ...info.state, last_seq } })).toBe(is);
+});
+
+it('an election is waited for, but not for ever', async () => {
+  const none = async () => unknown('no leader');
+  const elected = () => (nowMs < 9_000 ? none() : stream(() => ({}))());
+  expect(await onceLed(elected, time)).toMatchObject({ kind: 'done' });
+  expect(await onceLed(none, time)).toMatchObject({ kind: 'unknown' });
 });

@@ -14,6 +14,8 @@ const SETTLE_MS = 2_000;
 /** Followers that come no nearer within this have stopped. */
 const PROGRESS_WITHIN_MS = 60_000;
 const FOLLOWED_WITHIN_MS = 60 * 60_000;
+/** An election takes up to nine seconds, and may need a second round. */
+const ELECTED_WITHIN_MS = 20_000;
 const LOOK_EVERY_MS = 250;
 const DELETE_TRIES_MAX = 3;
 
@@ -47,29 +49,54 @@ export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string
 /** Asks the leader of one stream. */
 export type Look = () => Promise<Outcome<StreamInfo>>;
 
-function absentOf({ config, cluster }: StreamInfo): string[] {
-  const peers = cluster?.replicas ?? [];
-  if (peers.length < config.num_replicas - 1) return [`${config.name} lacks a broker`];
-  // Of one that was never heard the time is 0.
-  return peers
-    .filter((p) => p.offline || p.active > HEARD_WITHIN_NS || (!p.active && !p.current))
-    .map((p) => `broker ${p.name} of ${config.name} is away`);
+export async function onceLed(look: Look, time = REAL_TIME): ReturnType<Look> {
+  const untilMs = time.nowMs() + ELECTED_WITHIN_MS;
+  for (;;) {
+    const info = await look();
+    if (info.kind !== 'unknown' || time.nowMs() >= untilMs) return info;
+    await time.sleep(LOOK_EVERY_MS);
+  }
 }
 
-/** A cluster deletes a stream while one of its brokers is away, and then cannot make it again. */
+function heardOf({ cluster }: StreamInfo): (string | undefined)[] {
+  // Of one that was never heard the time is 0.
+  const followers = (cluster?.replicas ?? []).filter(
+    (p) => !p.offline && p.active <= HEARD_WITHIN_NS && (p.active > 0 || p.current),
+  );
+  return [cluster?.leader, ...followers.map((p) => p.name)];
+}
+
+function absentOf(info: StreamInfo, heard = heardOf(info)): string[] {
+  const { name, num_replicas: replicas } = info.config;
+  const peers = info.cluster?.replicas ?? [];
+  if (peers.length < replicas - 1) return [`${name} lacks a broker`];
+  return peers
+    .filter((p) => !heard.includes(p.name))
+    .map((p) => `broker ${p.name} of ${name} is away`);
+}
+
+/** The broker that gives a transfer up leaves that stream, and the others go on with an empty one. */
+export const isRemnant = (info: StreamInfo): boolean =>
+  info.state.last_seq === 0 && absentOf(info).length > 0;
+
+/**
+ * A cluster deletes a stream while one of its brokers is away, and then cannot make it again.
+ * One that answers for any of these streams is there.
+ */
 export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
-  for (const look of looks) {
-    const untilMs = time.nowMs() + PRESENT_WITHIN_MS;
-    for (;;) {
-      const absent = absentOf(proved(await look()));
-      if (absent.length === 0) break;
-      if (time.nowMs() >= untilMs)
-        throw new Plane3Error('failed-precondition', {
-          detail: `${absent.join(', ')}: no stream was changed`,
-          help: 'start or replace that broker, then try again',
-        });
-      await time.sleep(LOOK_EVERY_MS);
-    }
+  const untilMs = time.nowMs() + PRESENT_WITHIN_MS;
+  for (;;) {
+    const infos: StreamInfo[] = [];
+    for (const look of looks) infos.push(proved(await look()));
+    const heard = infos.flatMap(heardOf);
+    const [absent] = infos.flatMap((info) => absentOf(info, heard));
+    if (absent === undefined) return;
+    if (time.nowMs() >= untilMs)
+      throw new Plane3Error('failed-precondition', {
+        detail: `${absent}: no stream was changed`,
+        help: 'start or replace that broker, then try again',
+      });
+    await time.sleep(LOOK_EVERY_MS);
   }
 }
 

@@ -9,8 +9,10 @@ export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.resto
 
 export const unmarkRoot = (paths: SpacePaths): void => rmSync(paths.restoreMark, { force: true });
 
+export const isRootMarked = (paths: SpacePaths): boolean => existsSync(paths.restoreMark);
+
 export function requireRootFinished(paths: SpacePaths): void {
-  if (!existsSync(paths.restoreMark)) return;
+  if (!isRootMarked(paths)) return;
   throw new Plane3Error('failed-precondition', {
     detail: `a restore into ${paths.root} was cut off`,
     help: 'finish it: cotal restore DIR',

@@ -2,7 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
 import { areRightsMissed } from '@plane3/deliveryd';
-import { earlierLifeOf, incarnationOf, JetStreamApi, readBucket } from '@plane3/link';
+import { earlierLifeOf, incarnationOf, JetStreamApi, type Link, readBucket } from '@plane3/link';
 import {
   bucketStream,
   isPlane3Error,
@@ -15,6 +15,7 @@ import {
   type BackupSet,
   COTAL_FOLDER,
   type MeshRecord,
+  RESTORING,
   readBackupSet,
   readMeshRecord,
   type StreamCopy,
@@ -31,12 +32,14 @@ import { proved } from '../proved.ts';
 import {
   awaitFollowers,
   deleteStream,
+  isRemnant,
   type Look,
+  onceLed,
   outwaitTransfers,
   requirePeers,
 } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
-import { markRoot, unmarkRoot } from './cut-off.ts';
+import { isRootMarked, markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -111,7 +114,7 @@ async function bringBack(
   ctx.out.step('looking at what the mesh has');
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
-  const found = await lookAt(links, set);
+  const found = await lookAt(links, set, isRootMarked(ctx.paths));
   const plan = planRestore(set.streams, found, f.older);
   if (typeof plan === 'string')
     throw new Plane3Error('failed-precondition', {
@@ -120,8 +123,8 @@ async function bringBack(
     });
   const { replace } = plan;
   const going = goingFor(ctx.names, replace);
-  const standing = set.streams.filter((s) => found.streams.has(placeOf(s)));
-  if (replace.length > 0) await requirePeers(looksAt(links, standing));
+  const written = set.streams.filter((s) => found.streams.get(placeOf(s))?.lastSeq);
+  if (replace.length > 0) await requirePeers(looksAt(links, written));
   await requireRoom(ctx, links, replace, await bytesIn(links, going));
   const keep = plan.keep.map((s): Restored => {
     const now = found.streams.get(placeOf(s));
@@ -201,6 +204,7 @@ const DAEMON_LEASE = /^lease\.\d+$/;
 async function requireFree(links: AdminLinks): Promise<void> {
   const { lease } = links.names.buckets;
   const link = await links.get('operator-vault');
+  await infoOf(link, bucketStream(lease)); // it may be electing a leader
   const rows = await readBucket(link, lease, {
     parse: (bytes) => ({ row: parseRecord(leaseRowSchema, bytes) }),
   });
@@ -263,17 +267,22 @@ function requireSameKeys(ctx: Context, set: BackupSet): void {
 const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise<JetStreamApi> =>
   new JetStreamApi(await links.get(PROFILE[account]));
 
+function infoOf(link: Link, name: string): ReturnType<Look> {
+  const look = () => new JetStreamApi(link).streamInfo(name);
+  return link.isClustered ? onceLed(look) : look();
+}
+
 const looksAt = (links: AdminLinks, streams: readonly Place[]): Look[] =>
   streams.map((s) => async () => (await apiOf(links, s.account)).streamInfo(s.name));
 
-async function lookAt(links: AdminLinks, set: BackupSet): Promise<Found> {
+async function lookAt(links: AdminLinks, set: BackupSet, isUnfinished: boolean): Promise<Found> {
   const streams = new Map<string, Standing>();
   for (const s of set.streams) {
-    const info = await (await apiOf(links, s.account)).streamInfo(s.name);
+    const info = await infoOf(await links.get(PROFILE[s.account]), s.name);
     if (info.kind === 'refused' && info.reason === 'not-found') continue;
     const now = proved(info);
     streams.set(placeOf(s), {
-      incarnation: incarnationOf(now),
+      incarnation: isUnfinished && isRemnant(now) ? RESTORING : incarnationOf(now),
       earlier: earlierLifeOf(now)?.incarnation,
       lastSeq: now.state.last_seq,
       messages: now.state.messages,
@@ -295,7 +304,7 @@ async function bytesIn(links: AdminLinks, streams: readonly Place[]) {
   for (const { account, name } of streams) {
     // A restorer may delete the hand-overs, but not look at them.
     const link = await links.get(account === 'space' ? 'operator' : 'operator-vault');
-    const info = await new JetStreamApi(link).streamInfo(name);
+    const info = await infoOf(link, name);
     if (info.kind === 'refused' && info.reason === 'not-found') continue;
     const { state, config } = proved(info);
     bytes[account] += state.bytes * config.num_replicas;
