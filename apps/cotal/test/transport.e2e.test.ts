@@ -110,7 +110,8 @@ describe('a mesh that demands TLS', () => {
     // Whoever does there what is done where the mesh was made is told the way, and makes no other mesh.
     for (const verb of [['agent', 'renew', 'gus'], ['doctor'], ['up'], ['service', 'install']]) {
       const told = await there.run(...verb);
-      expect([told.code, told.stderr]).toEqual([7, expect.stringContaining('agent export NAME')]);
+      const hint = `agent export ${verb.includes('gus') ? 'gus' : 'NAME'}`;
+      expect([told.code, told.stderr]).toEqual([7, expect.stringContaining(hint)]);
     }
 
     // The mesh has another address and another authority since: a newer file says so.
