@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { watchConnection } from '@plane3/endpoint/nats';
 import { JetStreamApi, type Link, type Msg } from '@plane3/link';
-import { done, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
+import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
 
 export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline';
 
@@ -19,8 +19,6 @@ const NO_MESSAGES = 404;
 const REQUEST_TIMEOUT = 408;
 const CONFLICT = 409;
 const NO_RESPONDERS = 503;
-/** On a status: how many of the messages that were asked for were not given out. */
-const UNSERVED_HEADER = 'Nats-Pending-Messages';
 
 export interface PullOptions {
   readonly batch: number;
@@ -129,7 +127,7 @@ export class PullConsumer {
  * sends a status at once, and a message only when its replicas have noted that.
  */
 function givenOut(status: Msg, { batch }: PullOptions): number {
-  const unserved = Number.parseInt(status.headers?.get(UNSERVED_HEADER) ?? '', 10);
+  const unserved = Number.parseInt(status.headers?.get(HEADER.unserved) ?? '', 10);
   return Number.isNaN(unserved) ? 0 : batch - unserved;
 }
 

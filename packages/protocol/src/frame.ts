@@ -37,6 +37,8 @@ export const HEADER = {
   expectStream: 'Nats-Expected-Stream',
   expectLastId: 'Nats-Expected-Last-Msg-Id',
   ttl: 'Nats-TTL',
+  /** On the status that ends a pull: how many of the messages that it asked for were not given out. */
+  unserved: 'Nats-Pending-Messages',
   batchId: 'Nats-Batch-Id',
   /** From 1. */
   batchSequence: 'Nats-Batch-Sequence',

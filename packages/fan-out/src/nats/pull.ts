@@ -1,5 +1,5 @@
 import type { Link, LinkSubscription, Msg } from '@plane3/link';
-import { BROKER_HEADERS, done, type Outcome, refused } from '@plane3/protocol';
+import { BROKER_HEADERS, done, HEADER, type Outcome, refused } from '@plane3/protocol';
 import type { Post } from '../model.ts';
 
 const NS_PER_MS = 1_000_000;
@@ -7,8 +7,6 @@ const NS_DIGITS_IN_MS = 6;
 const NONE: readonly string[] = [];
 /** What one pull may bring at most, so that huge posts cannot fill the memory. */
 const PULL_BYTES_MAX = 8 * 1024 * 1024;
-/** On the status that ends a pull: how many of the messages that it asked for have not come. */
-const UNSERVED_HEADER = 'Nats-Pending-Messages';
 
 /** One message of a pull consumer with what its acknowledgement subject says about it. */
 export interface Pulled {
@@ -55,7 +53,7 @@ export class PullInbox {
       const pulled = pulledOf(m, acks);
       if (pulled !== undefined) handlers.message(pulled);
       else if (m.subject === inbox)
-        handlers.hint(m.headers?.code ?? 0, Number(m.headers?.get(UNSERVED_HEADER)) || 0);
+        handlers.hint(m.headers?.code ?? 0, Number(m.headers?.get(HEADER.unserved)) || 0);
     });
     if (o.kind === 'unknown') return o;
     if (o.kind === 'refused') return refused(o.reason, o.detail);

@@ -10,6 +10,7 @@ import {
   type DurableConfig,
   directDurable,
   directDurableConfig,
+  directSubject,
   done,
   handOverDurable,
   handOverDurableConfig,
@@ -18,7 +19,6 @@ import {
   type Lifecycle,
   type Outcome,
   type Principal,
-  principalId,
   roleDurableConfig,
 } from '@plane3/protocol';
 import { type AgentRow, fixedDifferences } from '../agents.ts';
@@ -93,7 +93,7 @@ export async function removeDirectMessages<R extends string>(
   const { last_seq: lastSeq } = info.value.state;
   // A broker may take a purge below 1 for one without a bound.
   if (lives.value.length > 0 || lastSeq === 0) return done(undefined);
-  const subject = `${prefix}.inst.${principalId(to)}.*.*`;
+  const subject = directSubject(prefix, to, { owner: '*', actor: '*' });
   const purged = await api.purge(streams.dm, { subject, upToSeq: lastSeq + 1 });
   return purged.kind === 'done' ? done(undefined) : purged;
 }
