@@ -1,6 +1,7 @@
 import { Bucket } from '@plane3/link';
 import { lifecycleKey } from '@plane3/protocol';
 import { expect, onTestFinished, test } from 'vitest';
+import { retireWhile } from './retiring.ts';
 import { must, NAMES, World } from './world.ts';
 
 test.each(['serves', 'is away'])(
@@ -19,10 +20,7 @@ test.each(['serves', 'is away'])(
     for (const member of ['local.bob', 'local.eve'])
       await world.ask('hold', { member, channel: 'team' });
 
-    if (when === 'is away') await daemon.stop();
-    const [retired] = must(await world.agents.retire(bob.lifecycle));
-    if (when === 'is away') await world.daemon();
-    await world.ask('settled', { bucket: NAMES.buckets.acl, revision: retired?.revision ?? 0 });
+    await retireWhile(world, bob, daemon, when);
     const row = new TextDecoder().decode(must(await state.get('holds'))?.value);
     expect(JSON.parse(row).holds).toEqual([[lifecycleKey(eve.lifecycle), 'team']]);
   },

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { retireWhile } from './retiring.ts';
 import { must, World } from './world.ts';
 
 const read = ['team', 'talk'];
@@ -32,13 +33,7 @@ test.each([
     await expect.poll(owners).toHaveLength(2);
     await expect.poll(async () => (await world.footprint()).entries).toBe(0);
 
-    if (when === 'is away') await daemon.stop();
-    const [retired] = must(await world.agents.retire(bob.lifecycle));
-    if (when === 'is away') await world.daemon();
-    await world.ask('settled', {
-      bucket: world.names.buckets.acl,
-      revision: retired?.revision ?? 0,
-    });
+    await retireWhile(world, bob, daemon, when);
     expect(await owners()).toEqual(['local.eve']);
   },
 );

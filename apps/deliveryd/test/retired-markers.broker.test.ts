@@ -1,6 +1,7 @@
 import { Bucket } from '@plane3/link';
 import { lifecycleKey } from '@plane3/protocol';
 import { expect, onTestFinished, test } from 'vitest';
+import { retireWhile } from './retiring.ts';
 import { must, NAMES, World } from './world.ts';
 
 test.each(['serves', 'is away'])(
@@ -25,10 +26,7 @@ test.each(['serves', 'is away'])(
       Promise.all(keys.map(async (key) => must(await state.lastRevision(key))));
     const before = await revisions();
 
-    if (when === 'is away') await daemon.stop();
-    const [retired] = must(await world.agents.retire(bob.lifecycle));
-    if (when === 'is away') await world.daemon();
-    await world.ask('settled', { bucket: NAMES.buckets.acl, revision: retired?.revision ?? 0 });
+    await retireWhile(world, bob, daemon, when);
     await expect.poll(revisions).toEqual([0, 0, 0, ...before.slice(3)]);
     const stale = await state.put(keys[0] ?? '', new Uint8Array(1), before[0]);
     expect(stale).toMatchObject({ reason: 'wrong-sequence' });
