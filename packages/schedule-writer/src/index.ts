@@ -44,6 +44,7 @@ export type {
   Checkpoints,
   Clock,
   Delivery,
+  HandedOver,
   Inventory,
   OpenRefusal,
   RefusalShelf,

@@ -97,6 +97,11 @@ export type WalkRefusal = 'not-found' | 'permission-denied' | 'rejected';
 /** What a walk has read: everything that was stored when it began, at least. */
 export type Walked = Outcome<Position, WalkRefusal>;
 
+/** Requests up to `seq` are answered. Of those up to `lastSeq` some are in work, or wait for another try. */
+export interface HandedOver extends Position {
+  readonly lastSeq: number;
+}
+
 /**
  * All timers at once, for the reconciliation. Each walk hands over what is stored, in order, at a
  * pace that leaves the process to others, and holds nothing in memory. `after`: only what was
@@ -112,7 +117,7 @@ export interface Inventory {
   /** Without `after` only those since `sinceMs`, milliseconds since the epoch. */
   fires(after: Position | undefined, sinceMs: number, onRow: (r: FireRow) => void): Promise<Walked>;
   /** Up to where requests were handed over to a writer; later ones are its business. */
-  handedOver(): Promise<Walked>;
+  handedOver(): Promise<Outcome<HandedOver, WalkRefusal>>;
   /** Requests as hostile as they came, up to a sequence. */
   asked(
     after: Position | undefined,

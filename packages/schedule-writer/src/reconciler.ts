@@ -5,7 +5,7 @@ import type { Counters } from './counters.ts';
 import { judge } from './judge.ts';
 import type { Position } from './model.ts';
 import { restMs } from './pace.ts';
-import type { Clock, Session, Timers, WriterEvent } from './ports.ts';
+import type { Clock, HandedOver, Session, Timers, WriterEvent } from './ports.ts';
 
 export interface ReconcileSettings {
   /** From the end of one pass to the beginning of the next. */
@@ -94,6 +94,8 @@ export class Reconciler {
   #stopping = false;
   /** What kept this pass from being complete, first of all. */
   #why: string | undefined;
+  /** Where the last pass stopped at an unanswered request, and the next one comes early for the rest. */
+  #heldBack: HandedOver | undefined;
   #wake: () => void = () => {};
   #cancelPlanted: () => void = () => {};
 
@@ -118,8 +120,9 @@ export class Reconciler {
       memory.why = why;
       const pauseMs = (clock.monotonicMs() - beganMs) * PAUSE_PER_PASS;
       const { everyMs, soonMs } = settings;
+      const nextMs = this.#heldBack === undefined ? everyMs : soonMs;
       await this.#sleep(
-        isWhole ? Math.max(pauseMs, everyMs) : Math.max(Math.min(pauseMs, everyMs), soonMs),
+        isWhole ? Math.max(pauseMs, nextMs) : Math.max(Math.min(pauseMs, everyMs), soonMs),
       );
     }
   }
@@ -169,7 +172,8 @@ export class Reconciler {
     const notes = await inventory.notes((r) => c.noted(r));
     if (notes.kind !== 'done') return this.#fail(failureOf('notes', notes));
     c.notesEnd();
-    const asked = await inventory.asked(memory.asked, upTo.value.seq, (r) => c.asked(r));
+    const upToSeq = this.#comparesUpTo(upTo.value);
+    const asked = await inventory.asked(memory.asked, upToSeq, (r) => c.asked(r));
     if (asked.kind !== 'done') return this.#fail(failureOf('requests', asked));
 
     const unanswered = await this.#review(c);
@@ -177,8 +181,13 @@ export class Reconciler {
     const { created } = checkpoints.value;
     memory.checkpoints = { created, seq: c.settledBelow ?? checkpoints.value.seq };
     // A timer that got no note is known by its request only, which is then read once more.
+    // So is an unanswered one: its checkpoint may be yet to come.
+    const seq = Math.min(c.askedUpTo ?? upToSeq, upTo.value.seq);
     if (this.#why === undefined && !this.#stopping)
-      memory.asked = { created: upTo.value.created, seq: c.askedUpTo ?? upTo.value.seq };
+      memory.asked = { created: upTo.value.created, seq };
+    // Not twice running: under load some request is always in work.
+    const isHeldBack = this.#heldBack === undefined && upToSeq < upTo.value.lastSeq;
+    this.#heldBack = isHeldBack ? upTo.value : undefined;
     memory.unanswered = unanswered;
     memory.seen = {
       asOfMs: beganMs,
@@ -191,6 +200,15 @@ export class Reconciler {
       fireLagMsMax: c.tally.lagMsMax,
     };
     return !c.isCut && this.#why === undefined;
+  }
+
+  /**
+   * What is being armed at this moment must not be armed by a pass as well. But a request that stays
+   * unanswered must not hide all later ones: by the next pass it has had its time.
+   */
+  #comparesUpTo({ created, seq, lastSeq }: HandedOver): number {
+    const before = this.#heldBack?.created === created ? this.#heldBack.lastSeq : 0;
+    return Math.max(seq, Math.min(before, lastSeq));
   }
 
   #tally({ tally }: Comparison, upTo: Position): void {

@@ -48,6 +48,25 @@ describe('what the broker lost is armed again', () => {
     expect(next.status().counts).toMatchObject({ armed: 0, rearmed: 2 });
   });
 
+  it.each([1_000, MINUTE])('also behind a request that is out for %i ms', async (ackWaitMs) => {
+    const r = rig({}, ackWaitMs);
+    for (const id of ['t1', 't2']) {
+      r.world.setStatus('flow', id, waiting(r.timers.wallMs() + 2_000));
+      r.world.request(request(id));
+    }
+    const dead = await r.world.open();
+    if (dead.kind !== 'done') return expect.unreachable();
+    void dead.value.requests.pull(2, 1_000, (d) => {
+      if (d.facts.subject === request('t2').subject) d.done();
+    });
+    await r.pass(100);
+    r.writer.start();
+    await r.pass(10_000);
+    expect(firesOf(r, 't2')).toEqual([1]);
+    await r.pass(3 * MINUTE);
+    expect([firesOf(r, 't1'), firesOf(r, 't2')]).toEqual([[1], [1]]);
+  });
+
   it('also when the requests are gone: the vault remembers what was asked for', async () => {
     const r = await armed({ t1: 30 * MINUTE });
     await r.pass(2 * MINUTE);

@@ -178,19 +178,20 @@ describe('faults stay inside', () => {
 
   it('dropped between arming and the answer: the next writer finds it armed', async () => {
     const r = rig();
-    r.world.setStatus('flow', 't1', waiting(r.timers.wallMs() + 5_000));
+    r.world.setStatus('flow', 't1', waiting(r.timers.wallMs() + 120_000));
     r.world.inject({ on: 'arm', times: 1, with: { kind: 'answer-lost' } });
     r.world.inject({ on: 'armed', times: 99, with: { kind: 'unknown' } });
     r.writer.start();
     r.world.request(request('t1'));
-    await settle();
+    await r.pass(100);
     await r.writer.stop();
     r.world.clearFaults();
     const next = r.make();
     next.start();
     await r.pass(10_000);
+    await r.pass(120_000);
     expect(firesOf(r.world, 't1')).toEqual([1]);
-    expect(next.status().counts).toMatchObject({ armed: 0, alreadyArmed: 1 });
+    expect(next.status().counts).toMatchObject({ armed: 0, rearmed: 0, alreadyArmed: 1 });
   });
 
   it('a missing stream shows as unavailable with the reason and heals by itself', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import type { CheckpointStatus, TimerSubject } from '@plane3/protocol';
+import type { CheckpointStatus, Outcome, TimerSubject } from '@plane3/protocol';
 import type { Armed, ArmOrder, Position, RequestFacts } from '../model.ts';
-import type { Delivery, Session, Walked } from '../ports.ts';
+import type { Delivery, Session } from '../ports.ts';
 
 /** What a host must bring to run the cases against its adapter; one fresh world per case. */
 export interface ContractAdapter {
@@ -90,7 +90,7 @@ async function pulled(a: ContractAdapter, count: number, waitMs: number): Promis
   return got;
 }
 
-async function read(walk: () => Promise<Walked>): Promise<Position> {
+async function read<T>(walk: () => Promise<Outcome<T, string>>): Promise<T> {
   const walked = await walk();
   return walked.kind === 'done' ? walked.value : assert.fail(JSON.stringify(walked));
 }
@@ -230,9 +230,11 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     await a.request({ subject: subjectOf(a, 't1'), body: text.encode('x') });
     const upTo = await read(() => inventory.handedOver());
     assert.equal(upTo.seq, 0);
-    (await pulled(a, 1, PULL_MS))[0]?.done();
-    let handed = upTo;
-    for (let i = 0; i < POLLS_MAX && handed.seq === 0; i++) {
+    const [inWork] = await pulled(a, 1, PULL_MS);
+    let handed = await read(() => inventory.handedOver());
+    assert.ok(handed.seq < handed.lastSeq);
+    inWork?.done();
+    for (let i = 0; i < POLLS_MAX && handed.seq < handed.lastSeq; i++) {
       await a.pass(POLL_MS);
       handed = await read(() => inventory.handedOver());
     }

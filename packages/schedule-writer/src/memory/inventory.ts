@@ -15,7 +15,7 @@ import type {
   Position,
   RequestFacts,
 } from '../model.ts';
-import type { Inventory, Walked, WalkRefusal } from '../ports.ts';
+import type { HandedOver, Inventory, Walked, WalkRefusal } from '../ports.ts';
 import type { MemoryTimers } from './timers.ts';
 
 interface Stored {
@@ -52,7 +52,11 @@ interface World {
     readonly seq: number;
     readonly atMs: number;
   }[];
-  requests(): readonly (Stored & { readonly facts: RequestFacts; readonly deliveries: number })[];
+  requests(): readonly (Stored & {
+    readonly facts: RequestFacts;
+    readonly deliveries: number;
+    readonly state: string;
+  })[];
 }
 
 /** One stream for everything: positions are of one kind. */
@@ -94,9 +98,13 @@ export class MemoryInventory implements Inventory {
     });
   }
 
-  async handedOver(): Promise<Walked> {
-    const seqs = this.#w.requests().flatMap((r) => (r.deliveries > 0 ? [r.seq] : []));
-    return this.#walk([], undefined, () => {}, Math.max(0, ...seqs));
+  async handedOver(): Promise<Outcome<HandedOver, WalkRefusal>> {
+    const failed = this.#w.fault('walk');
+    if (typeof failed === 'object') return failed;
+    const handed = this.#w.requests().filter((r) => r.deliveries > 0);
+    const lastSeq = handed.at(-1)?.seq ?? 0;
+    const open = handed.find((r) => r.state !== 'done' && r.state !== 'terminated');
+    return done({ created: CREATED, seq: open === undefined ? lastSeq : open.seq - 1, lastSeq });
   }
 
   async asked(
@@ -131,12 +139,11 @@ export class MemoryInventory implements Inventory {
     rows: readonly R[],
     after: Position | undefined,
     onRow: (r: R) => void,
-    endSeq = this.#w.seq(),
   ): Walked {
     const failed = this.#w.fault('walk');
     if (typeof failed === 'object') return failed;
     const afterSeq = after?.created === CREATED ? after.seq : 0;
     for (const r of rows) if (r.seq > afterSeq) onRow(r);
-    return done({ created: CREATED, seq: endSeq });
+    return done({ created: CREATED, seq: this.#w.seq() });
   }
 }

@@ -23,7 +23,7 @@ import type {
   NoteRow,
   Position,
 } from '../model.ts';
-import type { Inventory, Walked } from '../ports.ts';
+import type { HandedOver, Inventory, Walked, WalkRefusal } from '../ports.ts';
 import { readArmed } from './armed-message.ts';
 import { factsOf } from './request-facts.ts';
 import { type WalkedMessage, type WalkOrder, walk } from './walk.ts';
@@ -94,7 +94,7 @@ export class NatsInventory implements Inventory {
     });
   }
 
-  async handedOver(): Promise<Walked> {
+  async handedOver(): Promise<Outcome<HandedOver, WalkRefusal>> {
     const { names, space } = this.#p;
     const stream = names.streams.timerRequests;
     const info = await space.api.streamInfo(stream);
@@ -106,9 +106,9 @@ export class NatsInventory implements Inventory {
     }
     if (info.kind !== 'done' || consumer.kind !== 'done') return unknown('no answer');
     const created = String(info.value.created);
-    // What is being armed at this moment must not be armed by somebody else as well.
     const { delivered, ack_floor, num_ack_pending } = consumer.value;
-    return done({ created, seq: (num_ack_pending === 0 ? delivered : ack_floor).stream_seq });
+    const lastSeq = delivered.stream_seq;
+    return done({ created, seq: num_ack_pending === 0 ? lastSeq : ack_floor.stream_seq, lastSeq });
   }
 
   asked(

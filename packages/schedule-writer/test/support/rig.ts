@@ -12,9 +12,9 @@ export const settle = async (): Promise<void> => {
   await new Promise((ok) => setImmediate(ok));
 };
 
-export function rig(o: Partial<ScheduleWriterSettings> = {}) {
+export function rig(o: Partial<ScheduleWriterSettings> = {}, ackWaitMs = 1_000) {
   const timers = new MemoryTimers();
-  const world = new MemoryWorld(timers, { prefix: PREFIX });
+  const world = new MemoryWorld(timers, { prefix: PREFIX, ackWaitMs });
   const events: WriterEvent[] = [];
   const make = (): ScheduleWriter =>
     new ScheduleWriter(
