@@ -103,6 +103,7 @@ class DeliveryEngine implements Engine {
       classes: this.#classes,
       registry: this.#registry,
       revisions: () => this.#revisions.look(),
+      confirmedOf: (member) => this.#reader.confirmedOf(member),
       sign: (post, copies) => this.#serveKey?.signAhead(post, copies, p.time.clock.monotonicMs()),
     });
     const revisions = () => ({
@@ -137,6 +138,7 @@ class DeliveryEngine implements Engine {
       progress: {
         mayLeaveStore: (e) => this.#progress.mayLeaveStore(e),
         storedBelow: (member) => this.#progress.storedBelow(member),
+        missed: (facts) => this.#fanOut.roomFound(facts.entry.member, facts.bodyBytes),
         removed: (facts, cause) => {
           this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes);
           this.#receipts.removed(facts, cause);

@@ -1,5 +1,6 @@
 import {
   CarefulSource,
+  type ConfirmedOf,
   DEFAULT_LIMITS,
   FanOut,
   type GapLedger,
@@ -37,6 +38,7 @@ export interface FanOutNeeds {
   readonly classes: ChannelClasses;
   readonly registry: Registry;
   readonly revisions: () => Revisions;
+  readonly confirmedOf: ConfirmedOf;
   readonly sign: (post: SoundPost, copies: number) => string | undefined;
 }
 
@@ -94,6 +96,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
         revisions: n.revisions,
       },
       losses: n.losses,
+      confirmedOf: n.confirmedOf,
       sign: n.sign,
       ...p.time,
     },

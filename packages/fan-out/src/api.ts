@@ -9,7 +9,7 @@ import type {
   PostSource,
   Timers,
 } from './ports.ts';
-import type { StoreLimits } from './store-levels.ts';
+import type { ConfirmedOf, StoreLimits } from './store-levels.ts';
 
 export interface FanOutPorts {
   readonly source: PostSource;
@@ -21,6 +21,8 @@ export interface FanOutPorts {
   readonly timers: Timers;
   /** Asked once per post. What it answers is kept with each copy, for whoever signs its frame. */
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
+  /** Asked for a member at its limit: so much does not count against it. */
+  readonly confirmedOf?: ConfirmedOf;
 }
 
 export interface FanOutSettings {

@@ -80,4 +80,4 @@ export { ATTEMPTS_MAX } from './proving.ts';
 export { type Beginning, beginning } from './recovery.ts';
 export type { Found } from './recovery-reads.ts';
 export { FanOut } from './runtime.ts';
-export { STORE_LIMITS, type StoreLimits } from './store-levels.ts';
+export { type ConfirmedOf, STORE_LIMITS, type StoreLimits } from './store-levels.ts';

@@ -63,7 +63,7 @@ export class Performer {
     this.ports = ports;
     this.settings = settings;
     this.budget = mentionBudget(settings.mentionCopiesMax);
-    this.levels = new StoreLevels({ ...STORE_LIMITS, ...settings.storeLimits });
+    this.levels = new StoreLevels({ ...STORE_LIMITS, ...settings.storeLimits }, ports.confirmedOf);
     this.measuring = new Measuring(ports, this.levels);
   }
 
@@ -194,6 +194,12 @@ export class Performer {
         : this.levels.admit(member, bytes, nowMs, this.partFor(member, channel));
     if (admission === 'measure' || admission === 'no-measure') this.measuring.ask(member);
     return admission === 'yes' || admission === 'measure';
+  }
+
+  /** Where one entry went unseen others may have: a member near a limit is counted at once. */
+  roomFound(member: LifecycleKey, bytes: number): void {
+    this.levels.roomFound(member, bytes);
+    if (this.levels.takes(member, WITHHELD_PART)) this.measuring.ask(member);
   }
 
   /** Of the limits, for a durable copy. The right is looked at only where it matters: this is asked for every one. */

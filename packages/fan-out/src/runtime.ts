@@ -257,6 +257,11 @@ export class FanOut {
     this.performer.levels.roomMade(member, bytes);
   }
 
+  /** Somebody else has removed an entry of the member, with a body of `bytes`; when is not known. */
+  roomFound(member: LifecycleKey, bytes: number): void {
+    this.performer.roomFound(member, bytes);
+  }
+
   /** Somebody else has stored an entry for the member, with a body of `bytes`. */
   roomTaken(member: LifecycleKey, bytes: number): void {
     this.performer.levels.roomTaken(member, bytes);

@@ -38,6 +38,12 @@ export interface Level {
   readonly leftEntries: number;
 }
 
+/**
+ * What a member has confirmed while its removal is not answered: entries, and the bytes of their bodies.
+ * That waits for nobody, and may be gone already.
+ */
+export type ConfirmedOf = (member: LifecycleKey) => Pick<Level, 'entries' | 'bytes'> | undefined;
+
 /** Without `bytes` the entries were only counted. */
 interface Measurement {
   readonly entries: number;
@@ -88,9 +94,11 @@ interface MemberLevel {
 export class StoreLevels {
   readonly limits: StoreLimits;
   readonly #levels = new Map<LifecycleKey, MemberLevel>();
+  readonly #confirmedOf: ConfirmedOf | undefined;
   #full = 0;
 
-  constructor(limits: StoreLimits = STORE_LIMITS) {
+  constructor(limits: StoreLimits = STORE_LIMITS, confirmedOf?: ConfirmedOf) {
+    this.#confirmedOf = confirmedOf;
     this.limits = limits;
   }
 
@@ -122,7 +130,7 @@ export class StoreLevels {
     const entriesMax = this.limits.entriesMax * part;
     const bytesMax = this.limits.bytesMax * part;
     const fits = level.entries < entriesMax && level.bytes + bytes <= bytesMax;
-    const admission = fits ? 'yes' : atLimit(level, bytes, { entriesMax, bytesMax }, nowMs);
+    const admission = fits ? 'yes' : atLimit(level, bytes, this.#widened(member, part), nowMs);
     if (admission === 'measure' || admission === 'no-measure') level.measuring = true;
     if (admission === 'no' || admission === 'no-measure') return admission;
     level.entries++;
@@ -244,6 +252,16 @@ export class StoreLevels {
       this.#setFull(level, false);
   }
 
+  /** Somebody else removed an entry, before the last measurement or after: it is in doubt, and refuses nothing. */
+  roomFound(member: LifecycleKey, bytes: number): void {
+    const level = this.#levels.get(member);
+    if (level === undefined) return;
+    level.doubtEntries++;
+    level.provenEntries--;
+    level.countedBytes -= bytes;
+    level.readAtMs = undefined;
+  }
+
   /** An entry was stored without admission. A measurement may have seen it already, so it is in doubt. */
   roomTaken(member: LifecycleKey, bytes: number): void {
     const level = this.#kept(member);
@@ -272,6 +290,16 @@ export class StoreLevels {
   levelOf(member: LifecycleKey): Level {
     const { entries, bytes, leftEntries, leftBytes } = this.#levels.get(member) ?? fresh(0, 0);
     return { entries, bytes, leftEntries, leftBytes };
+  }
+
+  /** To twice the limits at most: removals may fail for long. */
+  #widened(member: LifecycleKey, part: number): StoreLimits {
+    const { entries = 0, bytes = 0 } = this.#confirmedOf?.(member) ?? {};
+    const { entriesMax, bytesMax } = this.limits;
+    return {
+      entriesMax: entriesMax * part + Math.min(entries, entriesMax),
+      bytesMax: bytesMax * part + Math.min(bytes, bytesMax),
+    };
   }
 
   #kept(member: LifecycleKey): MemberLevel {

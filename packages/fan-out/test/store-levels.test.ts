@@ -228,3 +228,33 @@ describe('I14 mentions keep to their part', () => {
     expect(l.admitMention(MEMBER, 25, 0)).toBe('yes');
   });
 });
+
+describe.each([
+  ['entries', 1, { entriesMax: 3, bytesMax: 100 }],
+  ['bytes', 30, { entriesMax: 100, bytesMax: 100 }],
+])('a member that is full by its %s (seed 100178895)', (_, bytes, limits) => {
+  function full(confirmed: number): StoreLevels {
+    const l = new StoreLevels(limits, () => ({ entries: confirmed, bytes: confirmed * bytes }));
+    for (let i = 0; i < 3; i++) l.admit(MEMBER, bytes, 0);
+    l.measured(MEMBER, { entries: 3, bytes: 3 * bytes }, l.levelOf(MEMBER), 0);
+    return l;
+  }
+  const isTaken = (l: StoreLevels) => !l.admit(MEMBER, bytes, 0).startsWith('no');
+
+  test.each([
+    [0, 0],
+    [2, 2],
+    [1_000, 3],
+  ])('gets, for %i confirmed that are still stored, %i more', (confirmed, more) => {
+    const l = full(confirmed);
+    expect(Array.from({ length: 9 }, () => isTaken(l)).filter(Boolean)).toHaveLength(more);
+  });
+
+  test('gets one for an entry that somebody else has removed', () => {
+    const l = full(0);
+    l.roomFound(MEMBER, bytes);
+    expect(isTaken(l)).toBe(true);
+    l.measured(MEMBER, { entries: 3, bytes: 3 * bytes }, l.levelOf(MEMBER), 0);
+    expect(isTaken(l)).toBe(false);
+  });
+});

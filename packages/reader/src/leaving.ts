@@ -13,6 +13,12 @@ const FINISH_LOOK_MS = 5;
 /** Entries that are remembered as counted: those of about a second at the highest rate. */
 const COUNTED_MAX = 16_384;
 
+/** Entries, and the bytes of their bodies. */
+export interface Amount {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
 interface Parked {
   readonly departure: Departure;
   readonly sinceMs: number;
@@ -36,6 +42,7 @@ export class Leaver {
   /** Parked, waiting or under way. */
   readonly #known = new Map<number, Departure>();
   readonly #storeSeqs = new SeqsBy<LifecycleKey>();
+  readonly #confirmed = new Map<LifecycleKey, Amount>();
   /** Of those, what a disposal has taken out and counted already. */
   readonly #takenOut = new Set<number>();
   /** A purge does not say which entries it found, so whoever else removed one at that time claims it too. */
@@ -53,6 +60,7 @@ export class Leaver {
     this.#cleaner = new Cleaner(term);
     this.#burier = new Burier(term, charges, (d) => {
       this.#known.set(d.facts.storeSeq, d); // it may have been confirmed after all
+      this.#tally(d, 1);
       this.#depart(d);
     });
     this.#remover = new Remover(term, {
@@ -80,7 +88,20 @@ export class Leaver {
     return storeSeqs.flatMap((storeSeq) => this.#known.get(storeSeq) ?? []);
   }
 
-  /** Those of them that are disposed of: nobody gets them any more. */
+  confirmedOf(member: LifecycleKey): Amount | undefined {
+    return this.#confirmed.get(member);
+  }
+
+  #tally({ facts, cause }: Departure, by: 1 | -1): void {
+    if (cause !== 'confirmed') return;
+    const { member } = facts.entry;
+    const { entries = 0, bytes = 0 } = this.#confirmed.get(member) ?? {};
+    if (entries + by <= 0) this.#confirmed.delete(member);
+    else
+      this.#confirmed.set(member, { entries: entries + by, bytes: bytes + by * facts.bodyBytes });
+  }
+
+  /** Those on their way out that are disposed of: nobody gets them any more. */
   disposing(member: LifecycleKey): EntryFacts[] {
     const all = this.of(member).map((d) => d.facts);
     return all.filter((facts) => this.disposalOf(facts.storeSeq) !== undefined);
@@ -122,6 +143,7 @@ export class Leaver {
     const { member } = d.facts.entry;
     this.#known.set(d.facts.storeSeq, d);
     this.#storeSeqs.add(member, d.facts.storeSeq);
+    this.#tally(d, 1);
     const desk = this.#deskOf(member);
     if (d.copySeq !== undefined) desk?.leavingCopies.add(d.copySeq);
     if (d.cause === 'dead-letter') this.#burier.bury(d);
@@ -213,8 +235,10 @@ export class Leaver {
     const { storeSeq, entry, channel } = d.facts;
     this.#known.delete(storeSeq);
     this.#storeSeqs.delete(entry.member, storeSeq);
+    this.#tally(d, -1);
     const isCounted = this.#takenOut.delete(storeSeq);
     const isFirst = gone && !isCounted && this.#count(d.facts, d.cause);
+    if (!isCounted && !this.#counted.has(storeSeq)) ports.progress.missed?.(d.facts);
     const desk = this.#deskOf(entry.member);
     if (isFirst && d.cause === 'left' && desk !== undefined) {
       desk.disposedAhead ??= new Map();

@@ -250,6 +250,8 @@ export interface Progress {
   storedBelow?(member: LifecycleKey): number;
   /** This reader took the entry out of the store, which makes room for another; told once. */
   removed?(entry: EntryFacts, cause: LeaveCause): void;
+  /** It was to be taken out, and somebody else had: a daemon that is dead by now, say. */
+  missed?(entry: EntryFacts): void;
 }
 
 /** Confirmed entries that may not leave the store yet, kept where a crash does not reach. */

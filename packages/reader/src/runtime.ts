@@ -38,6 +38,8 @@ const isQuiet = (s: MemberState): boolean =>
   !isReady(s) &&
   (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
 
+import type { Amount } from './leaving.ts';
+
 export type ReaderRefusal = StoreRefusal | 'not-started' | 'already-started';
 
 export interface Explanation {
@@ -278,6 +280,11 @@ export class Reader {
       term.barred.delete(bar);
       if (o.reason === 'retired') term.ports.dead?.forget?.(o.member);
     }
+  }
+
+  /** What the member has confirmed and may still lie in the store; `undefined`: nothing. */
+  confirmedOf(member: LifecycleKey): Amount | undefined {
+    return this.#told?.leaver.confirmedOf(member);
   }
 
   /** Entries of the member that are disposed of and may still lie in the store. */

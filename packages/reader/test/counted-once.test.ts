@@ -1,4 +1,4 @@
-import { done, unknown } from '@plane3/protocol';
+import { done, refused, unknown } from '@plane3/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { World } from './world.ts';
 
@@ -116,4 +116,26 @@ test('an entry is counted once although it is found malformed after it was confi
   w.handOver.ack(copyInHand());
   await w.time.advance(5_000);
   expect(w.removed.filter((e) => e.storeSeq === entry.storeSeq)).toHaveLength(1);
+});
+
+describe('the room of a confirmed entry (seed 100178895)', () => {
+  test('is known while its removal goes unanswered', async () => {
+    const removeBelow = w.store.removeBelow.bind(w.store);
+    w.store.removeBelow = (...args) => removeBelow(...args).finally(() => after(3_000));
+    expect(w.reader.confirmedOf(bob)).toBeUndefined();
+    w.handOver.ack(copyInHand());
+    await w.time.advance(1_000);
+    const meanwhile = w.reader.confirmedOf(bob);
+    await w.time.advance(3_000);
+    expect(meanwhile).toEqual({ entries: 1, bytes: w.removed[0]?.bodyBytes });
+    expect([w.reader.confirmedOf(bob), w.missed]).toEqual([undefined, []]);
+  });
+
+  test('is told when somebody else has removed it', async () => {
+    w.store.removeBelow = async () => refused('permission-denied');
+    for (const { storeSeq } of w.store.of(bob)) await w.store.remove(storeSeq);
+    w.handOver.ack(copyInHand());
+    await w.time.advance(2_000);
+    expect([w.removed.length, w.missed.length]).toEqual([0, 1]);
+  });
 });

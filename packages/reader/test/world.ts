@@ -62,6 +62,7 @@ export class World {
   events: string[] = [];
   /** What the surroundings were told to have left the store. */
   readonly removed: EntryFacts[] = [];
+  readonly missed: EntryFacts[] = [];
   #seq = 1;
   #boots = 0;
 
@@ -95,6 +96,7 @@ export class World {
         progress: {
           mayLeaveStore: (e) => this.mayLeave(e),
           removed: (e) => this.removed.push(e),
+          missed: (e) => this.missed.push(e),
           ...(this.removesMany ? { storedBelow: (m: string) => storedBelow(told, m) } : {}),
         },
         clock: time,
