@@ -12,6 +12,7 @@ import { decide } from './decide.ts';
 import { Listeners } from './listeners.ts';
 import { Measuring } from './measuring.ts';
 import { type MentionBudget, mentionBudget } from './mention-budget.ts';
+import { MentionReserve, RESERVE_UNTIL_PART } from './mention-reserve.ts';
 import type {
   Copy,
   Decision,
@@ -26,7 +27,13 @@ import type {
 } from './model.ts';
 import type { PostRun, ReadRefusal } from './ports.ts';
 import { type Found, readForRecovery } from './recovery-reads.ts';
-import { STORE_LIMITS, StoreLevels, WITHHELD_PART } from './store-levels.ts';
+import {
+  type Admission,
+  MENTION_PART,
+  STORE_LIMITS,
+  StoreLevels,
+  WITHHELD_PART,
+} from './store-levels.ts';
 
 /** One start: answers to an earlier one are not this one's. */
 export interface Term {
@@ -49,6 +56,7 @@ export class Performer {
   private readonly ports: FanOutPorts;
   private readonly settings: FanOutSettings;
   readonly levels: StoreLevels;
+  readonly reserve: MentionReserve;
   private readonly budget: MentionBudget;
   private run: PostRun | undefined;
   /** Raised by every open and close: a run that opens too late is closed at once. */
@@ -64,6 +72,7 @@ export class Performer {
     this.settings = settings;
     this.budget = mentionBudget(settings.mentionCopiesMax);
     this.levels = new StoreLevels({ ...STORE_LIMITS, ...settings.storeLimits }, ports.confirmedOf);
+    this.reserve = new MentionReserve(this.levels.limits);
     this.measuring = new Measuring(ports, this.levels);
   }
 
@@ -172,26 +181,44 @@ export class Performer {
       prefix: this.settings.prefix,
       directory,
       budget: this.budget,
-      hasRoom: (owed, { seq, channel, frame }) =>
+      hasRoom: (owed, { seq, channel, from, frame }) =>
         term.isFound(owed, seq) ||
-        this.hasRoom(owed.member, channel, frame.length, owed.kind, nowMs),
+        (owed.kind === 'mention'
+          ? this.hasMentionRoom(owed.member, from, frame.length, nowMs)
+          : this.hasRoom(owed.member, channel, frame.length, nowMs)),
       ...(sign === undefined ? {} : { sign }),
     });
     term.dispatch({ kind: 'decided', plan });
   }
 
-  /** Whether a copy may be written; the level is measured beside it when it has to be. */
+  /** Whether a durable copy may be written. */
   hasRoom(
     member: LifecycleKey,
     channel: string,
     bytes: number,
-    kind: Copy['kind'] = 'durable',
     nowMs = this.ports.clock.monotonicMs(),
   ): boolean {
-    const admission =
-      kind === 'mention'
-        ? this.levels.admitMention(member, bytes, nowMs)
-        : this.levels.admit(member, bytes, nowMs, this.partFor(member, channel));
+    return this.heed(
+      member,
+      this.levels.admit(member, bytes, nowMs, this.partFor(member, channel)),
+    );
+  }
+
+  private hasMentionRoom(
+    member: LifecycleKey,
+    from: string,
+    bytes: number,
+    nowMs: number,
+  ): boolean {
+    const { levels, reserve } = this;
+    if (!levels.takes(member, MENTION_PART)) reserve.forget(member);
+    if (this.heed(member, levels.admitMention(member, bytes, nowMs))) return true;
+    const admit = () => this.heed(member, levels.admit(member, bytes, nowMs, RESERVE_UNTIL_PART));
+    return reserve.take(member, from, bytes, admit);
+  }
+
+  /** Whether the copy may be written; the level is measured beside it when it has to be. */
+  private heed(member: LifecycleKey, admission: Admission): boolean {
     if (admission === 'measure' || admission === 'no-measure') this.measuring.ask(member);
     return admission === 'yes' || admission === 'measure';
   }

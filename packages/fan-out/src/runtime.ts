@@ -270,6 +270,7 @@ export class FanOut {
   /** The member is retired and its entries are gone: how full its store was is kept no longer. */
   forget(member: LifecycleKey): void {
     this.performer.levels.forget(member);
+    this.performer.reserve.forget(member);
   }
 
   /**

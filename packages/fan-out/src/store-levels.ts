@@ -10,7 +10,7 @@ export const STORE_LIMITS: StoreLimits = { entriesMax: 10_000, bytesMax: 64 * 10
 /** Posts that the member may not read now get no more than this part: it cannot clear them away. */
 export const WITHHELD_PART = 1 / 2;
 /** Nor do mentions: whoever may post on a live channel sends them, asked for or not (I14). */
-const MENTION_PART = 1 / 2;
+export const MENTION_PART = 1 / 2;
 /** What they may take beyond it until the level is measured: a burst is quicker than that. */
 const MENTION_OVERRUN_PART = 1 / 8;
 

@@ -223,6 +223,33 @@ describe('S149 the limit of a member’s part of the store', () => {
     },
   );
 
+  test.each([{ entriesMax: 64 }, { bytesMax: 640_000 }])(
+    'I14 nor does one sender take all room for them, each time anew: %o',
+    async (storeLimits) => {
+      const w = bobMentionable();
+      const f = await w.started({ settings: { storeLimits, mentionCopiesMax: 1_000 } });
+      const text = 'x'.repeat(9_000);
+      const stored = async (senders: readonly string[]): Promise<number> => {
+        const before = w.copies().length;
+        for (const from of senders) {
+          w.post({ from, channel: 'live', text, mentions: ['bob'] });
+          await w.settle(f);
+        }
+        return w.copies().length - before;
+      };
+      expect(await stored(Array(50).fill('eve'))).toBeLessThan(40);
+      expect(await stored(['alice', 'alice', 'eve'])).toBe(1);
+      expect(await stored(Array.from({ length: 20 }, (_, i) => `peer${i}`))).toBe(6);
+
+      for (const c of w.inbox.copies.slice(0, 20)) {
+        w.inbox.remove(c.storeSeq);
+        f.roomMade(BOB, c.body.length);
+      }
+      await stored(Array(50).fill('eve'));
+      expect(await stored(['alice'])).toBe(1);
+    },
+  );
+
   test('holds in catch-up as well', async () => {
     const w = team();
     w.directory.rows.length = 0;

@@ -1,0 +1,43 @@
+import type { LifecycleKey } from '@plane3/protocol';
+import type { StoreLimits } from './store-levels.ts';
+
+/** Parts of a member's limits: for one sender, which by default is one post of the largest size, and for all. */
+const SENDER_PART = 1 / 64;
+const ALL_PART = 1 / 8;
+/** The reserve gives nothing to a member that has this part of a limit waiting: the rest is for what it is owed. */
+export const RESERVE_UNTIL_PART = 3 / 4;
+
+interface Spent {
+  all: number;
+  readonly bySender: Map<string, number>;
+}
+
+/**
+ * Where a member's room for mentions is taken, each sender still has a little of its own, so that one
+ * cannot crowd out the others (I14, ADR 10). Holds at most one number for each copy that it let in.
+ */
+export class MentionReserve {
+  readonly #limits: StoreLimits;
+  readonly #spent = new Map<LifecycleKey, Spent>();
+
+  constructor(limits: StoreLimits) {
+    this.#limits = limits;
+  }
+
+  /** Whether the sender has room for so many `bytes` and `admit` agrees; it is charged then. */
+  take(member: LifecycleKey, sender: string, bytes: number, admit: () => boolean): boolean {
+    const part = Math.max(1 / this.#limits.entriesMax, bytes / this.#limits.bytesMax);
+    const spent = this.#spent.get(member) ?? { all: 0, bySender: new Map<string, number>() };
+    const own = (spent.bySender.get(sender) ?? 0) + part;
+    if (own > SENDER_PART || spent.all + part > ALL_PART || !admit()) return false;
+    spent.all += part;
+    spent.bySender.set(sender, own);
+    this.#spent.set(member, spent);
+    return true;
+  }
+
+  /** The member has its usual room again, or is retired. */
+  forget(member: LifecycleKey): void {
+    this.#spent.delete(member);
+  }
+}
