@@ -167,7 +167,10 @@ export async function untilTold<T>(
   const untilMs = performance.now() + POST_MAX_MS;
   for (;;) {
     const told = await send(id);
-    if (told.kind !== 'unknown' || performance.now() > untilMs) return told;
+    const isLate = performance.now() > untilMs;
+    if (told.kind === 'refused' && told.reason === 'broker-unreachable') {
+      if (isLate) throw new Plane3Error('broker-unreachable', { detail: told.detail });
+    } else if (told.kind !== 'unknown' || isLate) return told;
     await sleep(POST_AGAIN_MS);
   }
 }

@@ -91,6 +91,10 @@ export class Link {
   get generation(): number {
     return this.#generation;
   }
+  /** `since <time of the loss>` while the broker is away, for the detail of a refusal. */
+  get awaySince(): string | undefined {
+    return this.#connected ? undefined : `since ${new Date(this.#disconnectedMs).toISOString()}`;
+  }
   /** False from the moment on that `close` was called: what is on its way still ends. */
   get connected(): boolean {
     return this.#connected && this.#closing === undefined;
@@ -173,10 +177,8 @@ export class Link {
   ): void {
     if (this.#closing !== undefined)
       throw new Plane3Error('broker-unreachable', { detail: 'the connection is being closed' });
-    if (!this.#connected)
-      throw new Plane3Error('broker-unreachable', {
-        detail: `since ${new Date(this.#disconnectedMs).toISOString()}`,
-      });
+    const detail = this.awaySince;
+    if (detail !== undefined) throw new Plane3Error('broker-unreachable', { detail });
     this.nc.publish(subject, body, { ...o });
   }
 
@@ -265,7 +267,6 @@ export class Link {
   #onStatus(status: Status): void {
     // The client repeats both: after a failed dial, and once for each dial that shared a success.
     if (status.type === 'disconnect' && this.#connected) {
-      this.#disconnectedMs = Date.now();
       this.#setLost();
       this.#emit('disconnected', { planned: this.#planned });
     } else if (status.type === 'reconnect' && !this.#connected && !this.#dialler.closing) {
@@ -301,6 +302,7 @@ export class Link {
 
   #setLost(): void {
     if (!this.#connected) return;
+    this.#disconnectedMs = Date.now();
     this.#connected = false;
     for (const listener of [...this.#losses]) this.guard('lost', listener, undefined);
   }

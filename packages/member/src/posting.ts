@@ -7,6 +7,7 @@ import {
   type Presence,
   type Principal,
   principalId,
+  refused,
   type SpaceNames,
 } from '@plane3/protocol';
 import type { Listing } from './listing.ts';
@@ -84,6 +85,10 @@ export class Posting {
     o: PostOptions & { readonly id: string },
   ): Promise<Outcome<Stored & { readonly isOurs: boolean }, PostRefusal>> {
     const madeAt = this.#unanswered.get(o.id);
+    const { awaySince } = this.#p.link;
+    // Not a repeat: its first try may be stored.
+    if (awaySince !== undefined && madeAt === undefined)
+      return refused('broker-unreachable', awaySince);
     const ts = madeAt ?? Date.now();
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     if (stored.kind === 'done') this.#unanswered.delete(o.id);

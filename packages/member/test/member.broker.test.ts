@@ -259,6 +259,26 @@ describe('posting', () => {
     await relay.stop();
   });
 
+  test('I51 without a broker a new post is refused, with the time of the loss', async () => {
+    const relay = await startRelay(broker.url);
+    const transport = { kind: 'plain' } as const;
+    const own = await openLink({ name: 'alice', servers: [relay.url], transport });
+    alice = await open({ link: own });
+    relay.drop('toClient');
+    const first = alice.post('talk', 'once', { id: 'p1' });
+    const lostMs = Date.now();
+    await relay.stop();
+    expect(await first).toMatchObject({ kind: 'unknown' });
+    expect(await alice.post('talk', 'once', { id: 'p1' })).toMatchObject({ kind: 'unknown' });
+    for (const told of [await alice.post('talk', 'new'), await alice.direct(BOB, 'new')]) {
+      expect(told).toMatchObject({ kind: 'refused', reason: 'broker-unreachable' });
+      const since = told.kind === 'refused' ? told.detail.replace('since ', '') : '';
+      expect(Date.parse(since)).toBeGreaterThanOrEqual(lostMs);
+    }
+    await alice.close();
+    await own.close();
+  });
+
   test('what is no message of the contract is refused before it is sent', async () => {
     alice = await open();
     expect(await alice.post('no channel', 'x')).toMatchObject({ reason: 'malformed' });
