@@ -19,10 +19,12 @@ export function writeCursorIfBehind(s: State, out: Decision[]): void {
   if (s.cursorOpen !== undefined || s.incarnation === '') return;
   const { cursor } = s;
   const current = cursor?.incarnation === s.incarnation && cursor.seq >= s.completed;
-  if (!current) writeCursor(s, out);
+  // The store ends in a cursor, which stays: by that it proves after a reconnect that it has lost nothing.
+  if (!current || s.isCursorOvertaken) writeCursor(s, out);
 }
 
 export function writeCursor(s: State, out: Decision[]): void {
+  s.isCursorOvertaken = false;
   const postAtMs = s.completedAtMs;
   const place = { incarnation: s.incarnation, seq: s.completed, ...floors(s) };
   s.cursorOpen = postAtMs === undefined ? place : { postAtMs, ...place };

@@ -57,6 +57,7 @@ export const initial = (
   incarnation: '',
   cursor: undefined,
   cursorOpen: undefined,
+  isCursorOvertaken: false,
   completed: 0,
   completedAtMs: undefined,
   decided: undefined,
@@ -159,6 +160,10 @@ function apply(s: State, event: Event, out: Decision[]): void {
     case 'caught-up':
       s.storeSeq = Math.max(s.storeSeq, event.storeSeq);
       s.counters.caughtUp++;
+      break;
+    case 'stored-beside':
+      s.isCursorOvertaken = true;
+      if (s.phase === 'running') writeCursorIfBehind(s, out);
       break;
     case 'fence-lost':
       fenceLost(s, event.detail, out);

@@ -257,6 +257,8 @@ export interface State {
   cursor: FanOutCursor | undefined;
   /** Sequence of the cursor write that is not answered yet. */
   cursorOpen: FanOutCursor | undefined;
+  /** An entry of no new post lies behind the last cursor. */
+  isCursorOvertaken: boolean;
   /** Last post of the gapless row of finished ones. */
   completed: number;
   /** When the broker stored it, if it is a post. */
@@ -389,6 +391,8 @@ export type Event =
   | { readonly kind: 'cursor-answered'; readonly cursor: FanOutCursor; readonly answer: Answer }
   | { readonly kind: 'settle'; readonly member: LifecycleKey }
   | { readonly kind: 'rechecked'; readonly copy: Copy; readonly owed: boolean }
+  /** Entries were stored that move no cursor: by a catch-up, or by somebody else. */
+  | { readonly kind: 'stored-beside' }
   | { readonly kind: 'caught-up'; readonly storeSeq: number }
   | { readonly kind: 'fence-lost'; readonly detail: string }
   | { readonly kind: 'stop' };

@@ -163,7 +163,10 @@ export class FanOut {
       if (!come) return unknown(`fan-out has not passed ${request.to} yet`);
       const why = ended();
       if (why !== undefined) return refused(why);
-      return await this.runCatchUp(request, ended);
+      const caughtUp = await this.runCatchUp(request, ended);
+      if (caughtUp.kind !== 'done' || caughtUp.value.copied > 0)
+        this.dispatch({ kind: 'stored-beside' });
+      return caughtUp;
     } finally {
       this.catchUps.delete(mine);
       this.waiters.wake();
@@ -265,6 +268,7 @@ export class FanOut {
   /** Somebody else has stored an entry for the member, with a body of `bytes`. */
   roomTaken(member: LifecycleKey, bytes: number): void {
     this.performer.levels.roomTaken(member, bytes);
+    this.dispatch({ kind: 'stored-beside' });
   }
 
   /** The member is retired and its entries are gone: how full its store was is kept no longer. */

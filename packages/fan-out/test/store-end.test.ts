@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { breathe, key, World } from './world.ts';
+
+const BOB = key('bob');
+
+async function idle() {
+  const w = new World();
+  const f = await w.started();
+  w.post({ from: 'alice', channel: 'team' });
+  await w.settle(f);
+  return { w, f };
+}
+
+test('after a catch-up the store ends in a cursor again', async () => {
+  const { w, f } = await idle();
+  await f.catchUp({ member: BOB, channel: 'team', generation: 1, from: 0, to: 1 });
+  await expect.poll(() => w.inbox.stored.slice(-2).map((m) => m.kind)).toEqual(['copy', 'cursor']);
+  expect(w.inbox.cursor?.seq).toBe(1);
+});
+
+test('entries that others store while a cursor is on its way bring one more, for all of them', async () => {
+  const { w, f } = await idle();
+  const before = w.inbox.lastSeq;
+  for (let i = 0; i < 5; i++) f.roomTaken(BOB, 1);
+  await expect.poll(() => w.inbox.lastSeq).toBe(before + 2);
+  await breathe();
+  expect(w.inbox.lastSeq).toBe(before + 2);
+});
