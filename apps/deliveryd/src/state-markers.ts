@@ -1,8 +1,9 @@
+import { MEMBER_GAPS_PREFIX } from '@plane3/fan-out';
 import { Bucket, isMarker, JetStreamApi, type Link, type Publisher } from '@plane3/link';
 import { bucketSubject, type LifecycleKey } from '@plane3/protocol';
+import { CHARGES_PREFIX, MARKS_PREFIX } from '@plane3/reader/nats';
 
-/** What stands before the member in the keys of the reader's charges and marks, and of its notices. */
-const PREFIXES = ['attempts.', 'confirmed.', 'gaps.member.'];
+const PREFIXES = [CHARGES_PREFIX, MARKS_PREFIX, MEMBER_GAPS_PREFIX];
 /** Nobody follows these rows, so nobody has to see a marker. */
 const MARKER_SECONDS = 1;
 

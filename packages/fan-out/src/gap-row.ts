@@ -44,7 +44,9 @@ const PREFIX = 'gaps.';
 export const GAP_KEYS = `${PREFIX}>`;
 export const SPACE_KEY = `${PREFIX}space`;
 export const channelKey = (channel: string): string => `${PREFIX}channel.${channel}`;
-export const memberKey = (member: LifecycleKey): string => `${PREFIX}member.${member}`;
+/** Stands before the member in the key of its own notices. */
+export const MEMBER_GAPS_PREFIX = `${PREFIX}member.`;
+export const memberKey = (member: LifecycleKey): string => MEMBER_GAPS_PREFIX + member;
 
 export function keyOf(loss: Loss): string {
   if (loss.member !== undefined) return memberKey(loss.member);

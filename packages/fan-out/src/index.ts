@@ -22,6 +22,7 @@ export {
   type GapWriteRefusal,
   type StoredGapRow,
 } from './gap-ledger.ts';
+export { MEMBER_GAPS_PREFIX } from './gap-row.ts';
 export { type Judged, judge } from './judge.ts';
 export type { Loss, LossReason } from './losses.ts';
 export { DEFAULT_LIMITS, initial, step } from './machine.ts';

@@ -11,7 +11,8 @@ import {
 import type { Charge, ChargeStore, StoreRefusal } from '../ports.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 
-const PREFIX = 'attempts.';
+/** Stands before the member in a key. */
+export const CHARGES_PREFIX = 'attempts.';
 
 /**
  * The rows `attempts.<member>` of the daemon's state bucket, by compare-and-set: a daemon that was
@@ -32,12 +33,12 @@ export class NatsCharges implements ChargeStore {
   async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, readonly Charge[]>, StoreRefusal>> {
     const o = await readBucket(this.#link, this.#bucket.name, {
       parse: chargesOf,
-      keyFilter: `${PREFIX}>`,
+      keyFilter: `${CHARGES_PREFIX}>`,
     });
     if (o.kind !== 'done') return inOurWords(o);
     const rows = new Map<LifecycleKey, readonly Charge[]>();
     for (const [key, { value, revision }] of o.value) {
-      const member = key.slice(PREFIX.length);
+      const member = key.slice(CHARGES_PREFIX.length);
       if (parseLifecycle(member) === undefined) continue;
       rows.set(member, value);
       this.#revisions.set(member, revision);
@@ -50,7 +51,7 @@ export class NatsCharges implements ChargeStore {
     charges: readonly Charge[],
     over = false,
   ): Promise<Outcome<void, 'conflict' | StoreRefusal>> {
-    const key = `${PREFIX}${member}`;
+    const key = `${CHARGES_PREFIX}${member}`;
     if (over) {
       this.#revisions.delete(member);
       this.#open.delete(member);

@@ -3,7 +3,7 @@ export {
   type PresenceSeen,
   type PresenceView,
 } from './attachments.ts';
-export { NatsCharges } from './charges.ts';
+export { CHARGES_PREFIX, NatsCharges } from './charges.ts';
 export { NatsConfirmations } from './confirmations.ts';
 export { NatsCrashJournal } from './crash-journal.ts';
 export {
@@ -23,5 +23,5 @@ export { NatsDurables } from './durables.ts';
 export type { EndNews } from './end-guard.ts';
 export { entryOf, NatsEntryStore } from './entry-store.ts';
 export { NatsHandOver, type NatsHandOverOptions } from './hand-over.ts';
-export { NatsMarks } from './marks.ts';
+export { MARKS_PREFIX, NatsMarks } from './marks.ts';
 export type { SignFrame } from './post-headers.ts';

@@ -3,7 +3,8 @@ import { done, type LifecycleKey, type Outcome, parseJson, parseLifecycle } from
 import type { ConfirmedMarks, StoreRefusal } from '../ports.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 
-const PREFIX = 'confirmed.';
+/** Stands before the member in a key. */
+export const MARKS_PREFIX = 'confirmed.';
 
 /** The rows `confirmed.<member>` of the daemon's state bucket: JSON arrays of entry ids. */
 export class NatsMarks implements ConfirmedMarks {
@@ -18,12 +19,12 @@ export class NatsMarks implements ConfirmedMarks {
   async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, ReadonlySet<string>>, StoreRefusal>> {
     const o = await readBucket(this.#link, this.#bucket.name, {
       parse: idsOf,
-      keyFilter: `${PREFIX}>`,
+      keyFilter: `${MARKS_PREFIX}>`,
     });
     if (o.kind !== 'done') return inOurWords(o);
     const rows = new Map<LifecycleKey, ReadonlySet<string>>();
     for (const [key, { value }] of o.value) {
-      const member = key.slice(PREFIX.length);
+      const member = key.slice(MARKS_PREFIX.length);
       if (parseLifecycle(member) !== undefined) rows.set(member, value);
     }
     return done(rows);
@@ -34,7 +35,7 @@ export class NatsMarks implements ConfirmedMarks {
     member: LifecycleKey,
     entryIds: ReadonlySet<string>,
   ): Promise<Outcome<void, StoreRefusal>> {
-    const key = `${PREFIX}${member}`;
+    const key = `${MARKS_PREFIX}${member}`;
     const body = new TextEncoder().encode(JSON.stringify([...entryIds]));
     const o =
       entryIds.size === 0 ? await this.#bucket.remove(key) : await this.#bucket.put(key, body);
