@@ -167,10 +167,7 @@ export async function untilTold<T>(
   const untilMs = performance.now() + POST_MAX_MS;
   for (;;) {
     const told = await send(id);
-    const isLate = performance.now() > untilMs;
-    if (told.kind === 'refused' && told.reason === 'broker-unreachable') {
-      if (isLate) throw new Plane3Error('broker-unreachable', { detail: told.detail });
-    } else if (told.kind !== 'unknown' || isLate) return told;
+    if (told.kind !== 'unknown' || performance.now() > untilMs) return told;
     await sleep(POST_AGAIN_MS);
   }
 }

@@ -7,6 +7,7 @@ import {
   type Presence,
   type Principal,
   principalId,
+  type Refused,
   refused,
   type SpaceNames,
 } from '@plane3/protocol';
@@ -50,6 +51,8 @@ export class Posting {
     text: string,
     o: PostOptions,
   ): Promise<Outcome<Receipt, PostRefusal>> {
+    const away = this.#away(o);
+    if (away !== undefined) return away;
     const id = o.id ?? randomUUID();
     // The class is asked for at the same time: storing never waits for the daemon.
     const list = this.#p.listing.recent();
@@ -68,6 +71,8 @@ export class Posting {
     text: string,
     o: PostOptions,
   ): Promise<Outcome<DirectReceipt, PostRefusal>> {
+    const away = this.#away(o);
+    if (away !== undefined) return away;
     const id = o.id ?? randomUUID();
     const { link, names } = this.#p;
     const stored = await this.#send({ to }, text, { ...o, id });
@@ -78,6 +83,14 @@ export class Posting {
     return done({ to: principalId(to), seq, id, guarantee, duplicate });
   }
 
+  /** Under an id of the caller's an earlier try may be stored, also one of another process: that stays unknown. */
+  #away({ id }: PostOptions): Refused<PostRefusal> | undefined {
+    const { awaySince } = this.#p.link;
+    return awaySince === undefined || id !== undefined
+      ? undefined
+      : refused('broker-unreachable', awaySince);
+  }
+
   /** `isOurs`: it is this message that the broker has, and not another one that had its id. */
   async #send(
     target: Target,
@@ -85,10 +98,6 @@ export class Posting {
     o: PostOptions & { readonly id: string },
   ): Promise<Outcome<Stored & { readonly isOurs: boolean }, PostRefusal>> {
     const madeAt = this.#unanswered.get(o.id);
-    const { awaySince } = this.#p.link;
-    // Not a repeat: its first try may be stored.
-    if (awaySince !== undefined && madeAt === undefined)
-      return refused('broker-unreachable', awaySince);
     const ts = madeAt ?? Date.now();
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     if (stored.kind === 'done') this.#unanswered.delete(o.id);

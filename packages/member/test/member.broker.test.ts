@@ -269,7 +269,8 @@ describe('posting', () => {
     const lostMs = Date.now();
     await relay.stop();
     expect(await first).toMatchObject({ kind: 'unknown' });
-    expect(await alice.post('talk', 'once', { id: 'p1' })).toMatchObject({ kind: 'unknown' });
+    for (const id of ['p1', 'of-an-earlier-process'])
+      expect(await alice.post('talk', 'once', { id })).toMatchObject({ kind: 'unknown' });
     for (const told of [await alice.post('talk', 'new'), await alice.direct(BOB, 'new')]) {
       expect(told).toMatchObject({ kind: 'refused', reason: 'broker-unreachable' });
       const since = told.kind === 'refused' ? told.detail.replace('since ', '') : '';
