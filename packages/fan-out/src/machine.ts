@@ -183,6 +183,7 @@ function run(s: State, out: Decision[]): void {
   s.phase = 'running';
   s.reason = undefined;
   pump(s, out);
+  writeCursorIfBehind(s, out);
 }
 
 function onRecovered(

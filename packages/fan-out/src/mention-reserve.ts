@@ -3,9 +3,9 @@ import type { StoreLimits } from './store-levels.ts';
 
 /** Parts of a member's limits: for one sender, which by default is one post of the largest size, and for all. */
 const SENDER_PART = 1 / 64;
-const ALL_PART = 1 / 8;
+const ALL_PART = 1 / 16;
 /** The reserve gives nothing to a member that has this part of a limit waiting: the rest is for what it is owed. */
-export const RESERVE_UNTIL_PART = 3 / 4;
+export const RESERVE_UNTIL_PART = 11 / 16;
 
 interface Spent {
   all: number;

@@ -164,7 +164,7 @@ export class FanOut {
       const why = ended();
       if (why !== undefined) return refused(why);
       const caughtUp = await this.runCatchUp(request, ended);
-      if (caughtUp.kind !== 'done' || caughtUp.value.copied > 0)
+      if (caughtUp.kind !== 'done' || caughtUp.value.copied + caughtUp.value.present > 0)
         this.dispatch({ kind: 'stored-beside' });
       return caughtUp;
     } finally {
@@ -262,7 +262,7 @@ export class FanOut {
 
   /** Somebody else has removed an entry of the member, with a body of `bytes`; when is not known. */
   roomFound(member: LifecycleKey, bytes: number): void {
-    this.performer.roomFound(member, bytes);
+    if (this.state.phase === 'running') this.performer.roomFound(member, bytes);
   }
 
   /** Somebody else has stored an entry for the member, with a body of `bytes`. */

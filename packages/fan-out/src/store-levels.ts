@@ -259,7 +259,8 @@ export class StoreLevels {
     level.doubtEntries++;
     level.provenEntries--;
     level.countedBytes -= bytes;
-    level.readAtMs = undefined;
+    level.bookedBytes = Math.max(0, level.bookedBytes - bytes);
+    if (level.weight === 'exact') level.weight = 'estimated';
   }
 
   /** An entry was stored without admission. A measurement may have seen it already, so it is in doubt. */
@@ -292,9 +293,9 @@ export class StoreLevels {
     return { entries, bytes, leftEntries, leftBytes };
   }
 
-  /** To twice the limits at most: removals may fail for long. */
+  /** To twice the limits at most: removals may fail for long. No part of them: it would grow into the rest. */
   #widened(member: LifecycleKey, part: number): StoreLimits {
-    const { entries = 0, bytes = 0 } = this.#confirmedOf?.(member) ?? {};
+    const { entries = 0, bytes = 0 } = (part === 1 ? this.#confirmedOf?.(member) : undefined) ?? {};
     const { entriesMax, bytesMax } = this.limits;
     return {
       entriesMax: entriesMax * part + Math.min(entries, entriesMax),

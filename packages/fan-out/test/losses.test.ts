@@ -239,7 +239,7 @@ describe('S149 the limit of a member’s part of the store', () => {
       };
       expect(await stored(Array(50).fill('eve'))).toBeLessThan(40);
       expect(await stored(['alice', 'alice', 'eve'])).toBe(1);
-      expect(await stored(Array.from({ length: 20 }, (_, i) => `peer${i}`))).toBe(6);
+      expect(await stored(Array.from({ length: 20 }, (_, i) => `peer${i}`))).toBe(2);
 
       for (const c of w.inbox.copies.slice(0, 20)) {
         w.inbox.remove(c.storeSeq);

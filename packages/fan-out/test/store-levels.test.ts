@@ -250,6 +250,16 @@ describe.each([
     expect(Array.from({ length: 9 }, () => isTaken(l)).filter(Boolean)).toHaveLength(more);
   });
 
+  test('gets no mention for what it has confirmed', () => {
+    expect(full(3).admitMention(MEMBER, bytes, 0)).toBe('no');
+  });
+
+  test('is not read again for each entry that is missed', () => {
+    const l = full(0);
+    l.roomFound(MEMBER, bytes);
+    expect(l.counted(MEMBER, 3, l.levelOf(MEMBER), 0)).toBe('told');
+  });
+
   test('gets one for an entry that somebody else has removed', () => {
     const l = full(0);
     l.roomFound(MEMBER, bytes);
