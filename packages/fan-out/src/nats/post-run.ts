@@ -12,6 +12,8 @@ const PULL_LOST_MS = PULL_EXPIRES_MS + 2_000;
 const CHECK_EVERY_MS = 2_000;
 /** Hints of the broker bring the next check forward, at most so often. */
 const HINT_EVERY_MS = 200;
+/** A consumer may count on a follower, which has a post later than the leader; but not so much later. */
+const LAG_MS_MAX = 1_500;
 /** After so many that brought nothing a new pull waits for the next check. */
 const ENDED_IN_A_ROW_MAX = 8;
 /** While posts of so many bytes wait to be covered by the cursor, no more are asked for. */
@@ -70,6 +72,10 @@ export class NatsPostRun implements PostRun {
   private checkedAtMs = 0;
   /** What the broker had handed out at the last check, if this run had not seen all of it. */
   private missing: number | undefined;
+  /** Up to where the consumer had gone through the stream at the last check. */
+  private reachedSeq = 0;
+  /** A post that the leader had, and the consumer did not know of. */
+  private awaited: { readonly seq: number; readonly sinceMs: number } | undefined;
   private undo: (() => void)[] = [];
 
   private constructor(o: RunOptions) {
@@ -226,6 +232,7 @@ export class NatsPostRun implements PostRun {
       return false;
     }
     this.missing = handedOut > this.consumerSeq ? handedOut : undefined;
+    this.reachedSeq = info.delivered.stream_seq;
     this.renewPulls(info.num_waiting === 0);
     // One that was moved counts from 0 again.
     return info.num_pending === 0 && handedOut <= this.consumerSeq;
@@ -248,11 +255,20 @@ export class NatsPostRun implements PostRun {
     const next = await api.nextOf(stream, '>', from + 1);
     if (this.closed || next.kind !== 'done' || seen !== this.consumerSeq) return;
     if (next.value !== undefined && next.value.seq <= last) {
-      if (this.o.isPublic) this.breakOff(`the consumer has leapt over post ${next.value.seq}`);
+      if (this.o.isPublic) this.judgeUnseen(next.value.seq);
       return;
     }
     this.passedSeq = last;
     sink.passedOver?.(last);
+  }
+
+  private judgeUnseen(seq: number): void {
+    if (seq <= this.seq) return; // it came between the reads
+    const nowMs = performance.now();
+    if (this.awaited?.seq !== seq) this.awaited = { seq, sinceMs: nowMs };
+    if (this.reachedSeq >= seq) this.breakOff(`the consumer has leapt over post ${seq}`);
+    else if (nowMs - this.awaited.sinceMs >= LAG_MS_MAX)
+      this.breakOff(`the consumer does not get to post ${seq}`);
   }
 
   private renewPulls(noneWaits: boolean): void {
