@@ -25,6 +25,10 @@ import { finishRotation } from './system-rotation.ts';
 const MANAGER_TIMEOUT_MS = 10_000;
 /** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
 const OF_TIMERS: readonly StreamReport['role'][] = ['timer-requests', 'timers'];
+const PROVISIONERS = [
+  ['space', 'provisioner'],
+  ['vault', 'provisioner-vault'],
+] as const;
 
 interface ManagerStep {
   readonly pid: number;
@@ -89,14 +93,13 @@ async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolea
   const { replicas, leaseTtlMs } = mesh.record;
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
-    await requireStreamsFinished(links, specs);
+    const specsOf = (account: string) => specs.filter((s) => s.account === account);
+    for (const [account, profile] of PROVISIONERS)
+      await requireStreamsFinished(await links.get(profile), specsOf(account));
     const reports: StreamReport[] = [];
-    for (const [account, profile] of [
-      ['space', 'provisioner'],
-      ['vault', 'provisioner-vault'],
-    ] as const) {
+    for (const [account, profile] of PROVISIONERS) {
       const link = await links.get(profile);
-      const own = specs.filter((s) => s.account === account);
+      const own = specsOf(account);
       reports.push(...proved(await provisionStreams(link, own, { giveUpLost })));
     }
     const unfit = reports.filter((r) => r.kind === 'mismatch' && OF_TIMERS.includes(r.role));

@@ -262,3 +262,29 @@ it('nothing serves after a restore that ended before its first stream, until tha
   await other.ok('up', '--accept-recreated');
   await other.ok('up');
 });
+
+it('what an unfinished restore has made takes no message and goes into no backup', async () => {
+  const { mesh, folder } = await meshes();
+  const post = await posterOf(mesh);
+  const { link } = await peer(mesh, 'alice');
+  onTestFinished(() => link.close());
+  const direct = () =>
+    link.nc.request(`${prefix}.inst.local.bob.local.alice`, '{}', { timeout: 30_000 });
+  await post(SMALL.bytes);
+  await mesh.ok('backup', folder);
+  await mesh.ok('down', '--keep-broker');
+  const [set, spoiled] = [readBackupSet(folder), readBackupSet(folder)];
+  for (const s of spoiled.streams) if (s.role === 'chat') s.head.state.last_seq++;
+  writeBackupSet(folder, spoiled);
+  expect((await mesh.run('restore', folder, '--older')).stderr).toContain('not 1 up to 2');
+  await expect(post(SMALL.bytes)).rejects.toThrow('no responders');
+  await expect(direct()).rejects.toThrow('no responders');
+  expect((await mesh.run('backup', `${folder}-2`)).stderr).toContain('finish it: cotal restore');
+
+  writeBackupSet(folder, set);
+  await mesh.ok('restore', folder);
+  await post(SMALL.bytes);
+  expect((await direct()).json()).toMatchObject({ seq: 1 });
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 2 });
+});

@@ -25,6 +25,7 @@ export {
 export { type AgentRights, MEMBER_COMMANDS } from './grants/agent.ts';
 export type { GrantLine } from './grants/lines.ts';
 export {
+  CLOSED_ROLES,
   HOST_COMMANDS,
   KEPT_ROLES,
   MANAGER_LEASE_FAMILY,

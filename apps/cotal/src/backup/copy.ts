@@ -8,12 +8,19 @@ import {
   type BackupFile,
   KEPT_ROLES,
   REPLAYED_ROLES,
+  RESTORING,
   type StreamCopy,
   type StreamRole,
   streamSpec,
   streamSpecs,
 } from '@plane3/space';
-import { type AdminLinks, copyOut, readLaterRows, savedRow } from '@plane3/space/nats';
+import {
+  type AdminLinks,
+  copyOut,
+  readLaterRows,
+  requireWhole,
+  savedRow,
+} from '@plane3/space/nats';
 import type { MeshContext } from '../context.ts';
 import { proved } from '../proved.ts';
 import { storedCursors } from './cursors.ts';
@@ -109,6 +116,8 @@ async function tryCopy(
   const link = await d.links.get(PROFILE[account]);
   const api = await apiOf(d, account);
   const incarnation = incarnationOf(proved(await api.streamInfo(name)));
+  // Its copy would come back as unfinished, however often it is restored.
+  if (incarnation === RESTORING) requireWhole([{ ...of, lacks: [], kind: 'unfinished' }]);
   const [file, head] = await intoFile(d, `${account}.${role}.copy`, (write) =>
     copyOut(link, name, write),
   );

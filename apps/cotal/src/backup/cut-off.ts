@@ -1,7 +1,8 @@
 import { existsSync, rmSync } from 'node:fs';
+import type { Link } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import { type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
-import { type AdminLinks, requireWhole, verifyStreams } from '@plane3/space/nats';
+import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 
 /** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
@@ -21,13 +22,12 @@ export function requireRootFinished(paths: SpacePaths): void {
 
 /**
  * Before anything is made: a new channel stream would acknowledge posts that the rest of the restore
- * destroys. Only streams of the vault bear the mark.
+ * destroys.
  */
 export async function requireStreamsFinished(
-  links: AdminLinks,
+  link: Link,
   specs: readonly StreamSpec[],
 ): Promise<void> {
-  const ofVault = specs.filter((s) => s.account === 'vault');
-  const reports = proved(await verifyStreams(await links.get('provisioner-vault'), ofVault));
+  const reports = proved(await verifyStreams(link, specs));
   requireWhole(reports.filter((r) => r.kind === 'unfinished'));
 }

@@ -1,4 +1,4 @@
-import { KEPT_ROLES, type StreamCopy } from '@plane3/space';
+import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 
 /** A stream as the mesh has it. */
 export interface Standing {
@@ -68,7 +68,7 @@ export function planRestore(
 function lossOf({ keep, replace }: Plan, { streams, cursors }: Found): string | undefined {
   const chat = replace.find((c) => c.role === 'chat');
   const posted = chat === undefined ? undefined : streams.get(placeOf(chat));
-  if (posted !== undefined && posted.messages > 0)
+  if (posted !== undefined && posted.incarnation !== RESTORING && posted.messages > 0)
     return `the channel stream was made anew since, and its ${posted.messages} posts would be lost`;
   if (chat !== undefined) {
     const beyond = keep.filter(

@@ -1,6 +1,6 @@
 import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { piecesOf, RESTORING, rowsOf, type StreamCopy } from '@plane3/space';
+import { CLOSED_ROLES, piecesOf, RESTORING, rowsOf, type StreamCopy } from '@plane3/space';
 import { copyIn, putRows } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 
@@ -9,20 +9,29 @@ const configAs = ({ head: { config } }: StreamCopy, incarnation: string) => ({
   metadata: { ...(config['metadata'] as object), ...incarnationMark(incarnation) },
 });
 
-const hasMoreBeside = (s: StreamCopy): boolean => Boolean(s.later?.bytes || s.cursors?.length);
+const isClosed = (s: StreamCopy): boolean => CLOSED_ROLES.some((role) => role === s.role);
+
+const isMarked = (s: StreamCopy): boolean =>
+  isClosed(s) || Boolean(s.later?.bytes || s.cursors?.length);
+
+/** Of a transfer that is cut off a cluster keeps an empty stream with just this configuration. */
+const configMeanwhile = (s: StreamCopy) => ({
+  ...configAs(s, isMarked(s) ? RESTORING : s.incarnation),
+  // Not to be guessed: an agent can aim a reply at any subject that it knows.
+  ...(isClosed(s) ? { subjects: [`${RESTORING}.${crypto.randomUUID()}.>`] } : {}),
+});
 
 /**
  * Makes one stream of a backup, with what was kept beside its copy; answers what the broker has then.
- * One with later rows or cursors counts as another stream until `markFinished`: a restore that follows one
- * that was cut off replaces it.
+ * One that is closed, or has later rows or cursors, counts as another stream until `markFinished`: a restore
+ * that follows one that was cut off replaces it.
  */
 export async function putBack(
   link: Link,
   folder: string,
   s: StreamCopy,
 ): Promise<StreamInfo['state']> {
-  const incarnation = hasMoreBeside(s) ? RESTORING : s.incarnation;
-  const head = { ...s.head, config: configAs(s, incarnation) };
+  const head = { ...s.head, config: configMeanwhile(s) };
   const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
   const { last_seq: lastSeq, messages } = s.head.state;
   // What was stored while it was copied may be in it; rows that have an age may have ended since.
@@ -43,6 +52,5 @@ export async function putBack(
 
 /** Once all streams are back. */
 export async function markFinished(api: JetStreamApi, s: StreamCopy): Promise<void> {
-  if (hasMoreBeside(s))
-    proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
+  if (isMarked(s)) proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
 }

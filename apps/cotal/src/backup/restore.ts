@@ -156,7 +156,8 @@ async function bringBack(
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
   }
-  for (const s of replace) await markFinished(await apiOf(links, s.account), s);
+  // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
+  for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];

@@ -148,6 +148,15 @@ export const KEPT_ROLES: Readonly<Record<'space' | 'vault', readonly StreamRole[
 /** Buckets of the vault that may never stand still: what is written during their copy is kept beside it. */
 export const REPLAYED_ROLES: readonly StreamRole[] = ['state', 'records'];
 
+/** What agents and endpoints write to. While it is restored it takes nothing: the next restore may replace it. */
+export const CLOSED_ROLES: readonly StreamRole[] = [
+  'dm',
+  'task',
+  'timer-requests',
+  'contracts',
+  'chat',
+];
+
 const replayed = (names: SpaceNames): StreamConfig[] =>
   streamSpecs(names).flatMap((s) => (REPLAYED_ROLES.includes(s.role) ? [s.config] : []));
 
@@ -202,6 +211,9 @@ export const restorerLines = (
         ]),
       ]
     : [
+        ...streamSpecs(names)
+          .filter((s) => CLOSED_ROLES.includes(s.role))
+          .map((s) => pub(`$JS.API.STREAM.UPDATE.${s.config.name}`, 'marks it as finished')),
         streamInfo(names.streams.dlv, 'looks whether it is there'),
         pub(`$JS.API.STREAM.DELETE.${names.streams.dlv}`, 'ends hand-overs of another time'),
       ]),
