@@ -259,6 +259,7 @@ it('nothing serves after a restore that ended before its first stream, until tha
     expect((await m.run('restore', folder, '--older')).code).toBe(3);
     expect((await m.run('up')).stderr).toContain('finish it: cotal restore');
   }
+  expect((await other.run('doctor')).stdout).toContain('[restore-cut-off]');
   await other.ok('up', '--accept-recreated');
   await other.ok('up');
 });

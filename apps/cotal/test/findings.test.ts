@@ -57,6 +57,7 @@ const WELL: Facts = {
   observer: undefined,
   evictor: 'present',
   rotating: false,
+  restoring: false,
   streams: [],
   durables: [],
   rooms: [{ name: 'the disk', usedBytes: 1, maxBytes: 100 }],
@@ -204,6 +205,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     'restore-cut-off',
     { streams: [{ ...stream, kind: 'unfinished' }] },
   ],
+  ['a restore that only the root knows of', 'restore-cut-off', { restoring: true }],
   ['a lost store', 'store-lost', { streams: [{ ...stream, kind: 'lost', beside: ['KV_acl'] }] }],
   [
     'changed stream settings',
@@ -312,6 +314,18 @@ test('a flood is told before the repairs that it would turn into an outage', () 
     'flood',
     'stale-views',
   ]);
+});
+
+const noChat = { ...stream, role: 'chat', kind: 'missing' } as const;
+const halfBack = { ...stream, kind: 'unfinished' } as const;
+
+test.each<Partial<Facts>>([
+  { restoring: true, broker: { kind: 'down', address: 'x', external: false } },
+  { restoring: true, streams: [noChat] },
+  { streams: [noChat, halfBack, halfBack] },
+])('beside an unfinished restore no start is advised, which fails or gives it up: %#', (facts) => {
+  const found = findingsOf({ ...WELL, ...silent, managerRuns: false, ...facts });
+  expect(found.map((f) => f.id)).toEqual(['restore-cut-off']);
 });
 
 test('faults come before warnings', () => {

@@ -61,6 +61,8 @@ export interface Facts {
   readonly evictor: 'present' | 'absent';
   /** Two keys may sign the pair: their change is under way, or was cut off. */
   readonly rotating: boolean;
+  /** The root bears the mark of a restore, which is under way or was cut off. */
+  readonly restoring: boolean;
   readonly streams: readonly StreamReport[] | undefined;
   readonly durables: readonly WrongDurable[] | undefined;
   readonly rooms: readonly StoreRoom[];

@@ -34,12 +34,14 @@ function ofCatalogue(code: ErrorCode, what: string): Finding {
 export function findingsOf(f: Facts): Finding[] {
   const broker = brokerFindings(f);
   const rooms = roomFindings(f);
+  const restore = restoreFindings(f);
   // Where nothing can be stored neither a lease nor a durable can be had.
   const isFull = f.rooms.some((r) => r.isOfContent !== true && shareOf(r) >= FULL_SHARE);
   const found = [
     ...broker,
     ...floodFindings(f),
     ...rooms,
+    ...restore,
     ...streamFindings(isFull ? { ...f, durables: [] } : f),
     ...observerFindings(f),
     ...credentialFindings(f),
@@ -50,9 +52,21 @@ export function findingsOf(f: Facts): Finding[] {
   ];
   const order = { fault: 0, warning: 1 };
   return found
+    .filter((x) => restore.length === 0 || !followsFromRestore(x))
     .map((x) => (f.supervised && x.repair === NEW_DAEMON ? { ...x, repair: DRAINED } : x))
     .sort((a, b) => order[a.level] - order[b.level]);
 }
+
+function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
+  const names = streams.filter((s) => s.kind === 'unfinished').map((s) => s.name);
+  if (!restoring && names.length === 0) return [];
+  const which = names.length === 0 ? 'into this root' : `of ${names.join(', ')}`;
+  return [fault('restore-cut-off', `the restore ${which} was cut off, or still runs`, RESTORE)];
+}
+
+/** Until it is finished `up` is refused, or gives up what is not back yet. */
+const followsFromRestore = ({ id, repair }: Finding): boolean =>
+  id === 'store-lost' || repair?.startsWith('cotal up') === true;
 
 /** No repair: only a person knows whether that agent is meant to send so much. */
 function floodFindings({ loudest }: Facts): Finding[] {
@@ -248,8 +262,6 @@ function streamFindings({ streams, durables }: Facts): Finding[] {
       );
     else if (s.kind === 'missing')
       found.push(fault('stream-missing', `${s.name} is missing`, 'cotal up'));
-    else if (s.kind === 'unfinished')
-      found.push(fault('restore-cut-off', `the restore of ${s.name} was cut off`, RESTORE));
     else if (s.kind === 'mismatch') {
       const age = s.role === 'lease' && s.differences.some((d) => d.field === 'max_age');
       const text = s.differences.map(

@@ -8,6 +8,7 @@ import {
 } from '@plane3/protocol';
 import { fixedDifferences, streamSpecs } from '@plane3/space';
 import { type AdminLinks, Agents, verifyStreams } from '@plane3/space/nats';
+import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
@@ -62,6 +63,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       evictor: pair.ok ? pair.evictor : 'present',
       rotating: trust.isRotating('system'),
+      restoring: isRootMarked(paths),
       streams: asked.streams,
       durables: asked.durables,
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
