@@ -10,6 +10,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
+import { onceReady } from './backup/cluster.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
@@ -89,7 +90,7 @@ async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
 }
 
 /** What a space consists of, made or repaired and read back; answers whether something was. */
-async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
+export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
   const { replicas, leaseTtlMs } = mesh.record;
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
@@ -99,8 +100,8 @@ async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolea
     const reports: StreamReport[] = [];
     for (const [account, profile] of PROVISIONERS) {
       const link = await links.get(profile);
-      const own = specsOf(account);
-      reports.push(...proved(await provisionStreams(link, own, { giveUpLost })));
+      const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
+      reports.push(...proved(await onceReady(link, make)));
     }
     const unfit = reports.filter((r) => r.kind === 'mismatch' && OF_TIMERS.includes(r.role));
     requireWhole(reports.filter((r) => !unfit.includes(r)));
@@ -108,7 +109,8 @@ async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolea
       mesh.out.warn(
         `${name} cannot be repaired, and timers may stand still until it is deleted at the broker and made anew; what differs: cotal doctor`,
       );
-    proved(await writeDefaults(await links.get('provisioner-vault'), mesh.names, 'durable'));
+    const vault = await links.get('provisioner-vault');
+    proved(await onceReady(vault, () => writeDefaults(vault, mesh.names, 'durable')));
     const changed = reports.filter((r) => r.kind === 'created' || r.kind === 'repaired');
     for (const r of changed) mesh.out.note(`${r.name}: ${r.kind}`);
     return changed.length > 0;

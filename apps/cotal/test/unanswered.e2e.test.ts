@@ -1,11 +1,12 @@
 // What could not be read, as during an election, is not taken for absent.
 import path from 'node:path';
-import { BucketView } from '@plane3/link';
+import { Bucket, BucketView, JetStreamApi, Link } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
-import { openContext } from '../src/context.ts';
+import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
+import { provision } from '../src/whole-mesh.ts';
 import { Mesh } from './cli.ts';
 import { leaveForeignLease } from './foreign-lease.ts';
 
@@ -42,4 +43,21 @@ test.each([
 test('nor beside a lease that it cannot read', async () => {
   await leaveForeignLease(mesh);
   expect((await mesh.run('restore', folder, '--older')).stderr).toContain('[lease-held]');
+});
+
+test('a start asks a cluster again that is not ready, at each of its steps', async () => {
+  vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
+  const { call } = JetStreamApi.prototype;
+  const defaults = vi.spyOn(Bucket.prototype, 'get').mockResolvedValueOnce(unknown('no leader'));
+  let asked = 0;
+  vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
+    this: JetStreamApi,
+    ...args
+  ) {
+    const isEarly = /INFO\.(CHAT|INBOX)/.test(args[0]) && asked++ % 2 === 0;
+    return isEarly ? unknown('not enabled for account (10039)') : call.apply(this, args);
+  });
+  await expect(provision(openMeshContext(context()), false)).resolves.toBeTypeOf('boolean');
+  expect(asked).toBe(8);
+  expect(defaults).toHaveBeenCalledTimes(2);
 });

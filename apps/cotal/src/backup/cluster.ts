@@ -49,7 +49,10 @@ export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string
 /** Asks the leader of one stream. */
 export type Look = () => Promise<Outcome<StreamInfo>>;
 
-export async function onceLed(look: Look, time = REAL_TIME): ReturnType<Look> {
+export async function onceLed<T>(
+  look: () => Promise<Outcome<T>>,
+  time = REAL_TIME,
+): Promise<Outcome<T>> {
   const untilMs = time.nowMs() + ELECTED_WITHIN_MS;
   for (;;) {
     const info = await look();
@@ -57,6 +60,13 @@ export async function onceLed(look: Look, time = REAL_TIME): ReturnType<Look> {
     await time.sleep(LOOK_EVERY_MS);
   }
 }
+
+/**
+ * For what can be repeated. A cluster decides nothing during an election, nor while one of its brokers
+ * takes up an account that it meets for the first time.
+ */
+export const onceReady = <T>(link: Link, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> =>
+  link.isClustered ? onceLed(ask) : ask();
 
 function heardOf({ cluster }: StreamInfo): (string | undefined)[] {
   // Of one that was never heard the time is 0.

@@ -4,6 +4,7 @@ import { Plane3Error } from '@plane3/protocol';
 import { type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
+import { onceReady } from './cluster.ts';
 
 /** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
 export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.restoreMark, '');
@@ -28,6 +29,6 @@ export async function requireStreamsFinished(
   link: Link,
   specs: readonly StreamSpec[],
 ): Promise<void> {
-  const reports = proved(await verifyStreams(link, specs));
+  const reports = proved(await onceReady(link, () => verifyStreams(link, specs)));
   requireWhole(reports.filter((r) => r.kind === 'unfinished'));
 }

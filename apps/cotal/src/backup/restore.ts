@@ -34,7 +34,7 @@ import {
   deleteStream,
   isRemnant,
   type Look,
-  onceLed,
+  onceReady,
   outwaitTransfers,
   requirePeers,
 } from './cluster.ts';
@@ -269,8 +269,7 @@ const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise
   new JetStreamApi(await links.get(PROFILE[account]));
 
 function infoOf(link: Link, name: string): ReturnType<Look> {
-  const look = () => new JetStreamApi(link).streamInfo(name);
-  return link.isClustered ? onceLed(look) : look();
+  return onceReady(link, () => new JetStreamApi(link).streamInfo(name));
 }
 
 const looksAt = (links: AdminLinks, streams: readonly Place[]): Look[] =>
