@@ -157,7 +157,7 @@ export async function members(mesh: MeshContext, channel: string): Promise<void>
   // Two questions to two authorities, side by side: neither list says anything about the other.
   const [answer, live] = await Promise.all([
     askAll(mesh, 'members', { channel }),
-    liveMembers({ ...mesh, channel }),
+    rosterOf(mesh).then((roster) => liveMembers({ ...mesh, channel, roster })),
   ]);
   const durable = answer.members.map((m) => ({
     member: m.member,
@@ -191,6 +191,12 @@ export async function members(mesh: MeshContext, channel: string): Promise<void>
       liveText(live),
     ].join('\n'),
   );
+}
+
+/** The names of a cluster's brokers are a setting of the daemon, which this shell need not have. */
+async function rosterOf(mesh: MeshContext): Promise<string[] | undefined> {
+  const { parts } = await ask(mesh, 'status', {});
+  return parts['observer']?.facts?.['brokers']?.split(',');
 }
 
 function liveText(live: LiveSubscriptions): string {

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
-import { ask, pending, pendingEntries } from '../src/operator-verbs.ts';
+import * as deliveryd from '@plane3/deliveryd';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ask, members, pending, pendingEntries } from '../src/operator-verbs.ts';
 import { answering, yes } from './answering.ts';
 
 test.each([
@@ -34,4 +35,19 @@ test('entries that wait to become dead letters come with a hint', async () => {
   const { mesh, out } = answering(() => yes({ members, asOf: 0 }));
   await pending(mesh, 'bob');
   expect(out.note).toHaveBeenCalledWith(expect.stringContaining('cotal dead-letters'));
+});
+
+test.each([
+  [{ brokers: 'a,b,c' }, ['a', 'b', 'c']],
+  [{}, undefined],
+])('who listens is asked of the brokers that the daemon names: %j', async (facts, roster) => {
+  const live = vi
+    .spyOn(deliveryd, 'liveMembers')
+    .mockResolvedValue({ kind: 'unknown', reason: '' });
+  onTestFinished(() => live.mockRestore());
+  const { mesh } = answering((command) =>
+    yes(command === 'status' ? { parts: { observer: { facts } } } : { members: [], asOf: 0 }),
+  );
+  await members(mesh, 'team');
+  expect(live.mock.calls.map(([o]) => o.roster)).toEqual([roster]);
 });

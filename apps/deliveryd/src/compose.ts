@@ -402,6 +402,7 @@ class DeliveryEngine implements Engine {
       feed: this.#p.feed(),
       credentials: this.#p.connections.standing.part(),
       evictor: this.#p.observer.evictor,
+      roster: this.#p.mesh.roster,
       sinceMs: this.#sinceMs,
     });
   }

@@ -23,6 +23,7 @@ export interface StatusFacts {
   readonly feed: StatusPart;
   readonly credentials: StatusPart;
   readonly evictor: 'present' | 'absent';
+  readonly roster: readonly string[] | undefined;
   /** Wall clock ms at which this term began to serve. */
   readonly sinceMs: number;
 }
@@ -161,9 +162,18 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
       facts: {
         eviction:
           f.evictor === 'present' ? 'provisioned' : 'deny-new only, eviction not provisioned',
+        ...brokersFact(f.roster),
       },
     },
   };
+}
+
+const FACT_LENGTH_MAX = 1_024;
+
+/** All or none: by a part of them a listing would count as complete. */
+function brokersFact(roster: readonly string[] = []): Record<string, string> {
+  const brokers = roster.join(',');
+  return brokers === '' || brokers.length > FACT_LENGTH_MAX ? {} : { brokers };
 }
 
 /** Parts that live beside delivery. */

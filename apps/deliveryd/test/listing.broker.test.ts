@@ -7,7 +7,7 @@ import { must, NAMES, World } from './world.ts';
 let world: World;
 beforeAll(async () => {
   world = await World.start();
-  await world.daemon();
+  await world.daemon({ brokers: 'a,b' });
 });
 afterAll(() => world.stop());
 
@@ -51,4 +51,9 @@ test('S3 what cannot be read is unknown with its reason, never nobody', async ()
     kind: 'unknown',
     reason: expect.stringContaining('credential-missing'),
   });
+});
+
+test('the daemon names the brokers that it was told of', async () => {
+  const { parts } = await world.ask('status', {});
+  expect(parts['observer']?.facts).toMatchObject({ brokers: 'a,b' });
 });
