@@ -7,6 +7,8 @@ const PIECE_BYTES = 128 << 10;
 const SILENCE_MS = 15_000;
 /** The last answer of a restore comes after the broker has read the whole store, as at its start. */
 const RESTORED_WITHIN_MS = 60 * 60_000;
+/** Together the five seconds after which a broker gives a transfer up. */
+const UNHEARD = { triesMax: 100, everyMs: 50 };
 const ERROR_STATUS_MIN = 400;
 
 /** What a copy needs beside its bytes, as the broker told it. */
@@ -79,6 +81,22 @@ export async function copyOut(
   }
 }
 
+/** On a cluster the subject of a transfer can be told before our broker knows who listens to it. */
+async function sendPiece(link: Link, subject: string, piece: Uint8Array, timeout: number) {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await new Promise<Msg>((ok, no) => {
+        const unlisten = link.onLost(() => no(new Error('the connection broke off')));
+        link.nc.request(subject, piece, { timeout }).then(ok, no).finally(unlisten);
+      });
+    } catch (e) {
+      const isUnheard = (e as { isNoResponders?(): boolean }).isNoResponders?.() === true;
+      if (!isUnheard || tries === UNHEARD.triesMax) throw e;
+      await new Promise((ok) => setTimeout(ok, UNHEARD.everyMs));
+    }
+  }
+}
+
 /** Makes a stream from a copy; there must be none of that name. Answers what the broker has now. */
 export async function copyIn(
   link: Link,
@@ -95,10 +113,7 @@ export async function copyIn(
   if (opened.kind !== 'done') return opened;
   const { deliver_subject: subject } = opened.value;
   const send = async (piece: Uint8Array, timeout: number) => {
-    const answer = await new Promise<Msg>((ok, no) => {
-      const unlisten = link.onLost(() => no(new Error('the connection broke off')));
-      link.nc.request(subject, piece, { timeout }).then(ok, no).finally(unlisten);
-    });
+    const answer = await sendPiece(link, subject, piece, timeout);
     return answer.data.length === 0 ? {} : (answer.json() as { error?: { description: string } });
   };
   try {
