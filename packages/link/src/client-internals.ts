@@ -1,4 +1,9 @@
-import type { ConnectionOptions, Msg, NatsConnection } from '@nats-io/nats-core';
+import {
+  ConnectionError,
+  type ConnectionOptions,
+  type Msg,
+  type NatsConnection,
+} from '@nats-io/nats-core';
 import {
   Kind,
   MsgHdrsImpl,
@@ -57,6 +62,9 @@ export const isGreetedUnproved = (nc: NatsConnection): boolean =>
 const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
   tls !== null && tls !== undefined && tls.handshakeFirst !== true;
 
+/** A broker's is below a kilobyte, and some 30 bytes more for each address of its cluster. */
+const GREETING_BYTES_MAX = 64 << 10;
+
 /**
  * The client believes such a greeting. With a `tls_available` that is truthy and not `true` it sends its
  * credential in clear. It dials its addresses, does without headers on its word, and parses what stands
@@ -65,13 +73,31 @@ const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
 const { peekInfo } = NodeTransport.prototype;
 NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
   if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
+  const { socket } = this;
+  socket.on('data', () => {
+    if (socket.bytesRead > GREETING_BYTES_MAX)
+      socket.destroy(new ConnectionError('the greeting does not end'));
+  });
   return peekInfo.call(this).then((said) => {
+    // Nobody listens while the client reads the authority's file: a reset would end the process.
+    socket.on('error', () => {});
+    const areTexts = [said.nonce ?? '', said.version].every((x) => typeof x === 'string');
+    if (socket.destroyed || !areTexts || !/^\d+\.\d+\.\d+/.test(said.version))
+      throw new ConnectionError('the greeting is not that of a broker');
     // Without either the client refuses by itself.
     const isOffered = Boolean(said.tls_required || said.tls_available);
     const info = { ...said, tls_required: isOffered, headers: true, connect_urls: [] };
     this.yields = [Buffer.from(`INFO ${JSON.stringify(info)}\r\n`)];
     return info;
   });
+};
+
+/** After a greeting the client names no host for an address, and node:tls then checks for `localhost`. */
+const { connect } = NodeTransport.prototype;
+NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
+  if (!greetsBeforeTls(options)) return connect.call(this, to, options);
+  const tls = { ...options.tls, host: to.hostname };
+  return connect.call(this, to, { ...options, tls });
 };
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */

@@ -208,6 +208,50 @@ test('a wrong authority and a wrong host name are refused by their check', async
     });
 });
 
+test.each([false, true])(
+  'I49 a broker that is dialled by its address has to be certified for it (TLS first: %s)',
+  async (handshakeFirst) => {
+    const dialled = async (host: string) => {
+      const { caFile, certFile, keyFile } = makeCertificates({ host });
+      const tls = `cert_file: "${certFile}", key_file: "${keyFile}", handshake_first: ${handshakeFirst}`;
+      const m = await mesh({ extra: `tls: { ${tls} }` });
+      const { creds } = await m.mint();
+      const transport = { kind: 'tls', caFile, handshakeFirst } as const;
+      return (await link(`127.0.0.1:${m.nats.port}`, { transport, credentials: () => creds }))
+        .connected;
+    };
+    await expect.soft(dialled('localhost')).rejects.toThrow('ALTNAME');
+    expect(await dialled('127.0.0.1')).toBe(true);
+  },
+);
+
+test.each([
+  ['a challenge that is no text', { nonce: { length: 8 } }],
+  ['a version that is none', { version: 'x' }],
+  ['a megabyte of padding', { pad: 'x'.repeat(1 << 20) }],
+])('a greeting before TLS with %s ends the dial', async (_, lies) => {
+  const m = await mesh({ extra: serverTls() });
+  const { creds } = await m.mint();
+  const tls = { kind: 'tls', caFile: certificates.caFile } as const;
+  const dialled = attempt(await forger(m.nats.port, lies), tls, () => creds);
+  await expect(dialled.then((l) => l.close())).rejects.toMatchObject({ code: 'transport-refused' });
+});
+
+test('a reset between greeting and TLS ends the dial, and not the process', async () => {
+  const server = createServer((socket) => {
+    socket.write('INFO {"version":"2.14.0","proto":1,"tls_required":true}\r\n');
+    setImmediate(() => setImmediate(() => socket.resetAndDestroy()));
+  });
+  later(server, (s) => s.close());
+  await new Promise<void>((ok) => server.listen(0, '127.0.0.1', ok));
+  const servers = [`127.0.0.1:${(server.address() as { port: number }).port}`];
+  const transport = { kind: 'tls', caFile: certificates.caFile } as const;
+  const dials = Array.from({ length: 10 }, () =>
+    openLink({ name: 't', servers, transport, connectTimeoutMs: 1_000 }),
+  );
+  for (const { status } of await Promise.allSettled(dials)) expect(status).toBe('rejected');
+});
+
 test('a broker that demands TLS is refused by a record that says plain', async () => {
   const m = await mesh({ extra: serverTls() });
   const { creds, token } = await m.mint();

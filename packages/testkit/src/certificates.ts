@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { makeDir } from './children.ts';
 
@@ -34,7 +35,7 @@ export function makeCertificates(
     'ca.pem',
   );
   openssl('req', ...key, '-subj', `/CN=${host}`, '-keyout', 'server.key', '-out', 'server.csr');
-  writeFileSync(at('san'), `subjectAltName=DNS:${host}`);
+  writeFileSync(at('san'), `subjectAltName=${isIP(host) ? 'IP' : 'DNS'}:${host}`);
   const sign = ['-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-days', String(days)];
   openssl('x509', '-req', '-in', 'server.csr', ...sign, '-extfile', 'san', '-out', 'server.pem');
   return { caFile: at('ca.pem'), certFile: at('server.pem'), keyFile: at('server.key') };

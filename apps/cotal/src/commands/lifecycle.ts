@@ -33,7 +33,10 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
     .option('--tls-cert <file>', 'certificate of the broker')
     .option('--tls-key <file>', 'its key')
     .option('--tls-ca <file>', 'CA that clients verify it with')
-    .option('--tls-name <name>', 'the name in the certificate (default: localhost)')
+    .option(
+      '--tls-name <name>',
+      'the name in the certificate (default: localhost, or the host of --server)',
+    )
     .option('--tls-first', 'TLS before the broker greets')
     .option('--listen <address>', 'where the broker listens (default: 127.0.0.1)')
     .option('--replicas <n>', 'copies of each stream', whole(1))
