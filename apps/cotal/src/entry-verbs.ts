@@ -200,6 +200,8 @@ function showDone(mesh: MeshContext, results: readonly LetterResult[], wanted: s
           rows.map((r) => [r.id, r.result, printable(r.detail ?? '')]),
         ),
   );
+  if (results.some((r) => r.result === 'not-found'))
+    mesh.out.note('see which there are: cotal dead-letters list');
   if (done === 0) return NOTHING_DONE;
   return done === results.length ? 0 : DONE_IN_PART;
 }
@@ -292,7 +294,14 @@ export async function pause(
       results.map((r) => [r.member, r.uid, r.result]),
     ),
   );
-  return results.some((r) => r.result === 'changed') ? 0 : NOTHING_DONE;
+  if (results.some((r) => r.result === 'changed')) return 0;
+  const other = channel === undefined ? `${name} CH` : name;
+  mesh.out.note(
+    act === 'hold'
+      ? 'it is on hold already'
+      : `no such pause; each is ended as it was begun, perhaps by: cotal resume ${other}`,
+  );
+  return NOTHING_DONE;
 }
 
 export async function drain(mesh: MeshContext, waitMs: number): Promise<void> {

@@ -1,8 +1,5 @@
-// Whoever reads (`| head`) may have seen enough: that is no failure.
-process.stdout.on('error', (e: NodeJS.ErrnoException) => {
-  if (e.code === 'EPIPE') process.exit(0);
-  throw e;
-});
+// Whoever reads (`| head`) may have seen enough: the verb ends by itself, with its own exit code.
+process.stdout.on('error', () => {});
 
 // The daemon runs for months and has no use for the other verbs (ADR 54).
 const argv = process.argv.slice(2);

@@ -1,4 +1,4 @@
-import { ERRORS } from '@plane3/protocol';
+import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { type Command, CommanderError } from 'commander';
 import { type Output, reportFailure } from './output.ts';
 import { program, usageExit } from './program.ts';
@@ -13,8 +13,20 @@ function withRepair(c: Command): Command {
   return c;
 }
 
+/** At the very end: the verb knows nothing of it, and would report success. */
+function failForLostOutput({ code, message }: NodeJS.ErrnoException): void {
+  if (code === 'EPIPE') return;
+  const detail = `standard output takes nothing: ${message}`;
+  const help = 'send it where there is room; what the command has changed stays so';
+  process.once('exit', () => {
+    const exitCode = reportFailure(new Plane3Error('resource-exhausted', { detail, help }));
+    process.exitCode ||= exitCode;
+  });
+}
+
 /** Every verb but `deliver`; sets the exit code of the process. */
 export async function runVerb(argv: readonly string[]): Promise<void> {
+  process.stdout.once('error', failForLostOutput);
   let out: Output | undefined;
   try {
     const whole = program(

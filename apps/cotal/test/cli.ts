@@ -80,14 +80,15 @@ export class Mesh {
     return a.lines();
   }
 
-  /** Runs it for a reader that has gone before the first line. */
-  async unread(...args: string[]): Promise<void> {
+  /** Runs it for a reader that has gone before the first line, or into a file that takes nothing. */
+  async unread(out: 'pipe' | number, ...args: string[]): Promise<{ code: number; stderr: string }> {
     const child = spawn(process.execPath, [MAIN, ...args, '--root', this.root], {
       cwd: this.root,
-      stdio: ['ignore', 'pipe', 'ignore'],
+      stdio: ['ignore', out, 'pipe'],
     });
-    child.stdout.destroy();
-    await once(child, 'close');
+    child.stdout?.destroy();
+    const [[code], said = []] = await Promise.all([once(child, 'close'), child.stderr?.toArray()]);
+    return { code, stderr: said.join('') };
   }
 
   start(...args: string[]) {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
@@ -152,8 +152,23 @@ describe('a mesh, by its command line', () => {
 
   it('confirms nothing that the reader of its output did not take', async () => {
     await mesh.ok('post', 'team', 'five', '--as', 'alice');
-    await mesh.unread('inbox', '--as', 'bob', '--wait', '5s');
+    const look = ['inbox', '--as', 'bob', '--wait', '5s'];
+    expect(await mesh.unread('pipe', ...look)).toMatchObject({ code: 0 });
+    const readOnly = openSync(process.execPath, 'r');
+    const failed = await mesh.unread(readOnly, ...look).finally(() => closeSync(readOnly));
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('repair:') });
     expect((await mesh.mail('bob', '--wait', '5s')).map((m) => m.text)).toEqual(['five']);
+  });
+
+  it('fails, and says what to do, also where nobody reads its output', async () => {
+    for (const [verb, hint] of [
+      [['resume', 'bob'], 'cotal resume bob CH'],
+      [['dead-letters', 'retry', '77'], 'cotal dead-letters list'],
+    ] as const)
+      expect(await mesh.unread('pipe', ...verb)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining(hint),
+      });
   });
 
   it('surfaces nothing of a channel after the leave was acknowledged', async () => {
