@@ -42,9 +42,10 @@ export class Leaver {
   /** Parked, waiting or under way. */
   readonly #known = new Map<number, Departure>();
   readonly #storeSeqs = new SeqsBy<LifecycleKey>();
-  readonly #confirmed = new Map<LifecycleKey, Amount>();
   /** Of those, what a disposal has taken out and counted already. */
   readonly #takenOut = new Set<number>();
+  /** Sums of the confirmed ones: asked for at each copy of a full member. */
+  readonly #confirmed = new Map<LifecycleKey, Amount>();
   /** A purge does not say which entries it found, so whoever else removed one at that time claims it too. */
   readonly #counted = new Set<number>();
   readonly #countedInOrder = new Fifo<number>();

@@ -4,6 +4,7 @@ import { isHeldBack } from './backlog.ts';
 import { newCounters } from './counters.ts';
 import { pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
 import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
+import type { Amount } from './leaving.ts';
 import { isReady } from './machine.ts';
 import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
 import type { ReaderPorts, StoreRefusal } from './ports.ts';
@@ -37,8 +38,6 @@ const isQuiet = (s: MemberState): boolean =>
   s.holds === 0 &&
   !isReady(s) &&
   (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
-
-import type { Amount } from './leaving.ts';
 
 export type ReaderRefusal = StoreRefusal | 'not-started' | 'already-started';
 
