@@ -1,11 +1,11 @@
 import type { LifecycleKey } from '@plane3/protocol';
-import type { StoreLimits } from './store-levels.ts';
+import { MENTION_OVERRUN_PART, MENTION_PART, partOf, type StoreLimits } from './store-levels.ts';
 
 /** Parts of a member's limits: for one sender, which by default is one post of the largest size, and for all. */
 const SENDER_PART = 1 / 64;
 const ALL_PART = 1 / 16;
 /** The reserve gives nothing to a member that has this part of a limit waiting: the rest is for what it is owed. */
-export const RESERVE_UNTIL_PART = 11 / 16;
+export const RESERVE_UNTIL_PART = MENTION_PART + MENTION_OVERRUN_PART + ALL_PART;
 
 interface Spent {
   all: number;
@@ -26,7 +26,7 @@ export class MentionReserve {
 
   /** Whether the sender has room for so many `bytes` and `admit` agrees; it is charged then. */
   take(member: LifecycleKey, sender: string, bytes: number, admit: () => boolean): boolean {
-    const part = Math.max(1 / this.#limits.entriesMax, bytes / this.#limits.bytesMax);
+    const part = partOf(bytes, this.#limits);
     const spent = this.#spent.get(member) ?? { all: 0, bySender: new Map<string, number>() };
     const own = (spent.bySender.get(sender) ?? 0) + part;
     if (own > SENDER_PART || spent.all + part > ALL_PART || !admit()) return false;

@@ -12,7 +12,11 @@ export const WITHHELD_PART = 1 / 2;
 /** Nor do mentions: whoever may post on a live channel sends them, asked for or not (I14). */
 export const MENTION_PART = 1 / 2;
 /** What they may take beyond it until the level is measured: a burst is quicker than that. */
-const MENTION_OVERRUN_PART = 1 / 8;
+export const MENTION_OVERRUN_PART = 1 / 8;
+
+/** What one entry takes of the limits, by the one that it comes nearer to. */
+export const partOf = (bytes: number, { entriesMax, bytesMax }: StoreLimits): number =>
+  Math.max(1 / entriesMax, bytes / bytesMax);
 
 /** The entries of a full member are counted again at most this often. */
 export const MEASURE_EVERY_MS = 2_000;
@@ -156,7 +160,7 @@ export class StoreLevels {
     }
     const admission = this.admit(member, bytes, nowMs, MENTION_PART);
     if (admission === 'no' || admission === 'no-measure') return admission;
-    if (isBeyond) level.overrun += Math.max(1 / entriesMax, bytes / bytesMax);
+    if (isBeyond) level.overrun += partOf(bytes, this.limits);
     // A stranger's mentions may weigh far more than the mean that a recovery took them for.
     return level.weight === 'guessed' && asksForRead(level) ? 'measure' : admission;
   }
