@@ -246,6 +246,8 @@ class DeliveryEngine implements Engine {
     return this.#reader.stateOf(entry);
   }
 
+  readonly disconnected: Engine['disconnected'] = (...of) => this.#reader.disconnected(...of);
+
   drain(waitMs: number): ReturnType<Engine['drain']> {
     return this.#reader.drain(waitMs);
   }

@@ -2,7 +2,7 @@ import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
 import type { LeaseRuntime } from '@plane3/lease';
 import type { Publisher } from '@plane3/link';
 import type { Outcome, Plane3Error, SpaceNames } from '@plane3/protocol';
-import type { EntryFacts, EntryState } from '@plane3/reader';
+import type { EntryFacts, EntryState, Reader } from '@plane3/reader';
 import type { Connections } from './connections.ts';
 import type { Time } from './host.ts';
 import type { Logger } from './log.ts';
@@ -55,6 +55,7 @@ export interface Engine {
   };
   /** What is the matter with an entry of the store; `undefined`: nobody can tell now. */
   stateOf(entry: EntryFacts): EntryState | undefined;
+  readonly disconnected: Reader['disconnected'];
   /** Nothing new is handed over; answers how many copies no member confirmed within that time. */
   drain(waitMs: number): Promise<Outcome<number>>;
   /** At once: no intake, no write, no answer. For a lease that is in doubt. */

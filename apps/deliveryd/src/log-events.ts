@@ -77,6 +77,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'timers.rearmed': 'a timer that the broker had lost was armed again',
   'timers.overdue': 'timers are due and did not fire',
   'timers.not-compared': 'armed timers could not be compared with waiting ones',
+  'disconnects.unheard':
+    'the observer cannot listen for ended connections, and why: a direct attachment runs out instead',
   'feed.serving': 'the display feed of memberships is written',
   'feed.down': 'it is not, and why; delivery does not need it',
   'manager.started': 'the manager runs',

@@ -213,6 +213,9 @@ export class ShardDaemon {
     return this.#p.shard.serves(entry.entry.member) ? this.#engine?.stateOf(entry) : undefined;
   }
 
+  readonly disconnected: Engine['disconnected'] = async (...of) =>
+    this.#engine?.disconnected(...of);
+
   status(): DeliveryReport {
     const lease = (this.#lease as LeaseRuntime | undefined)?.status();
     const engine = this.#engine?.look();

@@ -3,6 +3,7 @@ import { racing } from '@plane3/link';
 import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
+import { DisconnectWatch } from './disconnect-watch.ts';
 import { ANSWER_SLACK_MS } from './handler-results.ts';
 import { clock } from './host.ts';
 import type { HttpSurface } from './http/server.ts';
@@ -61,6 +62,7 @@ export class ShardSet {
   readonly #orClosed: OrStopped;
   #endTakeOvers: () => void = () => {};
   readonly #brokerWatch: BrokerWatch;
+  readonly #disconnects: DisconnectWatch;
   #watch: NodeJS.Timeout | undefined;
   readonly #orEnded: (wait: Promise<undefined>) => Promise<Plane3Error | undefined>;
   #end: (e: Plane3Error) => void = () => {};
@@ -84,6 +86,9 @@ export class ShardSet {
     this.#identity = new Identity(async (incarnation) => p.onHeld?.(incarnation));
     this.#brokerWatch = new BrokerWatch({ everyMs: LOOK_MS, goneMs: settings.brokerGoneMs });
     this.#vacancies = new Vacancies(connections.lease, names.buckets.lease);
+    this.#disconnects = new DisconnectWatch(p, async (member, wasLast) => {
+      for (const daemon of this.#inOrder()) await daemon.disconnected(member, wasLast);
+    });
     this.ended = new Promise((ok) => {
       this.#end = ok;
     });
@@ -119,6 +124,7 @@ export class ShardSet {
       this.#p.log.info(at, 'all of its shards are served elsewhere');
       await this.#identity.standsBy();
     }
+    this.#disconnects.start();
     this.#watch = setInterval(() => {
       this.#lookAtBroker();
       void this.#lookAtShards();
@@ -171,11 +177,12 @@ export class ShardSet {
   async #close(): Promise<Closed> {
     clearInterval(this.#watch);
     this.#endTakeOvers();
+    const disconnects = this.#disconnects.stop();
     await Promise.all([...this.#daemons.values()].map((d) => d.close()));
     // What was just being taken over is given back too.
     await Promise.allSettled(this.#starting.values());
     const closed = await Promise.all([...this.#daemons.values()].map((d) => d.close()));
-    await this.#p.connections.close();
+    await Promise.all([this.#p.connections.close(), disconnects]);
     await this.http?.close();
     this.#p.onClosed();
     return { leaseReleased: closed.every((c) => c.leaseReleased) };

@@ -182,6 +182,38 @@ test('after a leave was answered nothing of the channel surfaces, whatever was u
   expect(member.state().counts.afterLeave).toBeGreaterThanOrEqual(20);
 });
 
+/** A client that knows the wire contract and no more; answers the sequences that it is handed. */
+async function attachBare(link: Link): Promise<string[]> {
+  const seqs: string[] = [];
+  const subject = handSubject(prefix, bob.lifecycle);
+  must(await link.subscribe(subject, (m) => seqs.push(m.headers?.get(HEADER.seq) ?? '')));
+  await world.callAs(bob, 'attach', { mode: 'direct', window: 8, bytes: 1 << 20 });
+  return seqs;
+}
+
+test('a disconnect is a detachment, but only that of the connection which listened', async () => {
+  const daemon = await world.daemon({ ackWaitMs: 600_000 });
+  const counters = () => daemon.delivery.status().parts['reader']?.counters;
+  await world.joinAs(bob, 'team');
+  await post(2);
+  const first = await world.link(bob);
+  const before = await attachBare(first);
+  await expect.poll(() => before).toHaveLength(2);
+
+  await eventually(async () => {
+    await (await world.link(bob)).close(); // again until the daemon listens: its start does not wait for that
+    return counters()?.['disconnects.kept'] || undefined;
+  });
+  expect(counters()).toMatchObject({ attached: 1, handed_over_now: 2, redelivered: 0 });
+
+  await first.close();
+  await expect.poll(counters).toMatchObject({ 'disconnects.detached': 1, handed_over_now: 0 });
+  await post(1);
+  const after = await attachBare(await world.link(bob));
+  await expect.poll(() => after).toEqual(['1', '2', '3']);
+  expect(world.nats.violations()).toEqual([]);
+});
+
 test('a peer can neither hear nor forge hand-overs or confirmations of another member', async () => {
   await world.daemon();
   await world.joinAs(bob, 'team');

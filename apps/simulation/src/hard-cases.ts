@@ -15,6 +15,7 @@ export const HARD_CASES = [
   'ceiling lowered',
   'said busy',
   'member died',
+  'asked who listens after a disconnect',
   'member retired',
   'confirmed a durable copy',
   'confirmed a live copy',

@@ -71,13 +71,28 @@ export class Attacher {
 
   /** The member itself says good-bye: everything is taken back at once. Answers how much. */
   detach(member: LifecycleKey): Promise<Outcome<number, never>> {
+    return this.#turns.run(member, () => this.#detach(member));
+  }
+
+  /** Asks in the member's turn: the attach of its next connection is not undone by an older answer. */
+  disconnected(member: LifecycleKey, wasLast: () => Promise<boolean>): Promise<void> {
     return this.#turns.run(member, async () => {
-      const desk = this.#term.desks.get(member);
-      if (desk === undefined) return this.#parts.recaller.takeBack(member, () => true, 'detached');
-      this.#goodBye(desk);
-      desk.state.detaching = true;
-      return this.#parts.forget(desk);
+      if (this.#parts.modes.modeOf(member) !== 'direct') return;
+      const isGone = await wasLast();
+      if (this.#term.ended || this.#parts.modes.modeOf(member) !== 'direct') return;
+      this.#term.counters.disconnects[isGone ? 'detached' : 'kept']++;
+      if (!isGone) return;
+      await this.#detach(member);
+      void this.#parts.unheard(member); // another program of it may wait at the durable
     });
+  }
+
+  #detach(member: LifecycleKey): Promise<Outcome<number, never>> {
+    const desk = this.#term.desks.get(member);
+    if (desk === undefined) return this.#parts.recaller.takeBack(member, () => true, 'detached');
+    this.#goodBye(desk);
+    desk.state.detaching = true;
+    return this.#parts.forget(desk);
   }
 
   hear(n: AttachmentNews): void {

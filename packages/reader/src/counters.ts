@@ -41,6 +41,8 @@ export interface Counters {
   readonly durables: Record<'made' | 'repaired', number>;
   /** Attachments of lifecycles without a valid rights row. */
   attachmentsIgnored: number;
+  /** Ended connections of members that take direct copies. `kept`: another one listens, or may. */
+  readonly disconnects: Record<'detached' | 'kept', number>;
   foreignEntries: number;
 }
 
@@ -78,6 +80,7 @@ export const newCounters = (): Counters => ({
   watchdogRepairs: 0,
   durables: { made: 0, repaired: 0 },
   attachmentsIgnored: 0,
+  disconnects: { detached: 0, kept: 0 },
   foreignEntries: 0,
 });
 

@@ -212,6 +212,14 @@ export class Reader {
   }
 
   /**
+   * A connection of the member has ended. If it takes direct copies and `wasLast` says that no other
+   * listens for them, it is detached. Its attaches wait for `wasLast`, which has to be bounded.
+   */
+  async disconnected(member: LifecycleKey, wasLast: () => Promise<boolean>): Promise<void> {
+    await this.#serving()?.attacher.disconnected(member, wasLast);
+  }
+
+  /**
    * Waits until nothing more can be handed over to an attached member at this moment (its store
    * is read to the end, or its window is full), and answers how many copies wait for it.
    * `cannot-tell`: more may be owed, once its store can be read or its rights are known again.

@@ -112,7 +112,7 @@ const HARD_CASES = [
 const occurred = new Map<string, number>();
 let purged = 0;
 const note = (w: World): void => {
-  const { disposed, takenBack, acksIgnored, durables, deadLetters, ...plain } =
+  const { disposed, takenBack, acksIgnored, durables, disconnects, deadLetters, ...plain } =
     w.reader.status().counters;
   const all = { ...plain, ...disposed, ...takenBack, ...acksIgnored, ...deadLetters };
   for (const [k, n] of Object.entries(all)) occurred.set(k, (occurred.get(k) ?? 0) + n);

@@ -4,6 +4,7 @@ import { type ClientSocket, Connection, type Login } from './connection.ts';
 import type { StreamWatch } from './jetstream.ts';
 import { remembered } from './remembered.ts';
 import type { Permissions } from './rights.ts';
+import { disconnectOf, listenersFor, SERVER } from './system.ts';
 import type { Message } from './wire.ts';
 
 /** Of the version whose behaviour is followed. */
@@ -58,8 +59,8 @@ export class Broker {
   /** A client has connected; what comes from it is for `receive`, its end for `end`. */
   accept(socket: ClientSocket): Connection {
     const greeting = {
-      server_id: 'SIMULATED',
-      server_name: 'simulated',
+      server_id: SERVER.id,
+      server_name: SERVER.name,
       version: VERSION,
       proto: 1,
       headers: true,
@@ -71,7 +72,8 @@ export class Broker {
     const ports = {
       login: (options: Readonly<Record<string, unknown>>) => this.#login(options),
       onPublish: (c: Connection, m: Message) => this.#o.onPublish?.(c, m),
-      closed: (c: Connection) => void this.#connections.delete(c),
+      answer: (m: Message) => listenersFor(m, this.#connections),
+      closed: (c: Connection) => this.#closed(c),
     };
     const connection = new Connection(socket, ports, greeting);
     this.#connections.add(connection);
@@ -94,6 +96,16 @@ export class Broker {
     for (const a of this.#accounts.values()) a.jetstream.restart(forgets);
   }
 
+  /** Only the observer has the right to hear it, whichever account it is of. */
+  #closed(c: Connection): void {
+    this.#connections.delete(c);
+    const event = disconnectOf(c);
+    if (event === undefined) return;
+    for (const a of this.#accounts.values())
+      if (a !== c.login?.account) a.send(event.subject, event);
+    this.flush();
+  }
+
   /** Whatever a timer of the broker causes is sent at its end. */
   get #clock(): BrokerClock {
     const { clock } = this.#o;
@@ -113,7 +125,7 @@ export class Broker {
     const claims = claimsOf(token);
     const { nats, iss, exp } = claims;
     if (exp !== undefined && exp * 1_000 <= this.#o.clock.wallMs()) return undefined;
-    return { account: this.account(nats.issuer_account ?? iss), permissions: nats };
+    return { account: this.account(nats.issuer_account ?? iss), permissions: nats, token };
   }
 }
 

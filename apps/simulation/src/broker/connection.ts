@@ -18,6 +18,8 @@ export interface Subscription {
 
 /** Where its messages go. */
 export interface Home {
+  readonly name: string;
+  send(to: string, m: Message): void;
   publish(from: Connection, m: Message): void;
   subscribed(s: Subscription): void;
   unsubscribed(s: Subscription): void;
@@ -26,6 +28,7 @@ export interface Home {
 /** Who a client turned out to be. */
 export interface Login {
   readonly account: Home;
+  readonly token?: string;
   readonly permissions: Permissions | undefined;
 }
 
@@ -34,6 +37,8 @@ export interface ConnectionPorts {
   login(options: Readonly<Record<string, unknown>>): Login | undefined;
   /** Told of each message that comes in, before it has any effect. */
   onPublish(c: Connection, m: Message): void;
+  /** The broker's own answer, where it is asked itself. */
+  answer(m: Message): Message | undefined;
   closed(c: Connection): void;
 }
 
@@ -49,15 +54,26 @@ export class Connection implements Commands {
   #rights = rightsOf(undefined);
   #out: Buffer[] = [];
   #closed = false;
+  readonly id: number;
   name = '';
   wantsNoResponders = false;
   echoes = true;
 
-  constructor(socket: ClientSocket, ports: ConnectionPorts, greeting: object) {
+  constructor(socket: ClientSocket, ports: ConnectionPorts, greeting: { client_id: number }) {
+    this.id = greeting.client_id;
     this.#socket = socket;
     this.#ports = ports;
     this.#say(`INFO ${JSON.stringify(greeting)}`);
     this.flush();
+  }
+
+  get login(): Login | undefined {
+    return this.#login;
+  }
+
+  /** By that very name. */
+  subscribes(subject: string): boolean {
+    return [...this.#subscriptions.values()].some((s) => s.subject === subject);
   }
 
   receive(piece: Uint8Array): void {
@@ -137,7 +153,9 @@ export class Connection implements Commands {
       return;
     }
     this.#ports.onPublish(this, m);
-    this.#login.account.publish(this, m);
+    const answer = this.#ports.answer(m);
+    if (answer === undefined) this.#login.account.publish(this, m);
+    else this.#login.account.send(m.reply, answer);
   }
 
   #forget(s: Subscription): void {

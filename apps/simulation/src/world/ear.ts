@@ -28,6 +28,7 @@ export class Ear {
     const [heads, ledger] = [this.#heads, this.#ledger];
     if (subject.startsWith(heads.fence)) this.#fencers.set(subject, lineOf()?.process);
     if (subject.startsWith(heads.lease)) ledger.leases.writing(lineOf()?.process, nowMs);
+    if (subject.startsWith('$SYS.REQ.')) ledger.saw('asked who listens after a disconnect');
     const isDirect = subject.startsWith(heads.hand);
     const isUnfenced = isDirect || subject.startsWith(heads.members);
     const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;

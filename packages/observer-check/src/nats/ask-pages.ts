@@ -16,6 +16,8 @@ interface ConnectionsQuery {
   readonly limit: number;
   /** Default: by their numbers. */
   readonly sort?: 'msgs_from';
+  /** Only those that subscribe it. */
+  readonly filter_subject?: string;
 }
 
 interface PagesRequest<C extends ListedConnection> {
@@ -115,7 +117,7 @@ class Gathered<C extends ListedConnection> {
 }
 
 export type Json = Partial<Record<string, unknown>>;
-const isJson = (x: unknown): x is Json => typeof x === 'object' && x !== null;
+export const isJson = (x: unknown): x is Json => typeof x === 'object' && x !== null;
 export const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
 
 function pageOf<C extends ListedConnection>(

@@ -1,5 +1,6 @@
 export { type CheckObserverOptions, checkObserver } from './check-observer.ts';
 export { jwtDecoder } from './decoder.ts';
+export { type Disconnect, hearDisconnects, wasLastListener } from './disconnects.ts';
 export { FileSecrets } from './file-secrets.ts';
 export { NatsConnectionKicker } from './kicker.ts';
 export {

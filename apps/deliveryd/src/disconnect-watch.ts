@@ -1,0 +1,105 @@
+import { type Link, pause, within } from '@plane3/link';
+import { type Disconnect, hearDisconnects, wasLastListener } from '@plane3/observer-check/nats';
+import { handSubject, type LifecycleKey, lifecycleKey, parseLifecycle } from '@plane3/protocol';
+import type { Reader } from '@plane3/reader';
+import { fingerprintOf } from './fingerprint.ts';
+import { must } from './must.ts';
+import { Observation, type ObserverWatch } from './observation.ts';
+import type { DaemonParts } from './shard-daemon.ts';
+
+/** From one look at the observer's credential to the next; twice as long after each fault. */
+const ADOPT_EVERY_MS = 1_000;
+const BACK_OFF_MS_MAX = 30_000;
+/** The member's next attach waits for the answer, and has a deadline of its own. */
+const ANSWER_MS_MAX = 750;
+/** For each question the broker looks through all subscriptions of the account. */
+const ASKING_MAX = 4;
+/** The attachments of further members run out by themselves. */
+const WAITING_MAX = 10_000;
+
+type Parts = Pick<DaemonParts, 'mesh' | 'names' | 'observer' | 'log'>;
+
+/**
+ * A disconnect is a detachment (wire contract section 5, ADR 62). One connection of the observer tells
+ * all readers of this process. Delivery does not need it: without it an attachment runs out.
+ */
+export class DisconnectWatch {
+  readonly #p: Parts;
+  readonly #tell: Reader['disconnected'];
+  readonly #stopping = new AbortController();
+  /** Of each member its last one, so that none takes the place of others. */
+  readonly #waiting = new Map<LifecycleKey, () => Promise<boolean>>();
+  readonly #asking = new Set<LifecycleKey>();
+  #watch: ObserverWatch | undefined;
+
+  constructor(p: Parts, tell: Reader['disconnected']) {
+    this.#p = p;
+    this.#tell = tell;
+  }
+
+  start(): void {
+    void this.#supervise(this.#stopping.signal);
+  }
+
+  /** Waits for no dial: what that brings is closed at once. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#waiting.clear();
+    await this.#watch?.link.close();
+  }
+
+  async #supervise(stop: AbortSignal): Promise<void> {
+    let faults = 0;
+    while (!stop.aborted) {
+      try {
+        await this.#adopt();
+        faults = 0;
+      } catch (e) {
+        const at = { event: 'disconnects.unheard', component: 'observer', reason: String(e) };
+        if (faults++ === 0 && !stop.aborted) this.#p.log.info(at, 'tried again');
+      }
+      await pause(Math.min(BACK_OFF_MS_MAX, ADOPT_EVERY_MS * 2 ** faults), stop);
+    }
+  }
+
+  /** A connection ends with the credential that it began with: a renewed one needs a new dial. */
+  async #adopt(): Promise<void> {
+    const { mesh, observer } = this.#p;
+    const found = must('observer', await mesh.secrets.read('membership-observer'));
+    if (found !== undefined && fingerprintOf(found) === this.#watch?.fingerprint) return;
+    const next = must('observer', await new Observation(mesh, observer).watch());
+    const heard = await hearDisconnects(this.#on(next.link), (d) => this.#heard(next.link, d));
+    const isKept = heard.kind === 'done' && !this.#stopping.signal.aborted;
+    const spare = isKept ? this.#watch : next;
+    if (isKept) this.#watch = next;
+    await spare?.link.close();
+    must('disconnects', heard);
+  }
+
+  #on(link: Link) {
+    return { link, account: this.#p.observer.account, roster: this.#p.mesh.roster };
+  }
+
+  #heard(link: Link, gone: Disconnect): void {
+    const lifecycle = parseLifecycle(`${gone.principal}.${gone.uid}`);
+    if (lifecycle === undefined || this.#waiting.size >= WAITING_MAX) return;
+    const subject = handSubject(this.#p.names.prefix, lifecycle);
+    this.#waiting.set(lifecycleKey(lifecycle), async () => {
+      return (await within(ANSWER_MS_MAX, wasLastListener(this.#on(link), gone, subject))) === true;
+    });
+    this.#goOn();
+  }
+
+  #goOn(): void {
+    for (const [member, wasLast] of this.#waiting) {
+      if (this.#asking.size >= ASKING_MAX) return;
+      if (this.#asking.has(member)) continue;
+      this.#waiting.delete(member);
+      this.#asking.add(member);
+      void this.#tell(member, wasLast).finally(() => {
+        this.#asking.delete(member);
+        this.#goOn();
+      });
+    }
+  }
+}
