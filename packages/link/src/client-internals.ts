@@ -100,6 +100,23 @@ NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to,
   return connect.call(this, to, { ...options, tls });
 };
 
+/** With TLS first the client has no socket to discard until the handshake is through, which may be never. */
+const handshakes = new WeakMap<NodeTransport, AbortController>();
+const { discard, loadClientCerts } = NodeTransport.prototype;
+NodeTransport.prototype.loadClientCerts = async function loadAbortably(this: NodeTransport) {
+  const tls = await loadClientCerts.call(this);
+  // node:tls dials even with a signal that is aborted already.
+  if (this.done) throw new ConnectionError('the dial was given up');
+  if (greetsBeforeTls(this.options)) return tls;
+  const handshake = new AbortController();
+  handshakes.set(this, handshake);
+  return { ...tls, signal: handshake.signal };
+};
+NodeTransport.prototype.discard = function discardHandshake(this: NodeTransport) {
+  if (this.socket === undefined) handshakes.get(this)?.abort();
+  discard.call(this);
+};
+
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
 const { parse } = Parser.prototype;
 Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameReader }, chunk) {

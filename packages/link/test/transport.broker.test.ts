@@ -1,4 +1,4 @@
-import { connect, createServer, type Server } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Link, openLink, type Transport } from '@plane3/link';
 import { eventually, makeCertificates } from '@plane3/testkit';
 import { expect, test } from 'vitest';
@@ -250,6 +250,19 @@ test('a reset between greeting and TLS ends the dial, and not the process', asyn
     openLink({ name: 't', servers, transport, connectTimeoutMs: 1_000 }),
   );
   for (const { status } of await Promise.allSettled(dials)) expect(status).toBe('rejected');
+});
+
+test('I50 a dial with TLS first that nobody answers leaves no socket behind', async () => {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => sockets.push(socket.on('error', () => {}).resume()));
+  later(server, (s) => s.close());
+  await new Promise<void>((ok) => server.listen(0, '127.0.0.1', ok));
+  const servers = [`127.0.0.1:${(server.address() as { port: number }).port}`];
+  const transport = { kind: 'tls', caFile: certificates.caFile, handshakeFirst: true } as const;
+  // The short ones may end while the authority's file is read.
+  for (const connectTimeoutMs of [1, 1, 1, 300])
+    await expect(openLink({ name: 't', servers, transport, connectTimeoutMs })).rejects.toThrow();
+  await eventually(() => sockets.every((s) => s.closed));
 });
 
 test('a broker that demands TLS is refused by a record that says plain', async () => {
