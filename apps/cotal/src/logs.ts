@@ -42,7 +42,7 @@ export async function logs(ctx: Context, f: LogsFlags, stop: AbortSignal): Promi
   const followed = f.follow ? files.map((file) => new FollowedFile(file)) : [];
   const lines = files.flatMap((file) => linesOf(file, f.last));
   lines.sort((a, b) => a.atMs - b.atMs);
-  for (const { text } of lines.slice(-f.last)) await show(ctx, text);
+  for (const { text } of lines.slice(-f.last)) if (!(await show(ctx, text))) return;
   for (const file of lines.length === 0 ? files : []) requireReadable(file);
   if (lines.length === 0) ctx.out.note(`nothing is logged yet: ${files.join(', ')}`);
   while (f.follow && !stop.aborted) {

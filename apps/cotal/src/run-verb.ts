@@ -27,6 +27,8 @@ function failForLostOutput({ code, message }: NodeJS.ErrnoException): void {
 /** Every verb but `deliver`; sets the exit code of the process. */
 export async function runVerb(argv: readonly string[]): Promise<void> {
   process.stdout.once('error', failForLostOutput);
+  // A message that nobody takes (`2>&1 | head`) must not end a verb in the middle of its work.
+  process.stderr.on('error', () => {});
   let out: Output | undefined;
   try {
     const whole = program(

@@ -171,6 +171,13 @@ describe('a mesh, by its command line', () => {
       });
   });
 
+  it('does its work where nobody reads its messages', async () => {
+    expect(
+      await mesh.type(`{ cotal pending --root ${mesh.root} 2>&1; echo $? >code; } | true`),
+    ).toBe(0);
+    expect(readFileSync(path.join(mesh.elsewhere, 'code'), 'utf8')).toBe('0\n');
+  });
+
   it('surfaces nothing of a channel after the leave was acknowledged', async () => {
     await agent('carol', 'team');
     await mesh.ok('join', 'team', '--as', 'carol');
