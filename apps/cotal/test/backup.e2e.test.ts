@@ -288,4 +288,16 @@ it('what an unfinished restore has made takes no message and goes into no backup
   expect((await direct()).json()).toMatchObject({ seq: 1 });
   await mesh.ok('up');
   await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 2 });
+
+  // Cut off when the channel stream takes posts again, and called again as it was.
+  await mesh.ok('down', '--keep-broker');
+  const late = readBackupSet(folder);
+  for (const s of late.streams) if (s.role === 'dm') s.head.config['subjects'] = ['no..subject'];
+  writeBackupSet(folder, late);
+  expect((await mesh.run('restore', folder, '--older')).code).toBe(3);
+  await post(SMALL.bytes, 2);
+  writeBackupSet(folder, set);
+  const back = await mesh.ok<{ streams: { name: string }[] }>('restore', folder, '--older');
+  expect(back.streams.find((s) => s.name === streams.chat)).toMatchObject({ messages: 3 });
+  expect((await direct()).json()).toMatchObject({ seq: 1 });
 });

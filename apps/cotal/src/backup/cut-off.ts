@@ -1,7 +1,7 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import type { Link } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
+import { type BackupSet, type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 import { onceReady } from './cluster.ts';
@@ -12,6 +12,15 @@ export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.resto
 export const unmarkRoot = (paths: SpacePaths): void => rmSync(paths.restoreMark, { force: true });
 
 export const isRootMarked = (paths: SpacePaths): boolean => existsSync(paths.restoreMark);
+
+const wentBackTo = (set: BackupSet): string => `went back to ${set.takenAt}\n`;
+
+/** All of the older state is back: what a stream takes from now on is not what `--older` gave up. */
+export const markGoneBack = (paths: SpacePaths, set: BackupSet): void =>
+  writeSecretFile(paths.restoreMark, wentBackTo(set));
+
+export const hasGoneBack = (paths: SpacePaths, set: BackupSet): boolean =>
+  isRootMarked(paths) && readFileSync(paths.restoreMark, 'utf8') === wentBackTo(set);
 
 export function requireRootFinished(paths: SpacePaths): void {
   if (!isRootMarked(paths)) return;

@@ -39,7 +39,7 @@ import {
   requirePeers,
 } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
-import { isRootMarked, markRoot, unmarkRoot } from './cut-off.ts';
+import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -115,7 +115,9 @@ async function bringBack(
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
   const found = await lookAt(links, set, isRootMarked(ctx.paths));
-  const plan = planRestore(set.streams, found, f.older);
+  const lossless = planRestore(set.streams, found, false);
+  const isResumed = typeof lossless !== 'string' && hasGoneBack(ctx.paths, set);
+  const plan = f.older && !isResumed ? planRestore(set.streams, found, true) : lossless;
   if (typeof plan === 'string')
     throw new Plane3Error('failed-precondition', {
       detail: plan,
@@ -139,7 +141,7 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   if (f.dryRun) return coming;
-  if (replace.length > 0) markRoot(ctx.paths);
+  if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(links, going);
   const done: Restored[] = [];
   for (const s of replace) {
@@ -156,6 +158,7 @@ async function bringBack(
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
   }
+  if (f.older) markGoneBack(ctx.paths, set);
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   unmarkRoot(ctx.paths);
