@@ -10,7 +10,6 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
-import { onceReady } from './backup/cluster.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
@@ -19,6 +18,7 @@ import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts'
 import { exitReason } from './last-words.ts';
 import { goOnBehindLostEnd } from './lost-end.ts';
 import { requireSameMesh } from './made-before.ts';
+import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';

@@ -5,11 +5,10 @@ import {
   awaitFollowers,
   deleteStream,
   isRemnant,
-  onceLed,
   outwaitTransfers,
   requirePeers,
-  type Time,
 } from '../src/backup/cluster.ts';
+import { onceLed, type Time } from '../src/once-ready.ts';
 import { proved } from '../src/proved.ts';
 
 let nowMs = 0;

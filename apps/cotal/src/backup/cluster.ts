@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { JetStreamApi, Link, StreamInfo } from '@plane3/link';
 import { type Outcome, Plane3Error } from '@plane3/protocol';
+import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
 import { proved } from '../proved.ts';
 
 /** A broker gives a transfer up after five seconds without a piece; the rest is slack. */
@@ -14,17 +14,7 @@ const SETTLE_MS = 2_000;
 /** Followers that come no nearer within this have stopped. */
 const PROGRESS_WITHIN_MS = 60_000;
 const FOLLOWED_WITHIN_MS = 60 * 60_000;
-/** An election takes up to nine seconds, and may need a second round. */
-const ELECTED_WITHIN_MS = 20_000;
-const LOOK_EVERY_MS = 250;
 const DELETE_TRIES_MAX = 3;
-
-export interface Time {
-  nowMs(): number;
-  sleep(ms: number): Promise<void>;
-}
-
-const REAL_TIME: Time = { nowMs: () => performance.now(), sleep };
 
 /**
  * A cluster that gives up the transfer of an earlier restore removes the stream of that name, even one
@@ -48,25 +38,6 @@ export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string
 
 /** Asks the leader of one stream. */
 export type Look = () => Promise<Outcome<StreamInfo>>;
-
-export async function onceLed<T>(
-  look: () => Promise<Outcome<T>>,
-  time = REAL_TIME,
-): Promise<Outcome<T>> {
-  const untilMs = time.nowMs() + ELECTED_WITHIN_MS;
-  for (;;) {
-    const info = await look();
-    if (info.kind !== 'unknown' || time.nowMs() >= untilMs) return info;
-    await time.sleep(LOOK_EVERY_MS);
-  }
-}
-
-/**
- * For what can be repeated. A cluster decides nothing during an election, nor while one of its brokers
- * takes up an account that it meets for the first time.
- */
-export const onceReady = <T>(link: Link, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> =>
-  link.isClustered ? onceLed(ask) : ask();
 
 function heardOf({ cluster }: StreamInfo): (string | undefined)[] {
   // Of one that was never heard the time is 0.

@@ -3,8 +3,8 @@ import type { Link } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import { type BackupSet, type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
+import { onceReady } from '../once-ready.ts';
 import { proved } from '../proved.ts';
-import { onceReady } from './cluster.ts';
 
 /** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
 export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.restoreMark, '');

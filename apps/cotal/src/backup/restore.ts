@@ -27,6 +27,7 @@ import { ensureBroker, HOST } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
+import { onceReady } from '../once-ready.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
 import {
@@ -34,7 +35,6 @@ import {
   deleteStream,
   isRemnant,
   type Look,
-  onceReady,
   outwaitTransfers,
   requirePeers,
 } from './cluster.ts';

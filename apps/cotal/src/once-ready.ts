@@ -1,0 +1,33 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Link } from '@plane3/link';
+import type { Outcome } from '@plane3/protocol';
+
+/** An election takes up to nine seconds, and may need a second round. */
+const ELECTED_WITHIN_MS = 20_000;
+export const LOOK_EVERY_MS = 250;
+
+export interface Time {
+  nowMs(): number;
+  sleep(ms: number): Promise<void>;
+}
+
+export const REAL_TIME: Time = { nowMs: () => performance.now(), sleep };
+
+export async function onceLed<T>(
+  look: () => Promise<Outcome<T>>,
+  time = REAL_TIME,
+): Promise<Outcome<T>> {
+  const untilMs = time.nowMs() + ELECTED_WITHIN_MS;
+  for (;;) {
+    const info = await look();
+    if (info.kind !== 'unknown' || time.nowMs() >= untilMs) return info;
+    await time.sleep(LOOK_EVERY_MS);
+  }
+}
+
+/**
+ * For what can be repeated. A cluster decides nothing during an election, nor while one of its brokers
+ * takes up an account that it meets for the first time.
+ */
+export const onceReady = <T>(link: Link, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> =>
+  link.isClustered ? onceLed(ask) : ask();
