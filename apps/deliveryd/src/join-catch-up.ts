@@ -1,4 +1,4 @@
-import type { Answer, CaughtUp, FanOut, GapLedger } from '@plane3/fan-out';
+import type { Answer, CaughtUp, FanOut, GapLedger, Loss } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
 import type { EntryFacts, Reader } from '@plane3/reader';
 
@@ -13,6 +13,8 @@ interface Range extends Lost {
     readonly channel: string;
     readonly generation: number;
     readonly incarnation: string;
+    /** From a claim beyond the catch-up window to the frontier. */
+    readonly lost?: Lost;
   };
 }
 
@@ -41,11 +43,12 @@ export async function catchUpJoin(
   if (copied.kind !== 'done') return copied;
   const { copied: made = 0, present = 0, lost } = copied.value;
   if (made + present > 0) await p.keepReceipts();
-  if (lost !== undefined) {
-    const loss = { member, channel, incarnation, ...lost, reason: 'evicted' } as const;
-    const noted = await new Promise<Answer>((told) => p.gaps.note([loss], told));
-    if (noted.kind !== 'stored') return unknown('the loss was not noted');
-  }
+  const of = { member, channel, incarnation };
+  const losses: Loss[] = [];
+  if (row.lost !== undefined) losses.push({ ...of, ...row.lost, reason: 'joined-late' });
+  if (lost !== undefined) losses.push({ ...of, ...lost, reason: 'evicted' });
+  const noted = await new Promise<Answer>((told) => p.gaps.note(losses, told));
+  if (noted.kind !== 'stored') return unknown('the loss was not noted');
   // Last: a successor reads notices only when it starts.
   const held = await p.holdsFence();
   return held.kind === 'done' ? done(lost === undefined ? {} : { lost }) : held;

@@ -23,3 +23,21 @@ test.each([
   };
   expect(await catchUpJoin(parts, { row, from: 2, to: 6 })).toMatchObject({ kind });
 });
+
+// Its answer may be lost, or go to a retry in the background that nobody looks at.
+test('what a join came too late for is a gap, once however often it is caught up', async () => {
+  const gaps = new GapLedger(new MemoryGapStore(), new ManualTime());
+  const parts = {
+    fanOut: {} as FanOut,
+    reader: { disposing: () => [] },
+    gaps,
+    keepReceipts: async () => {},
+    holdsFence: async () => done(undefined),
+  };
+  const range = { row: { ...row, lost: { from: 3, to: 6 } }, from: 6, to: 6 };
+  await catchUpJoin(parts, range);
+  await catchUpJoin(parts, range);
+  expect(gaps.gapsOf(row.member, [{ ...row, joinCursor: 6 }])).toEqual([
+    { channel: 'team', from: 3, to: 6, reason: 'joined-late' },
+  ]);
+});

@@ -1,5 +1,5 @@
 import { type LifecycleKey, parseJson } from '@plane3/protocol';
-import type { Loss, LossReason } from './losses.ts';
+import { LOSS_REASONS, type Loss, type LossReason } from './losses.ts';
 
 /**
  * What members are told about lost posts, as rows of the daemon's state bucket: one row a channel,
@@ -205,7 +205,7 @@ export function decodeGapRow(bytes: Uint8Array): GapRow | undefined {
   return { notices: good, acknowledged: { through, also } };
 }
 
-const REASONS: readonly unknown[] = ['evicted', 'store-limit', 'too-large', 'crashed'];
+const REASONS: readonly unknown[] = LOSS_REASONS;
 const isRecord = (x: unknown): x is Record<string, unknown> =>
   typeof x === 'object' && x !== null && !Array.isArray(x);
 const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;

@@ -6,8 +6,16 @@ import type { LifecycleKey } from '@plane3/protocol';
  * - `store-limit`: the member's own part of the store was full.
  * - `too-large`: no copy of it fits into the store.
  * - `crashed`: daemon after daemon ended at it.
+ * - `joined-late`: its join reached a daemon only beyond the catch-up window.
  */
-export type LossReason = 'evicted' | 'store-limit' | 'too-large' | 'crashed';
+export type LossReason = (typeof LOSS_REASONS)[number];
+export const LOSS_REASONS = [
+  'evicted',
+  'store-limit',
+  'too-large',
+  'crashed',
+  'joined-late',
+] as const;
 
 /** Posts in [from, to] of which at least one is lost, or may be. */
 export interface Loss {

@@ -40,7 +40,7 @@ export interface LossNotice {
   /** Sequences in the channel stream; at least one post between them is missing. */
   readonly from: number;
   readonly to: number;
-  /** As `list` says it: `evicted`, `store-limit`, `too-large`, `crashed`. */
+  /** As `list` says it: `evicted`, `store-limit`, `too-large`, `crashed`, `joined-late`. */
   readonly why: string;
   /** The host has told it. Until then it is told again to every new process. */
   confirm(): Promise<Outcome<void>>;
