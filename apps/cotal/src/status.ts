@@ -16,6 +16,7 @@ import { type Seat, seatText } from './seat.ts';
 import { type Supervision, supervision } from './service.ts';
 import { type ShardReport, shardReport } from './shards.ts';
 import { table } from './table.ts';
+import { undelivered, undeliveredLines } from './undelivered.ts';
 import { type WaitingMember, waitingMembers } from './waiting.ts';
 
 type Light = 'serving' | 'degraded' | 'down' | 'unknown';
@@ -57,6 +58,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     broker: { ...broker, sync: mesh.record.sync },
     manager,
     parts,
+    undelivered: answer.undelivered ?? {},
     backstop,
     supervision: supervised,
     as_of: new Date(asOf).toISOString(),
@@ -91,6 +93,7 @@ interface Answer {
   readonly account: string | null;
   /** Of every shard of the space; none where it cannot be asked. */
   readonly shards: readonly ShardReport[];
+  readonly undelivered?: Readonly<Record<string, number>>;
 }
 
 export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
@@ -99,7 +102,13 @@ export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
   try {
     const looks = await lookAtSeats(mesh);
     const [{ seat, status, account }] = looks;
-    return { data: status, seat, account, shards: looks.map(shardReport) };
+    return {
+      data: status,
+      seat,
+      account,
+      shards: looks.map(shardReport),
+      undelivered: undelivered(looks.map((l) => l.status)),
+    };
   } catch (e) {
     const why = isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e);
     return { data: undefined, seat: { kind: 'unreadable', why }, account: null, shards: [] };
@@ -275,6 +284,7 @@ function render(
     broker: BrokerPart & Pick<MeshRecord, 'sync'>;
     manager: PartReport;
     parts: Readonly<Record<string, PartReport & { readonly ends_at?: string | null }>>;
+    undelivered: Readonly<Record<string, number>>;
     backstop: { waiting: readonly WaitingMember[] | null; reason: string | null };
     supervision: Supervision;
   },
@@ -304,6 +314,7 @@ function render(
   const lines = [
     `space ${value.space}: ${value.state}`,
     table(['part', 'state', 'since', 'reason'], rows),
+    ...undeliveredLines(value.undelivered),
   ];
   const { state, at_boot: atBoot } = value.supervision;
   const boot = `${atBoot ? 'starts' : 'does not start'} at boot`;

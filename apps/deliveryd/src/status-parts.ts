@@ -91,6 +91,7 @@ function readerPart(f: StatusFacts): StatusPart {
       oldest_unconfirmed_ms: reader.oldestUnconfirmed?.ageMs ?? 0,
       attached: reader.attached,
       handed_over_now: reader.handedOver,
+      withheld: reader.withheld,
       open_publishes: reader.openPublishes,
     }),
     // One slow member is its own affair: it is named, and nothing looks degraded for it.

@@ -1,6 +1,8 @@
 import type { Counters } from './counters.ts';
 import type { ModalHandOver } from './direct/modal.ts';
+import type { MemberState } from './model.ts';
 import { oldestUnconfirmed, type Unconfirmed } from './oldest.ts';
+import type { Withholding } from './release-policy.ts';
 import type { ReaderTerm } from './term.ts';
 
 /** So many repairs of the watchdog in a row are no accident. */
@@ -20,6 +22,8 @@ export interface ReaderStatus {
   readonly unfitDurables: readonly string[];
   /** Copies within reach of members now. */
   readonly handedOver: number;
+  /** Entries that were passed over for members that are there. Those of the absent are not judged. */
+  readonly withheld: Readonly<Record<Withholding, number>>;
   readonly openPublishes: number;
   /** Confirmed or disposed of, waiting for the fan-out cursor or for an answer. */
   readonly leavingParked: number;
@@ -49,8 +53,21 @@ export function statusOf(
     handOverMissing: term?.handOverMissing ?? false,
     unfitDurables: term?.keeper.unfit ?? [],
     ...count,
+    withheld: withheldOf(states),
     openPublishes: term?.issuer.open ?? 0,
     leavingParked: term?.leaver.parked ?? 0,
     oldestUnconfirmed: oldestUnconfirmed(states, wallMs),
+  };
+}
+
+function withheldOf(states: readonly MemberState[]): ReaderStatus['withheld'] {
+  const sum = (reason: Withholding): number =>
+    states.reduce((n, s) => n + (s.passedOver.get(reason) ?? 0), 0);
+  return {
+    'no-right': sum('no-right'),
+    'over-ceiling': sum('over-ceiling'),
+    'no-membership': sum('no-membership'),
+    'outside-interval': sum('outside-interval'),
+    'on-hold': sum('on-hold'),
   };
 }

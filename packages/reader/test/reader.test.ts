@@ -625,8 +625,10 @@ test('S8, S146: narrowed rights take copies back before the change is settled, a
   await answer(w.reader.rightsChanged(bob));
   expect(w.handOver.copies.size).toBe(0);
   expect(await pending(bob)).toMatchObject({ pending: 0, withheld: { 'no-right': 1 } });
+  expect(w.reader.status().withheld).toMatchObject({ 'no-right': 1, 'on-hold': 0 });
   w.rights.set(bob, ['general']);
   await answer(w.reader.rightsChanged(bob));
+  expect(w.reader.status().withheld).toMatchObject({ 'no-right': 0 });
   expect(w.handOver.of(bob)).toMatchObject([{ handOver: 2 }]);
 });
 

@@ -126,6 +126,12 @@ export const CATALOGUE: readonly Metric[] = [
     of('reader', 'confirmed'),
   ),
   counter('deliveryd_disposed_total', 'Entries owed no more', of('reader', 'disposed.'), 'reason'),
+  gauge(
+    'deliveryd_withheld_entries',
+    'Entries withheld from members that are there',
+    of('reader', 'withheld.'),
+    'reason',
+  ),
   counter('deliveryd_taken_back_total', 'Copies taken back', of('reader', 'taken_back.'), 'cause'),
   counter(
     'deliveryd_acks_ignored_total',

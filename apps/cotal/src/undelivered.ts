@@ -1,0 +1,28 @@
+import type { StatusData } from '@plane3/endpoint';
+
+/** Of each part, the counters of what has not reached a member. */
+const COUNTERS = {
+  fan_out: /^(evicted|over_limit|buried\..+|mentions\.over-budget)$/,
+  reader: /^(withheld|disposed|dead_letters)\./,
+};
+
+/** Those that are not zero, summed over the shards that answered. */
+export function undelivered(
+  shards: readonly (Pick<StatusData, 'parts'> | undefined)[],
+): Record<string, number> {
+  const sums: Record<string, number> = {};
+  for (const [part, names] of Object.entries(COUNTERS)) {
+    const counters = shards.flatMap((s) => Object.entries(s?.parts[part]?.counters ?? {}));
+    for (const [name, n] of counters)
+      if (n > 0 && names.test(name)) sums[name] = (sums[name] ?? 0) + n;
+  }
+  return sums;
+}
+
+/** One line, or none. */
+export function undeliveredLines(sums: Readonly<Record<string, number>>): string[] {
+  const each = Object.entries(sums).map(
+    ([name, n]) => `${n} ${name.replace(/\.(.+)/, ' ($1)').replace('_', ' ')}`,
+  );
+  return each.length === 0 ? [] : [`not delivered: ${each.join(', ')}`];
+}

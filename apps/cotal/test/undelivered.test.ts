@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { undelivered, undeliveredLines } from '../src/undelivered.ts';
+
+const part = (counters: Record<string, number>) =>
+  ({ state: 'serving', since: 0, counters }) as const;
+
+test('status has one line for what all shards have not delivered, by reason', () => {
+  const parts = {
+    fan_out: part({ posts: 9, evicted: 0, over_limit: 1, 'mentions.copied': 4 }),
+    reader: part({ confirmed: 5, 'withheld.no-right': 2, dead_letters_kept: 7 }),
+  };
+  expect(undeliveredLines(undelivered([{ parts }, undefined, { parts }]))).toEqual([
+    'not delivered: 2 over limit, 4 withheld (no-right)',
+  ]);
+});
+
+test('and none where all is well', () => {
+  expect(undeliveredLines(undelivered([{ parts: { fan_out: part({ evicted: 0 }) } }]))).toEqual([]);
+});
