@@ -22,6 +22,9 @@ const OPEN_MAX = 64;
  */
 const SECOND_LOOK_MS = 30_000;
 
+/** The answer waits so long for purged copies to be handed over anew; no right depends on that. */
+const PURGED_LOOK_MS_MAX = 1_000;
+
 export interface SettlerParts {
   readonly rights: RightsDirectory;
   readonly letters: Pick<DeadLetterBook, 'dispose' | 'members'>;
@@ -94,7 +97,18 @@ export class RightsSettler {
     if (!(await this.#p.rights.view.waitFor(revision, timeoutMs))) return false;
     const work = Promise.all([...this.#open.values()]).then(() => true);
     const settled = await within(Math.max(0, untilMs - performance.now()), work);
-    return settled === true && !this.#stopped;
+    if (settled !== true) return false;
+    await within(
+      Math.min(PURGED_LOOK_MS_MAX, untilMs - performance.now()),
+      this.#afterPurge(revision),
+    );
+    return !this.#stopped;
+  }
+
+  /** Whoever wrote that row has purged all copies of its member by now, also those that it may still read. */
+  async #afterPurge(revision: number): Promise<void> {
+    for (const [member, row] of this.#p.rights.view.entries())
+      if (row.revision === revision) return this.#p.reader.copiesPurged(member);
   }
 
   #changed(member: LifecycleKey): void {

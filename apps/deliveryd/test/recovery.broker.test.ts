@@ -62,6 +62,32 @@ test('S162 a member whose hand-over durable was deleted while it reads gets a ne
   expect(await exists(streams.dlv, name)).toBe(true);
 });
 
+test('the durable of a member that is away is made anew, too', async () => {
+  const name = handOverDurable((await world.agent('away')).lifecycle);
+  await daemon.stop();
+  await world.daemon();
+  must(await (await admin()).consumerDelete(streams.dlv, name));
+  await expect.poll(() => exists(streams.dlv, name), { timeout: REPAIR_MAX_MS }).toBe(true);
+});
+
+test.each([true, false])(
+  'copies that a change of rights has purged come again (daemon told: %s)',
+  async (isTold) => {
+    await daemon.stop();
+    await world.daemon({ ackWaitMs: 600_000 }); // nothing is repeated for its age
+    const { agent, at } = await joined('olga');
+    for (const text of ['a', 'b', 'c']) await poster.post('team', text);
+    await at.take(1);
+    await expect.poll(() => world.footprint()).toMatchObject({ copies: 3 });
+    const widened = must(await world.agents.set(agent.lifecycle, { read: ['team', 'talk'] }));
+    if (isTold) {
+      await poster.post('team', 'd');
+      await world.settled(widened.revision);
+    }
+    expect(texts(await (await world.foreign(widened)).take(3))).toEqual(['a', 'b', 'c']);
+  },
+);
+
 test('S150 a broker restart that loses every watch: a new member and a narrowed one take effect within 5 s', async () => {
   const { agent: m1, at: one } = await joined('one');
   await poster.post('team', 'both worlds');

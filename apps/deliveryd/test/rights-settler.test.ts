@@ -61,7 +61,10 @@ test('rights that changed while the reader started are applied before they are c
       },
       rowOf: () => undefined,
     },
-    reader: { rightsChanged: async (member: LifecycleKey) => void applied.push(member) },
+    reader: {
+      rightsChanged: async (member: LifecycleKey) => void applied.push(member),
+      copiesPurged: async () => {},
+    },
     entries: { members: nobody },
     letters: { members: nobody },
     markers,

@@ -13,6 +13,7 @@ export const HARD_CASES = [
   'joined again',
   'right taken away',
   'ceiling lowered',
+  'copies purged',
   'said busy',
   'member died',
   'asked who listens after a disconnect',

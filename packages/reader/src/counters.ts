@@ -11,7 +11,7 @@ export interface Counters {
   pulledBefore: number;
   /** Of these, proved by the kept ack at start. */
   confirmedAtStart: number;
-  /** Of these, said while the connection was away and told by the kept ack. */
+  /** Of these, not heard, as while the connection was away, and told by the kept ack. */
   confirmedUnheard: number;
   /** Entries that left the store because they are owed no more, by reason. */
   readonly disposed: Record<string, number>;
@@ -62,6 +62,8 @@ export const newCounters = (): Counters => ({
     detached: 0,
     'mode-changed': 0,
     unheard: 0,
+    lost: 0,
+    'behind-lost': 0,
     asked: 0,
     stopped: 0,
   },

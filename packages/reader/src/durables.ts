@@ -9,6 +9,8 @@ const TOLD_MAX = 8;
 const SWEEPS_PER_LOOK = 3;
 /** Unfit durables that one look asks for besides, in turns. */
 const UNFIT_PER_LOOK_MAX = 64;
+/** Each retirement looks like a lost durable: the lists for that take this share of the time at most. */
+const LISTING_SHARE_MAX = 0.05;
 /** A pull that was waiting already when somebody looked counts for this long, then it is looked again. */
 const WAITING_HOLD_MS = 60_000;
 
@@ -39,6 +41,9 @@ export class DurableKeeper {
   #owed = true;
   #looking = false;
   #sweeps = 0;
+  /** The most consumers that were counted since all were looked at. */
+  #most = 0;
+  #restsUntilMs = 0;
 
   constructor(term: Term, parts: KeeperParts) {
     this.#term = term;
@@ -97,9 +102,22 @@ export class DurableKeeper {
     if (this.#looking || this.#term.ports.durables === undefined) return;
     if (!this.#owed && !attachedToo) return;
     this.#looking = true;
-    void (this.#owed ? this.#lookAtAll() : this.#ensureAll(this.#watched(), [])).finally(() => {
+    void (this.#owed ? this.#lookAtAll() : this.#lookAtSome()).finally(() => {
       this.#looking = false;
     });
+  }
+
+  /** That the durable of an absent member is gone shows in their number. */
+  async #lookAtSome(): Promise<void> {
+    const count = await this.#count();
+    if (count < this.#most && this.#term.nowMs() >= this.#restsUntilMs) this.#owed = true;
+    this.#most = Math.max(this.#most, count);
+    await this.#ensureAll(this.#watched(), []);
+  }
+
+  async #count(): Promise<number> {
+    const counted = await this.#term.ports.durables?.count();
+    return counted?.kind === 'done' ? counted.value : this.#most;
   }
 
   /** The unfit ones too, attached or not: nobody tells of a repair by hand. */
@@ -118,7 +136,13 @@ export class DurableKeeper {
     if (durables === undefined || members === undefined || !rights.isCurrent()) return;
     this.#owed = false;
     const deadlineMs = this.#term.nowMs() + this.#term.settings.ackWaitMs;
-    const listed = await untilAnswered(this.#term, deadlineMs, () => durables.list());
+    const counting = this.#count();
+    const listed = await untilAnswered(this.#term, deadlineMs, async () => {
+      const fromMs = this.#term.nowMs();
+      const o = await durables.list();
+      this.#restsUntilMs = fromMs + (this.#term.nowMs() - fromMs) / LISTING_SHARE_MAX;
+      return o;
+    });
     if (listed.kind !== 'done') {
       this.#owed = true;
       return;
@@ -132,7 +156,9 @@ export class DurableKeeper {
         if (differences.size < TOLD_MAX) differences.add(text);
       return seen === undefined || seen.differences.length > 0;
     });
+    const { made } = this.#term.counters.durables;
     await this.#ensureAll(wrong, [...differences]);
+    this.#most = (await counting) + this.#term.counters.durables.made - made;
   }
 
   /** However many there are, one event tells of them; of one that stays unfit, only the first. */

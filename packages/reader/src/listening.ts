@@ -47,6 +47,16 @@ export class Listener {
     else if (copySeq <= floor) this.#handOverAnew(member, copySeq);
   }
 
+  /** Reads what was kept of a copy's acks, and makes up for it. `false`: no answer. */
+  async hearKept(copy: StoredCopy, floor: number): Promise<boolean> {
+    const kept = await this.#term.ports.handOver.keptAckOf(copy);
+    if (kept.kind !== 'done') return false;
+    const isOut = this.#term.desks.get(copy.member)?.state.byCopy.has(copy.copySeq) === true;
+    if (isOut && kept.value?.payload === 'ack') this.#term.counters.confirmedUnheard++;
+    this.makeUp(copy, kept.value, floor);
+    return true;
+  }
+
   /** The copies of an earlier daemon are known now. What was heard comes first: it is kept a moment later. */
   begin(): void {
     const before = this.#before ?? [];

@@ -96,6 +96,8 @@ export interface FloorSeen {
   /** The last copy that it has given out, and how many of those up to there have no answer. */
   readonly givenThrough: number;
   readonly unanswered: number;
+  /** Copies behind that last one. */
+  readonly unpulled: number;
   /** Pulls that wait at the durable now; none of senders that are gone. */
   readonly waitingPulls: number;
 }
@@ -211,6 +213,8 @@ export interface DurableSeen {
 /** The members' durables on the hand-over stream, as the broker lists them. */
 export interface Durables {
   list(): Promise<Outcome<ReadonlyMap<LifecycleKey, DurableSeen>, StoreRefusal>>;
+  /** Of all consumers of the stream, whosever they are. Cheap, however many. */
+  count(): Promise<Outcome<number, StoreRefusal>>;
 }
 
 /** The rights rows, in memory. */

@@ -24,6 +24,8 @@ export type TakenBackCause =
   | 'unheard'
   /** The broker has it no more, and its sequence may be another copy's. */
   | 'lost'
+  /** It would have overtaken a lost one. */
+  | 'behind-lost'
   | 'asked'
   | 'stopped';
 

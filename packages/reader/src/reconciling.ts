@@ -106,10 +106,7 @@ export class Reconciler {
         readCopyOf(this.#term, copySeq, facts),
       );
       if (still.kind !== 'done' || still.value === undefined) continue;
-      const kept = await handOver.keptAckOf(still.value);
-      if (kept.kind !== 'done') return; // until the next look
-      if (kept.value?.payload === 'ack') this.#term.counters.confirmedUnheard++;
-      this.#listener.makeUp(still.value, kept.value, floor.value.floor);
+      if (!(await this.#listener.hearKept(still.value, floor.value.floor))) return; // until the next look
     }
   }
 

@@ -307,6 +307,13 @@ export class Reader {
     return this.#withhold(member);
   }
 
+  /** Somebody else may have taken its copies away: those that are gone are handed over anew, now. */
+  async copiesPurged(member: LifecycleKey): Promise<void> {
+    const term = this.#serving();
+    const desk = term?.desks.get(member);
+    if (desk !== undefined) await term?.missing.lookAt(desk);
+  }
+
   /** An operator paused the member or a channel of it, or ended that. */
   holdsChanged(member: LifecycleKey): Promise<void> {
     return this.#withhold(member);

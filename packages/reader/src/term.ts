@@ -15,6 +15,7 @@ import { Leaver } from './leaving.ts';
 import { Listener } from './listening.ts';
 import { initial, isReady, step } from './machine.ts';
 import { Marker } from './marking.ts';
+import { MissingCopies } from './missing.ts';
 import type { Decision, EntryFacts, Event } from './model.ts';
 import type { AttachmentNews, ReaderPorts, StoreRefusal } from './ports.ts';
 import { StoreReads } from './reading.ts';
@@ -63,6 +64,7 @@ export class ReaderTerm implements Term {
   readonly listener: Listener;
   readonly attacher: Attacher;
   readonly keeper: DurableKeeper;
+  readonly missing: MissingCopies;
   readonly #reconciler: Reconciler;
   readonly #marker: Marker;
   readonly modes: ModalHandOver;
@@ -119,6 +121,7 @@ export class ReaderTerm implements Term {
       ensureDurable: (member) => void this.keeper.ensure(member),
       unheard: (member) => this.keeper.unheard(member),
     });
+    this.missing = new MissingCopies(this, { recaller, listener: this.listener });
     this.#reconciler = new Reconciler(this, { recaller, listener: this.listener, modes: o.modes });
     this.keeper = new DurableKeeper(this, {
       clear: (member) => this.#clear(member),
@@ -414,6 +417,7 @@ export class ReaderTerm implements Term {
     this.crashes.sweep();
     this.keeper.sweep();
     this.#reconciler.sweep();
+    this.missing.sweep();
     this.leaver.retry();
     const all = ++this.#sweeps % SWEEPS_PER_REJUDGE === 0;
     for (const desk of [...this.desks.values()]) {

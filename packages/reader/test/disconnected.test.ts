@@ -38,7 +38,7 @@ test('an attach that comes before the answer holds, and gets what was unconfirme
 });
 
 test('a pull that waited meanwhile is served', async () => {
-  const floor = { floor: 0, givenThrough: 0, unanswered: 0, waitingPulls: 1 };
+  const floor = { floor: 0, givenThrough: 0, unanswered: 0, unpulled: 0, waitingPulls: 1 };
   vi.spyOn(w.handOver, 'floorOf').mockResolvedValue(done(floor));
   void w.reader.disconnected(bob, async () => true);
   await w.time.advance(100);

@@ -39,7 +39,9 @@ test.each([
     () =>
       vi
         .spyOn(w.handOver, 'floorOf')
-        .mockResolvedValue(done({ floor: 0, givenThrough: 0, unanswered: 0, waitingPulls: 1 })),
+        .mockResolvedValue(
+          done({ floor: 0, givenThrough: 0, unanswered: 0, unpulled: 0, waitingPulls: 1 }),
+        ),
   ],
 ])('it is that of another program, which gets the durable, where %s', async (_, before) => {
   before();

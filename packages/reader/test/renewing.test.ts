@@ -22,9 +22,9 @@ beforeEach(async () => {
   posts.push(w.post(bob).entryId);
   await w.time.settle();
   const floorOf = w.handOver.floorOf.bind(w.handOver);
-  w.handOver.floorOf = async () => {
-    w.handOver.floorOf = floorOf;
-    const seen = { floor: 0, givenThrough: 0, unanswered: 0, waitingPulls: 0 };
+  w.handOver.floorOf = async (member) => {
+    if (!w.handOver.copies.has(1)) return floorOf(member);
+    const seen = { floor: 0, givenThrough: 0, unanswered: 0, unpulled: 2, waitingPulls: 0 };
     return { kind: 'done', value: seen };
   };
 });
@@ -52,7 +52,7 @@ test.each([
   ['has pulled stay: it may be at work on them', Number.MAX_SAFE_INTEGER, 2],
   ['has not pulled are taken back together', 0, 0],
 ])('within the grace, old copies that a member %s', async (_, givenThrough, left) => {
-  const seen = { floor: 0, givenThrough, unanswered: 0, waitingPulls: 0 };
+  const seen = { floor: 0, givenThrough, unanswered: 0, unpulled: 0, waitingPulls: 0 };
   const floorOf = vi.fn(async () => done(seen));
   w.handOver.floorOf = floorOf;
   w.attachments.tell({ kind: 'absent', member: bob });

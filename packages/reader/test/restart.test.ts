@@ -460,6 +460,7 @@ test.each(['floorOf', 'keptAckOf', 'read'] as const)(
     const post = w.post(bob);
     await w.time.settle();
     for (const copy of w.handOver.of(bob)) w.handOver.ack(copy, { heard: false });
+    await w.reader.stop({ retract: false }); // it would find that ack itself
     const refuse = async () => refused('permission-denied', call);
     if (call === 'read') w.store.read = refuse;
     else w.handOver[call] = refuse;

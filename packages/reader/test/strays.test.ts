@@ -231,8 +231,12 @@ test('a daemon that was cut off takes back its own copies, not those of its succ
   const hers = w.post(bob);
   await w.time.settle();
   expect(ids()).toEqual([mine.entryId, hers.entryId]);
-  await answer(old.detach(bob));
+  void old.detach(bob);
+  await w.time.settle();
   expect(ids()).toEqual([hers.entryId]);
+  // The successor had adopted that one, and misses it.
+  await w.time.advance(5_000);
+  expect(ids()).toEqual([hers.entryId, mine.entryId]);
 });
 
 test('a daemon that was cut off and comes back leaves the copies of its successor alone', async () => {

@@ -10,6 +10,7 @@ import {
   lifecycleKey,
   principalId,
 } from '@plane3/protocol';
+import { Filter } from '../broker/subjects.ts';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { changeClasses } from './classes.ts';
@@ -231,6 +232,7 @@ export class Workload {
       const row = byCeiling ? { issuedAllowSubscribe: left } : { allowSubscribe: left };
       const revision = this.#world.grant(actor, row);
       ledger.narrowing(member, channel, this.#world.agenda.nowMs);
+      if (chance.often(0.5)) this.#purgeCopies(actor);
       if (await operator.settled('acl', revision)) {
         ledger.rights.narrowed(member, channel, this.#world.frontier());
         ledger.saw(byCeiling ? 'ceiling lowered' : 'right taken away');
@@ -240,6 +242,14 @@ export class Workload {
       if (!this.#retired.has(member)) this.#world.grant(actor);
       this.#busy.delete(actor);
     }
+  }
+
+  /** As `cotal agent set` does, for the case that no daemon runs. */
+  #purgeCopies({ lifecycle }: Actor): void {
+    const { names, ledger } = this.#world;
+    const dlv = this.#world.account('space').jetstream.streams.get(names.streams.dlv);
+    const own = new Filter([handOverSubject(names.prefix, lifecycle)]);
+    if (dlv?.stream.shelf.purge(own, Number.POSITIVE_INFINITY)) ledger.saw('copies purged');
   }
 
   /** One member goes for good, and its name is given to a new one. */

@@ -34,6 +34,7 @@ export class MemoryHandOver implements HandOver {
   /** By member. Whoever sends one also tells it as an attachment, which is the one time it is heard. */
   readonly waitingPulls = new Map<LifecycleKey, number>();
   readonly durables: Durables = {
+    count: async () => done(this.#durables.size),
     list: async () =>
       done(
         new Map(
@@ -185,6 +186,7 @@ export class MemoryHandOver implements HandOver {
         floor,
         givenThrough: this.#next - 1,
         unanswered: open.length,
+        unpulled: 0,
         waitingPulls: this.waitingPulls.get(member) ?? 0,
       };
     });

@@ -33,6 +33,11 @@ export class NatsDurables implements Durables {
     this.#stream = o.names.streams.dlv;
   }
 
+  async count(): Promise<Outcome<number, StoreRefusal>> {
+    const o = await this.#api.streamInfo(this.#stream);
+    return o.kind === 'done' ? done(o.value.state.consumer_count) : inOurWords(o);
+  }
+
   async list(): Promise<Outcome<ReadonlyMap<LifecycleKey, DurableSeen>, StoreRefusal>> {
     const seen = new Map<LifecycleKey, DurableSeen>();
     // One that nobody answered for is left out: whoever misses it asks for it before making it.

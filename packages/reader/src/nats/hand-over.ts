@@ -318,12 +318,13 @@ export class NatsHandOver implements HandOver {
       ack_floor,
       delivered,
       num_ack_pending: unanswered,
+      num_pending: unpulled,
       num_waiting: waitingPulls,
     } = o.value;
     // A durable that began elsewhere has a floor that nobody acked.
     const proves = config.deliver_policy === 'all' && config.ack_policy === 'explicit';
     const [floor, givenThrough] = [ack_floor.stream_seq, delivered.stream_seq];
-    return done(proves ? { floor, givenThrough, unanswered, waitingPulls } : undefined);
+    return done(proves ? { floor, givenThrough, unanswered, unpulled, waitingPulls } : undefined);
   }
 
   keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
