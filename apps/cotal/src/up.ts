@@ -1,12 +1,13 @@
 import { Link } from '@plane3/link';
 import { ERRORS } from '@plane3/protocol';
-import { type MeshRecord, serversOf, streamSpecs } from '@plane3/space';
+import { type MeshRecord, readMeshRecord, serversOf, streamSpecs } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { decideRecord, ensureBroker, type UpFlags } from './broker-step.ts';
 import { CLUSTER_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
 import { type DaemonWishes, SERVE_TIMEOUT_MS } from './daemon-step.ts';
 import { inForeground } from './foreground.ts';
+import { requireToldAgain } from './made-before.ts';
 import { inTurn } from './mesh-lock.ts';
 import { proved } from './proved.ts';
 import { supervision } from './service.ts';
@@ -57,6 +58,7 @@ async function warnOfUnread(ctx: Context): Promise<void> {
 }
 
 async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
+  if (readMeshRecord(ctx.root, ctx.space) === undefined) await requireToldAgain(ctx, wanted);
   const { record, started } = await ensureBroker(ctx, wanted, undefined);
   const mesh = openMeshContext(ctx);
   const link = await Link.open({

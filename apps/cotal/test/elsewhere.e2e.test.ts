@@ -22,6 +22,7 @@ describe('a mesh on a broker elsewhere', () => {
   });
 
   it('is not recorded before it has answered: a mistyped address can be corrected', async () => {
+    expect((await mesh.run('up')).code).toBe(9); // nothing says where it was
     const taken = await mesh.run('up', '--server', 'nats://127.0.0.1:1');
     expect([taken.code, taken.stderr]).toEqual([3, expect.stringContaining('127.0.0.1:1')]);
     await mesh.ok('up', '--server', `nats://${address}`);

@@ -92,6 +92,21 @@ describe('a mesh that demands TLS', () => {
     }
   });
 
+  it('I48: without its record it does not come back in clear, and can be told again', async () => {
+    const { transport, server, ports } = recordOf(mesh);
+    const { meshRecord, brokerPid } = spacePaths(mesh.root, 'main');
+    const port = ['--port', String(ports.client)];
+    rmSync(meshRecord);
+    await mesh.ok('down');
+    for (const flags of [[], port, ['--open', ...tlsFlags()]]) {
+      const up = await mesh.run('up', ...flags);
+      expect([up.code, up.stderr]).toEqual([9, expect.stringContaining('--tls-cert')]);
+      expect([meshRecord, brokerPid].filter((file) => existsSync(file))).toEqual([]);
+    }
+    await mesh.ok('up', '--lease-ttl', '20s', ...port, ...tlsFlags());
+    expect(recordOf(mesh)).toMatchObject({ transport, server });
+  });
+
   it('an exported agent acts from another folder, with nothing but its file', async () => {
     await mesh.ok('agent', 'add', 'gus', '--read', 'team', '--write', 'team');
     const shared = `${mesh.root}/shared`;
