@@ -5,13 +5,15 @@ import { asWanted } from '@plane3/deliveryd';
 import type { StatusData } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context, MeshContext } from './context.ts';
-import { Holder } from './holder.ts';
+import { Holder, lookAtSeats } from './holder.ts';
 import { exitReason } from './last-words.ts';
+import { type ShardReport, shardReport } from './shards.ts';
 import { spawnSelf } from './spawn.ts';
 
 /** A daemon that does not serve within this is reported as not serving. */
 export const SERVE_TIMEOUT_MS = 20_000;
 const ASK_EVERY_MS = 25;
+const SHARDS_EVERY_MS = 250;
 /** A part that does not serve has this long to come back, from where an answer was first had. */
 const DEGRADED_GRACE_MS = 8_000;
 /** Waiting for a dead holder's lease: its TTL and this much more. */
@@ -27,6 +29,8 @@ export interface Serving {
   readonly pid: number;
   readonly status: StatusData;
   readonly started: boolean;
+  /** How many the space has. */
+  readonly shards: number;
 }
 
 export interface DaemonWishes {
@@ -64,7 +68,7 @@ async function startingDaemon(paths: Context['paths']): Promise<DaemonProcess> {
  * holder of the lease. Otherwise throws with that daemon's own reason.
  */
 export async function ensureDaemon(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
-  const waitMs = o.wait ? mesh.record.leaseTtlMs + LEASE_SLACK_MS : 0;
+  const waitMs = leaseWaitMs(mesh, o);
   const untilMs = performance.now() + waitMs;
   for (;;) {
     try {
@@ -76,6 +80,31 @@ export async function ensureDaemon(mesh: MeshContext, o: DaemonWishes): Promise<
       mesh.out.note('the lease of a dead daemon has not expired yet; waiting');
       await sleep(500);
     }
+  }
+}
+
+const leaseWaitMs = (mesh: MeshContext, o: DaemonWishes): number =>
+  o.wait ? mesh.record.leaseTtlMs + LEASE_SLACK_MS : 0;
+
+export type Unserved = ShardReport & { readonly isFree: boolean };
+
+/**
+ * The shards that do not serve, once those that somebody holds have had their time. A free one is not
+ * waited for: a daemon that stands by would take it from the one that is started next.
+ */
+export async function unservedShards(
+  mesh: MeshContext,
+  o: DaemonWishes,
+): Promise<readonly Unserved[]> {
+  const untilMs = performance.now() + o.serveTimeoutMs + leaseWaitMs(mesh, o);
+  const awaited = new Set<number>();
+  for (;;) {
+    const unserved = (await lookAtSeats(mesh))
+      .map((look, shard) => ({ ...shardReport(look, shard), isFree: look.seat.kind === 'nobody' }))
+      .filter((s) => s.state !== 'serving');
+    for (const s of unserved) if (!s.isFree) awaited.add(s.shard);
+    if (!unserved.some((s) => awaited.has(s.shard)) || performance.now() > untilMs) return unserved;
+    await sleep(SHARDS_EVERY_MS);
   }
 }
 
@@ -114,7 +143,7 @@ async function awaitServing(
   mesh: MeshContext,
   pid: number,
   child: ChildProcess | undefined,
-  { serveTimeoutMs: timeoutMs, shards }: DaemonWishes,
+  { serveTimeoutMs: timeoutMs, shards: wanted }: DaemonWishes,
 ): Promise<Serving | undefined> {
   const untilMs = performance.now() + timeoutMs;
   let degradedAtMs: number | undefined;
@@ -131,13 +160,13 @@ async function awaitServing(
             help: 'there is nothing to repair; who serves: cotal status',
           });
         holder ??= await Holder.open(mesh);
-        const status = await holder.statusOf(own.incarnation);
+        const { status, shards } = await holder.statusOf(own.incarnation);
         if (status !== undefined && status.state !== 'starting') {
           // One that was started here has been told, and refuses another number by itself.
-          if (child === undefined && shards !== undefined) asWanted(await holder.shards(), shards);
+          if (child === undefined && wanted !== undefined) asWanted(await holder.shards(), wanted);
           degradedAtMs ??= performance.now();
           if (status.state === 'serving' || performance.now() - degradedAtMs > DEGRADED_GRACE_MS)
-            return { pid, status, started: child !== undefined };
+            return { pid, status, started: child !== undefined, shards };
         }
       } else if (child === undefined && own.kind === 'none') return undefined;
       await sleep(ASK_EVERY_MS);

@@ -70,15 +70,18 @@ export class Holder {
     }
   }
 
-  /** What the daemon of that incarnation says, if it holds the lease of a shard. */
-  async statusOf(incarnation: string): Promise<StatusData | undefined> {
+  /** What the daemon of that incarnation says, if it holds the lease of one of the `shards`. */
+  async statusOf(
+    incarnation: string,
+  ): Promise<{ readonly status?: StatusData; readonly shards: number }> {
     const count = await readShardCount(this.#state);
-    for (let shard = 0; shard < ((count.kind === 'done' ? count.value : 1) ?? 1); shard++) {
+    const shards = (count.kind === 'done' ? count.value : 1) ?? 1;
+    for (let shard = 0; shard < shards; shard++) {
       if ((await this.row(shard))?.incarnation !== incarnation) continue;
       const answer = await this.call('status', {}, ASK_DEADLINE_MS, shard);
-      return answer?.ok === true ? answer.data : undefined;
+      return answer?.ok === true ? { status: answer.data, shards } : { shards };
     }
-    return undefined;
+    return { shards };
   }
 
   /** How many shards the space has; for an operator. */

@@ -5,7 +5,12 @@ import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nat
 import { decideRecord, ensureBroker, type UpFlags } from './broker-step.ts';
 import { CLUSTER_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
-import { type DaemonWishes, SERVE_TIMEOUT_MS } from './daemon-step.ts';
+import {
+  type DaemonWishes,
+  SERVE_TIMEOUT_MS,
+  type Unserved,
+  unservedShards,
+} from './daemon-step.ts';
 import { inForeground } from './foreground.ts';
 import { requireToldAgain } from './made-before.ts';
 import { inTurn } from './mesh-lock.ts';
@@ -15,7 +20,7 @@ import { ensureMesh, type WholeMesh } from './whole-mesh.ts';
 
 /**
  * Broker, manager, daemon, in this order; idempotent; relaunches only what is missing. Answers the
- * exit code: that of `not-serving` if the daemon answers and a part of it does not serve.
+ * exit code: that of `not-serving` if the daemon answers and a part of it, or a shard, does not serve.
  */
 export async function up(ctx: Context, flags: UpFlags): Promise<number> {
   const wishes: DaemonWishes = {
@@ -33,7 +38,10 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
       const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
       const whole = await ensureMesh(ctx, wanted, asked);
       if (isFirst && !whole.daemon.started) await warnOfUnread(ctx);
-      serves = report(whole);
+      const { shards, status } = whole.daemon;
+      // In the foreground no exit code hangs on it, and what ends meanwhile has to be started again.
+      const looks = shards > 1 && status.state === 'serving' && flags.foreground !== true;
+      serves = report(whole, looks ? await unservedShards(whole.mesh, asked) : []);
     });
   if (flags.foreground === true) {
     await inForeground(ctx, start);
@@ -92,8 +100,13 @@ async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
   );
 }
 
-function report({ mesh, broker, repaired, manager, daemon }: WholeMesh): boolean {
-  const serves = daemon.status.state === 'serving';
+function report(
+  { mesh, broker, repaired, manager, daemon }: WholeMesh,
+  unserved: readonly Unserved[],
+): boolean {
+  // What a daemon leaves free at its start is meant for others, which are started after it.
+  const serves =
+    daemon.status.state === 'serving' && unserved.every((s) => s.isFree && daemon.started);
   const value = {
     space: mesh.space,
     mode: 'auth',
@@ -118,7 +131,13 @@ function report({ mesh, broker, repaired, manager, daemon }: WholeMesh): boolean
     ].join('\n'),
   );
   if (daemon.started && broker.record.replicas > 1) mesh.out.warn(CLUSTER_WARNING);
-  if (!serves)
+  for (const { shard, state, reason, isFree } of unserved)
+    mesh.out.warn(
+      isFree
+        ? `nobody serves shard ${shard}, and its members wait; start its daemon: cotal deliver --shard ${shard}`
+        : `shard ${shard} does not serve: ${reason ?? state}; what repairs it: cotal doctor`,
+    );
+  if (daemon.status.state !== 'serving')
     mesh.out.note(`not all serves: ${daemon.status.reason ?? ''}; what repairs it: cotal doctor`);
   return serves;
 }

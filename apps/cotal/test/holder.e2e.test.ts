@@ -55,7 +55,9 @@ it('S51: of 50 questions every accepted answer is that of the lease’s holder',
   const holder = await Holder.open(context());
   const { incarnation = '' } = (await holder.row()) ?? {};
   for (let i = 0; i < 50; i++)
-    expect((await holder.statusOf(incarnation))?.incarnation, `question ${i}`).toBe(incarnation);
+    expect((await holder.statusOf(incarnation)).status?.incarnation, `question ${i}`).toBe(
+      incarnation,
+    );
   expect(heard).toBeGreaterThanOrEqual(50); // it was asked, and answered, each time
   await holder.close();
 });

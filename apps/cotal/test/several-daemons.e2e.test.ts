@@ -12,8 +12,14 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
     readdirSync(path.join(mesh.root, '.cotal')).filter((f) => /^delivery.*\.pid$/.test(f));
   await mesh.ok('up', '--shards', '2');
   await killRecorded(spacePaths(mesh.root, 'main').deliveryPid);
-  const daemons = ['0', '1'].map((shard) => mesh.start('deliver', '--shard', shard));
-  await Promise.all(daemons.map((d) => d.waitFor(/daemon\.ready/)));
+  const daemons = [mesh.start('deliver', '--shard', '0')];
+  await daemons[0]?.waitFor(/daemon\.ready/);
+  const half = await mesh.run('up', '--timeout', '3s');
+  expect([half.code, half.stderr]).toEqual([3, expect.stringContaining('shard 1')]);
+  expect(half.stdout).not.toContain('all of it runs');
+  daemons.push(mesh.start('deliver', '--shard', '1'));
+  await daemons[1]?.waitFor(/daemon\.ready/);
+  await mesh.ok('up');
   await expect.poll(records).toHaveLength(1 + daemons.length); // none of the killed one
   expect(await mesh.ok('down', '--keep-broker')).toMatchObject({ daemon: 'stopped' });
   for (const daemon of daemons) {
@@ -21,4 +27,8 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
     expect((await daemon.exit()).code).toBe(0);
   }
   expect(records()).toEqual([]);
+
+  // The first of several machines: the daemons of the others come afterwards.
+  expect(await mesh.type(`DELIVERYD_SHARD=0 cotal up --root ${mesh.root}`)).toBe(0);
+  expect((await mesh.run('up')).code).toBe(3);
 });
