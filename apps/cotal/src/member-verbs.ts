@@ -11,7 +11,7 @@ import {
 } from '@plane3/member';
 import { ERRORS, isChannel, type Outcome, Plane3Error } from '@plane3/protocol';
 import { newUid } from '@plane3/space';
-import { agentFile, type Identity, identityOf, type MeshContext } from './context.ts';
+import { agentFile, type Identity, identityOf, type MeshContext, requireAuth } from './context.ts';
 import { ago, printable } from './output.ts';
 import { proved } from './proved.ts';
 import { refusalOf } from './refusal.ts';
@@ -99,6 +99,7 @@ export const notJoined = (
 
 export async function leave(mesh: MeshContext, channel: string, name: string): Promise<void> {
   requireChannel(channel);
+  requireAuth(mesh, 'leave');
   const left = await withMember(mesh, name, false, (m) => m.leave(channel));
   if (left.kind === 'unknown')
     throw new Plane3Error(left.code === 'deadline-exceeded' ? left.code : 'unavailable', {
@@ -180,6 +181,7 @@ export async function receipt(
   name: string,
 ): Promise<void> {
   requireChannel(channel);
+  requireAuth(mesh, 'receipt');
   const answer = await withMember(mesh, name, false, (m) => m.receipt(channel, seq));
   if (!answer.ok) throw refusalOf(answer);
   const { stored, pending, withheld, confirmed, disposed, unknown } = answer.data;

@@ -43,10 +43,12 @@ export async function status(mesh: MeshContext): Promise<number> {
   ]);
   const daemon = daemonPart(mesh, process, answer, broker.state);
   const credentials = withInForce(files, answer.data?.parts['credentials']);
-  const states = [broker.state, daemon.state, ...answer.shards.map((s) => s.state)];
-  if (mesh.record.mode === 'auth') states.push(credentials.state);
-  // That of another machine is looked at there.
-  if (manager.state !== 'unknown') states.push(manager.state);
+  const states = [broker.state, ...answer.shards.map((s) => s.state)];
+  if (mesh.record.mode === 'auth') {
+    states.push(daemon.state, credentials.state);
+    // That of another machine is looked at there.
+    if (manager.state !== 'unknown') states.push(manager.state);
+  }
   const parts = { ...partsOf(mesh, answer.data), credentials };
   const value = {
     space: mesh.space,
@@ -124,7 +126,7 @@ function daemonPart(
   const pid = process.kind === 'running' ? process.pid : (data?.pid ?? null);
   if (mesh.record.mode === 'open')
     return {
-      state: 'serving',
+      state: 'down',
       reason: 'open mode is live only: no daemon',
       verdict: null,
       account: null,
@@ -201,7 +203,7 @@ function howItEnded(
 
 export async function managerPart(mesh: MeshContext): Promise<PartReport & { pid: number | null }> {
   if (mesh.record.mode === 'open')
-    return { state: 'serving', since: null, reason: 'open mode', pid: null };
+    return { state: 'down', since: null, reason: 'open mode needs none', pid: null };
   const running = await runningOf(mesh.paths.managerPid);
   if (running !== undefined) {
     const since = isoOf(lastTimeOf(mesh.paths.managerLog, ['manager.started']));
@@ -219,7 +221,7 @@ async function credentialsPart(
   nowMs: number,
 ): Promise<PartReport & { readonly ends_at: string | null }> {
   if (mesh.record.mode === 'open')
-    return { state: 'serving', since: null, reason: 'open mode', ends_at: null };
+    return { state: 'unknown', since: null, reason: 'open mode', ends_at: null };
   const all = await Promise.all(STANDING.map((n) => credentialState(mesh.paths, n, nowMs)));
   const bad = all
     .filter((c) => c.state !== 'fresh' && c.state !== 'due')

@@ -330,6 +330,15 @@ it('open mode: live only, without a daemon; a durable join there says so', async
   const join = await mesh.run('join', 'team', '--as', 'bob', '--json');
   expect(join.code).toBe(3);
   expect(join.json()).toMatchObject({ live: true, durable: false });
+  const none = { state: 'down', reason: expect.stringContaining('open mode') };
+  expect(await mesh.ok('status')).toMatchObject({ state: 'serving', daemon: none, manager: none });
+  for (const verb of [
+    ['leave', 'team'],
+    ['receipt', 'team', '1'],
+  ]) {
+    const told = await mesh.run(...verb, '--as', 'bob');
+    expect([told.code, told.stderr]).toEqual([3, expect.stringContaining('is in open mode')]);
+  }
   expect(existsSync(pathsOf(mesh).deliveryLog)).toBe(false);
   await mesh.end();
 });
