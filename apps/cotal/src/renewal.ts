@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fingerprintOf, type Logger, RenewalLease, storeProof } from '@plane3/deliveryd';
 import { Bucket, type Link } from '@plane3/link';
@@ -111,9 +111,14 @@ export class Renewal {
       const writtenMs = file?.mtimeMs ?? 0;
       if (this.#known.get(name)?.writtenMs === writtenMs) continue;
       const { renewAtMs } = await credentialState(paths, name, Date.now());
-      this.#known.set(name, { writtenMs, renewAtMs });
+      this.#known.set(name, { writtenMs, renewAtMs: this.#isKeptUp(name) ? renewAtMs : Infinity });
     }
     return Math.min(...[...this.#known.values()].map((k) => k.renewAtMs));
+  }
+
+  /** A mesh may do without an evictor (I32): one that was taken away is not issued anew unasked. */
+  #isKeptUp(name: StandingCredential): boolean {
+    return name !== 'connection-evictor' || existsSync(this.#mesh.paths.credential(name));
   }
 
   /** Also ends a pass under way: what it asked is not waited for. */
@@ -157,7 +162,7 @@ export class Renewal {
       names,
       paths,
       nowMs: Date.now(),
-      only,
+      only: only.filter((name) => this.#isKeptUp(name)),
       together: true,
     });
     if (renewed.length > 0)

@@ -191,7 +191,14 @@ test('S65 S72 a daemon that comes later and reads another store than the one tha
   const out = new Output({ json: true, quiet: true });
   const context = openMeshContext(openContext({ root: mesh.root }, out));
   const next = new Renewal(context, createLogger({ space: 'main', level: 'silent' }));
+  // I32: of the pair only the observer comes back by itself.
+  const pair = [
+    paths().credential('membership-observer'),
+    paths().credential('connection-evictor'),
+  ];
+  for (const file of pair) rmSync(file);
   await next.pass();
+  expect.soft(pair.map((file) => existsSync(file))).toEqual([true, false]);
   expect.soft(lastReport(context)?.state).toBe('owner');
   const byHand = await mesh.run('creds', 'renew');
   expect.soft(byHand).toMatchObject({ code: 7, stderr: expect.stringContaining(creds) });
