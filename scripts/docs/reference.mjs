@@ -19,7 +19,7 @@ function valuesOf({ type, enum: some, minimum, maximum, items, anyOf }) {
     return items?.type === 'integer'
       ? 'numbers, with commas between'
       : 'texts, with commas between';
-  if (type !== 'integer') return type === 'boolean' ? '`1` or `true`' : 'text';
+  if (type !== 'integer') return type === 'boolean' ? '`1`, `true`, `0` or `false`' : 'text';
   return maximum < Number.MAX_SAFE_INTEGER ? `${minimum} to ${maximum}` : `from ${minimum}`;
 }
 

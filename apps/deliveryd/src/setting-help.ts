@@ -22,7 +22,8 @@ export const SETTING_HELP: Readonly<Record<keyof Settings, string>> = {
   standbyMs: 'see `standby`',
   logLevel: 'the least that is logged',
   ackWaitMs: 'how long a copy may wait for its confirmation before the broker repeats it',
-  detachGraceMs: 'how long the copies of a member that went away stay handed over',
+  detachGraceMs:
+    'how long the copies of a member that went away stay handed over; unset: `ackWaitMs`',
   attemptsMax: 'an entry that its member refused so often becomes a dead letter',
   windowEntries: 'copies that one member may have unconfirmed',
   windowBytes: 'their bytes together',

@@ -42,7 +42,7 @@ export const settingsSchema = z.strictObject({
   standbyMs: z.coerce.number().int().min(0).default(5_000),
   logLevel: z.enum(['trace', 'debug', 'info', 'warn', 'error']).default('info'),
   ackWaitMs: z.coerce.number().int().min(1_000).max(3_600_000).default(60_000),
-  detachGraceMs: z.coerce.number().int().min(1).max(3_600_000).default(60_000),
+  detachGraceMs: z.coerce.number().int().min(1).max(3_600_000).optional(),
   attemptsMax: z.coerce.number().int().min(1).max(1_000).default(10),
   windowEntries: z.coerce.number().int().min(1).max(4_096).default(64),
   windowBytes: z.coerce
@@ -71,7 +71,7 @@ export const settingsSchema = z.strictObject({
   brokerGoneMs: z.coerce.number().int().min(1_000).default(3_600_000),
 });
 
-export type Settings = z.infer<typeof settingsSchema>;
+export type Settings = z.infer<typeof settingsSchema> & { detachGraceMs: number };
 export type SettingsInput = { readonly [K in keyof Settings]?: unknown };
 
 const KEYS = Object.keys(settingsSchema.shape) as (keyof Settings)[];
@@ -83,6 +83,10 @@ const invalid = (detail: string): never => {
   throw new Plane3Error('settings-invalid', { detail });
 };
 
+/** A word that says neither yes nor no stays a text, which the schema refuses. */
+const switchOf = (word: string): boolean | string =>
+  word !== '' && (z.stringbool().safeParse(word).data ?? word);
+
 function fromEnvironment(env: Readonly<Record<string, string | undefined>>): SettingsInput {
   const known = new Map(KEYS.map((k) => [environmentName(k), k]));
   const out: Record<string, unknown> = {};
@@ -90,7 +94,7 @@ function fromEnvironment(env: Readonly<Record<string, string | undefined>>): Set
     if (!name.startsWith('DELIVERYD_') || value === undefined) continue;
     if (name === 'DELIVERYD_CONFIG' || name === 'DELIVERYD_FAILPOINT') continue;
     const key = known.get(name) ?? invalid(`unknown environment variable ${name}`);
-    out[key] = key === 'tls' ? value === '1' || value === 'true' : value;
+    out[key] = key === 'tls' ? switchOf(value) : value;
   }
   return out;
 }
@@ -123,7 +127,8 @@ export function resolveSettings(sources: {
   );
   const said = { ...fromFile(sources.file), ...fromEnvironment(sources.env), ...given };
   const parsed = settingsSchema.safeParse({ ...sources.unsaid?.(said), ...said });
-  if (parsed.success) return parsed.data;
+  if (parsed.success)
+    return { ...parsed.data, detachGraceMs: parsed.data.detachGraceMs ?? parsed.data.ackWaitMs };
   return invalid(
     parsed.error.issues
       .map((i) =>

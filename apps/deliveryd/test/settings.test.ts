@@ -59,11 +59,24 @@ describe('settings of the daemon', () => {
     );
   });
 
+  it('take no word for "no TLS" that does not say so', () => {
+    const tls = (word: string) => resolveSettings({ flags, env: { DELIVERYD_TLS: word } }).tls;
+    for (const word of ['1', 'true', 'TRUE', 'yes', 'on']) expect(tls(word), word).toBe(true);
+    for (const word of ['0', 'false', 'No', 'off', '']) expect(tls(word), word).toBe(false);
+    for (const word of ['required', 'ture']) expect(refusal(() => tls(word))).toMatch(/tls/);
+  });
+
   it('name every wrong value at once', () => {
     const text = refusal(() =>
       resolveSettings({ flags: { space: '', root: '/tmp', ackWaitMs: 5, shard: 'x' }, env: {} }),
     );
     for (const key of ['space', 'ackWaitMs', 'shard']) expect(text).toMatch(key);
+  });
+
+  it('let the grace of a member that went away follow the ack wait', () => {
+    const env = { DELIVERYD_ACK_WAIT_MS: '7000' };
+    expect(resolveSettings({ flags, env }).detachGraceMs).toBe(7_000);
+    expect(resolveSettings({ flags: { ...flags, detachGraceMs: 5 }, env }).detachGraceMs).toBe(5);
   });
 
   it('refuse a file that is no JSON object', () => {
