@@ -9,6 +9,8 @@ import type { StandingLinks } from './standing-links.ts';
 
 /** After a comparison that failed or had too much to do. */
 const SOON_MS = 5_000;
+/** Timers do not fire. */
+const TROUBLES: readonly string[] = ['timers.backing-off', 'timers.unavailable', 'timers.overdue'];
 
 /** The schedule writer as a lodger: own connections, own supervisor, no way to reach delivery. */
 export class ScheduleLodger {
@@ -32,7 +34,11 @@ export class ScheduleLodger {
         }),
         ...p.time,
         random: Math.random,
-        onEvent: (e) => log.info({ component: 'schedule-writer', ...e }, e.event),
+        onEvent: (e) =>
+          log[TROUBLES.includes(e.event) ? 'warn' : 'info'](
+            { component: 'schedule-writer', ...e },
+            e.event,
+          ),
       },
       {
         prefix: names.prefix,

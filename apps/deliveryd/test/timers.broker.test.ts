@@ -192,7 +192,9 @@ test('S120 on a broker without schedules delivery serves, and the writer says wh
     await delivers();
     // Tried again since, and told once.
     await eventually(async () => ((await part())?.counters?.['failures'] ?? 0) >= 3);
-    expect(daemon.log.filter((l) => l.event === 'timers.unavailable')).toHaveLength(1);
+    expect(daemon.log.filter((l) => l.event === 'timers.unavailable')).toMatchObject([
+      { level: 40 },
+    ]);
   } finally {
     await daemon.end();
     await old.stop();
