@@ -108,8 +108,8 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       throw e;
     });
     await orStopped(requireStreams(connections, names));
-    const count = await orStopped(shardCount(connections, names, settings.shards));
     const observer = await admit(mesh, log);
+    const count = await orStopped(shardCount(connections, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;
     const parts = { ...o, time, mesh, names, connections, observer, http, count, onClosed };

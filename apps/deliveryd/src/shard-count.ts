@@ -11,6 +11,7 @@ import {
 import * as z from 'zod';
 import type { Connections } from './connections.ts';
 import { must } from './must.ts';
+import type { Settings } from './settings.ts';
 import { SHARDS_MAX } from './shard.ts';
 
 /** Key of the state bucket. */
@@ -33,24 +34,34 @@ export async function readShardCount(state: Bucket): Promise<Outcome<number | un
 
 /**
  * How many shards the space has: the first daemon that ever serves it decides, for good. With
- * another count the same member would be served twice. `wanted` unset: what the space says, else 1.
+ * another count the same member would be served twice. `shards` unset: what the space says, else 1.
  */
 export async function shardCount(
   c: Pick<Connections, 'vault' | 'vaultWrites'>,
   names: SpaceNames,
-  wanted: number | undefined,
+  { shards: wanted, shard = [], standby }: Pick<Settings, 'shards' | 'shard' | 'standby'>,
 ): Promise<number> {
+  const named = [...shard, ...standby];
   const bucket = new Bucket(c.vault, c.vaultWrites, names.buckets.state);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const count = must('shards', await readShardCount(bucket));
-    if (count !== undefined) return asWanted(count, wanted);
-    const first = countFrom(await servedShards(c.vault, names), wanted);
+    if (count !== undefined) return having(named, asWanted(count, wanted));
+    const first = having(named, countFrom(await servedShards(c.vault, names), wanted));
     const record = new TextEncoder().encode(JSON.stringify({ v: 1, count: first }));
     const written = await bucket.put(KEY, record, 0);
     if (written.kind === 'done') return first;
     if (written.kind === 'refused' && written.reason !== 'wrong-sequence') must('shards', written);
   }
   throw new Plane3Error('broker-unreachable', { detail: 'the number of shards cannot be read' });
+}
+
+/** @throws Plane3Error `settings-invalid` for a shard that the space has not */
+function having(named: readonly number[], count: number): number {
+  const none = named.find((i) => i >= count);
+  if (none === undefined) return count;
+  throw new Plane3Error('settings-invalid', {
+    detail: `shard ${none}: the space has ${count}, numbered from 0`,
+  });
 }
 
 /** The shards that were served already each have a cursor; answers the highest number and one. */

@@ -71,18 +71,12 @@ export class ShardSet {
   #isDraining = false;
   #closing: Promise<Closed> | undefined;
 
-  /** @throws Plane3Error `settings-invalid` for a shard that the space has not */
   constructor(p: ShardSetParts) {
     const { settings, count, connections, names } = p;
     this.#p = p;
     this.http = p.http;
     this.#serve = settings.shard ?? Array.from({ length: count }, (_, i) => i);
     this.#standby = settings.standby.filter((i) => !this.#serve.includes(i));
-    const none = [...this.#serve, ...this.#standby].find((i) => i >= count);
-    if (none !== undefined)
-      throw new Plane3Error('settings-invalid', {
-        detail: `shard ${none}: the space has ${count}, numbered from 0`,
-      });
     this.#identity = new Identity(async (incarnation) => p.onHeld?.(incarnation));
     this.#brokerWatch = new BrokerWatch({ everyMs: LOOK_MS, goneMs: settings.brokerGoneMs });
     this.#vacancies = new Vacancies(connections.lease, names.buckets.lease);

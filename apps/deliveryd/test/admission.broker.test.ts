@@ -56,14 +56,16 @@ test('S46 a foreign observer is refused before the lease is touched, and the rig
   const other = await new TrustStore(path.join(world.root, 'other')).create('main');
   const { creds } = await plain('membership-observer', { trust: other });
   await having('membership-observer', creds, async () => {
-    await expect(world.daemon()).rejects.toMatchObject({
+    await expect(world.daemon({ shards: 2 })).rejects.toMatchObject({
       code: 'observer-foreign',
       exitCode: 6,
       message: expect.stringContaining(other.accountKey('space')),
     });
     expect(await leaseRow()).toBeUndefined();
   });
-  const daemon = await world.daemon();
+  await expect(world.daemon({ shards: 3, shard: [3] })).rejects.toThrow('shard 3');
+  // Neither of the refused starts has fixed the number of shards.
+  const daemon = await world.daemon({ shards: 1 });
   expect((await leaseRow())?.value).toBeDefined();
   await daemon.stop();
 });
