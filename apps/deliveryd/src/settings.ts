@@ -7,9 +7,19 @@ import { SHARDS_MAX } from './shard.ts';
 const areBrokers = (text: string): boolean =>
   text.split(',').every((url) => z.url({ protocol: /^(nats|tls)$/ }).safeParse(url).success);
 
-/** Numbers from 0; `0,2` where they come as a text. */
+/** A week. A timer of Node that is set to more than 24 days fires at once, and some times are doubled. */
+const TIMER_MS_MAX = 604_800_000;
+
+/** What `Number` would take for 0. */
+const isBlank = (v: unknown): boolean => v === null || (typeof v === 'string' && v.trim() === '');
+
+/** `a, b` where a list comes as a text. */
+const itemsOf = (text: string): (string | undefined)[] =>
+  text.split(',').map((item) => item.trim() || undefined);
+
+/** Numbers from 0. */
 const shardList = z.preprocess(
-  (v) => (typeof v === 'string' ? v.split(',') : typeof v === 'number' ? [v] : v),
+  (v) => (typeof v === 'string' ? itemsOf(v) : typeof v === 'number' ? [v] : v),
   z.array(
     z.coerce
       .number()
@@ -34,7 +44,7 @@ export const settingsSchema = z.strictObject({
   creds: z.string().optional(),
   vaultCreds: z.string().optional(),
   brokers: z
-    .union([z.array(z.string().min(1)), z.string().transform((s) => s.split(','))])
+    .preprocess((v) => (typeof v === 'string' ? itemsOf(v) : v), z.array(z.string().min(1)))
     .optional(),
   shards: z.coerce.number().int().min(1).max(SHARDS_MAX).optional(),
   shard: shardList.optional(),
@@ -57,7 +67,7 @@ export const settingsSchema = z.strictObject({
   catchUpPosts: z.coerce.number().int().min(0).default(100_000),
   catchUpMs: z.coerce.number().int().min(0).default(600_000),
   feedEveryMs: z.coerce.number().int().min(100).max(3_600_000).default(10_000),
-  viewFreshnessMs: z.coerce.number().int().min(1_000).default(5_000),
+  viewFreshnessMs: z.coerce.number().int().min(1_000).max(TIMER_MS_MAX).default(5_000),
   onRecreated: z.enum(['refuse', 'restart']).default('refuse'),
   http: z
     .string()
@@ -65,10 +75,10 @@ export const settingsSchema = z.strictObject({
     .optional(),
   httpToken: z
     .string()
-    .regex(/^[!-~]{16,}$/, 'at least 16 visible characters')
+    .regex(/^[\w.~+/-]{16,}=*$/, 'at least 16 letters, digits or ._~+/- (a bearer token)')
     .optional(),
-  timersCompareMs: z.coerce.number().int().min(100).default(60_000),
-  brokerGoneMs: z.coerce.number().int().min(1_000).default(3_600_000),
+  timersCompareMs: z.coerce.number().int().min(100).max(TIMER_MS_MAX).default(60_000),
+  brokerGoneMs: z.coerce.number().int().min(1_000).max(TIMER_MS_MAX).default(3_600_000),
 });
 
 export type Settings = z.infer<typeof settingsSchema> & { detachGraceMs: number };
@@ -84,8 +94,7 @@ const invalid = (detail: string): never => {
 };
 
 /** A word that says neither yes nor no stays a text, which the schema refuses. */
-const switchOf = (word: string): boolean | string =>
-  word !== '' && (z.stringbool().safeParse(word).data ?? word);
+const switchOf = (word: string): boolean | string => z.stringbool().safeParse(word).data ?? word;
 
 function fromEnvironment(env: Readonly<Record<string, string | undefined>>): SettingsInput {
   const known = new Map(KEYS.map((k) => [environmentName(k), k]));
@@ -94,7 +103,7 @@ function fromEnvironment(env: Readonly<Record<string, string | undefined>>): Set
     if (!name.startsWith('DELIVERYD_') || value === undefined) continue;
     if (name === 'DELIVERYD_CONFIG' || name === 'DELIVERYD_FAILPOINT') continue;
     const key = known.get(name) ?? invalid(`unknown environment variable ${name}`);
-    out[key] = key === 'tls' ? switchOf(value) : value;
+    if (!isBlank(value)) out[key] = key === 'tls' ? switchOf(value) : value;
   }
   return out;
 }
@@ -126,6 +135,7 @@ export function resolveSettings(sources: {
     Object.entries(sources.flags).filter(([, v]) => v !== undefined),
   );
   const said = { ...fromFile(sources.file), ...fromEnvironment(sources.env), ...given };
+  for (const [key, value] of Object.entries(said)) if (isBlank(value)) invalid(`${key}: is empty`);
   const parsed = settingsSchema.safeParse({ ...sources.unsaid?.(said), ...said });
   if (parsed.success)
     return { ...parsed.data, detachGraceMs: parsed.data.detachGraceMs ?? parsed.data.ackWaitMs };

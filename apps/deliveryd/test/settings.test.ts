@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isPlane3Error } from '@plane3/protocol';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { resolveSettings } from '../src/settings.ts';
+import { environmentName, resolveSettings, settingsSchema } from '../src/settings.ts';
 
 const flags = { space: 'main', root: '/tmp' };
 
@@ -83,5 +83,39 @@ describe('settings of the daemon', () => {
     expect(refusal(() => resolveSettings({ flags, env: {}, file: file('[1]') }))).toMatch(/object/);
     expect(refusal(() => resolveSettings({ flags, env: {}, file: file('{') }))).toMatch(/JSON/);
     expect(refusal(() => resolveSettings({ flags, env: {}, file: '/nowhere/x' }))).toMatch(/read/);
+  });
+});
+
+describe('what nobody can have meant', () => {
+  const keys = Object.keys(settingsSchema.shape);
+
+  it('an empty variable is one that is not set, never a zero or a no', () => {
+    const env = Object.fromEntries(keys.map((key) => [environmentName(key), ' ']));
+    const config = file({ tls: true });
+    expect(resolveSettings({ flags, env, file: config })).toEqual(
+      resolveSettings({ flags, env: {}, file: config }),
+    );
+  });
+
+  it.each([
+    ['shard', '1,'],
+    ['brokers', 'a,,b'],
+    ['mentionsPerMinute', ''],
+    ['catchUpMs', null],
+    ['httpToken', 's3cret!pass#word:1234'],
+    ['timersCompareMs', 2 ** 31],
+    ['viewFreshnessMs', 2 ** 31],
+    ['brokerGoneMs', 2 ** 30],
+  ])('%s = %j is refused', (key, value) => {
+    expect(
+      refusal(() => resolveSettings({ flags: { ...flags, [key]: value }, env: {} })),
+    ).toContain(key);
+  });
+
+  it('blanks are no part of a name', () => {
+    expect(resolveSettings({ flags, env: { DELIVERYD_BROKERS: 'a, b' } }).brokers).toEqual([
+      'a',
+      'b',
+    ]);
   });
 });
