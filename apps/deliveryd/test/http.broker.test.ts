@@ -32,6 +32,12 @@ test('live and ready are for everybody, facts for those with the token alone', a
   }
 });
 
+const HOSTS_RESPONSE = Response;
+
+test('the classes of its host are left alone', () => {
+  expect(Response).toBe(HOSTS_RESPONSE);
+});
+
 test('a request that names another host is not answered: a page elsewhere cannot look in', async () => {
   const { hostname, port } = at('/');
   const status = await new Promise((ok) => {

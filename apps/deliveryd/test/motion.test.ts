@@ -28,8 +28,8 @@ test('an idle loop does not stand still, and work that comes later has its whole
   const motion = new Motion();
   motion.look(of(10, 0, 0, 0), 0);
   expect(motion.look(of(10, 0, 0, 0), 10 * STANDSTILL_MS)).toEqual([]);
-  expect(motion.look(of(10, 1, 0, 0), 10 * STANDSTILL_MS + 1)).toEqual([]);
-  expect(motion.look(of(10, 1, 0, 0), 11 * STANDSTILL_MS)).toEqual(['fan-out']);
+  expect(motion.look(of(10, 1, 0, 0), 20 * STANDSTILL_MS)).toEqual([]);
+  expect(motion.look(of(10, 1, 0, 0), 21 * STANDSTILL_MS)).toEqual(['fan-out']);
 });
 
 test('the shard that moves does not hide the one beside it that stands still', () => {

@@ -42,14 +42,12 @@ export class Motion {
       for (const loop of LOOPS) {
         const key = `${report.incarnation} ${loop.name}`;
         const counters = report.parts[loop.part]?.counters ?? {};
+        if ((counters[loop.waiting] ?? 0) === 0) continue; // work may come just before the next look
         const done = loop.done.reduce((n, name) => n + (counters[name] ?? 0), 0);
         const before = this.#seen.get(key);
-        const moved = before === undefined || before.done !== done;
-        if ((counters[loop.waiting] ?? 0) === 0 || moved) seen.set(key, { done, sinceMs: nowMs });
-        else {
-          seen.set(key, before);
-          if (nowMs - before.sinceMs >= STANDSTILL_MS) still.add(loop.name);
-        }
+        const since = before?.done === done ? before : { done, sinceMs: nowMs };
+        seen.set(key, since);
+        if (nowMs - since.sinceMs >= STANDSTILL_MS) still.add(loop.name);
       }
     this.#seen = seen;
     return [...still];

@@ -52,7 +52,9 @@ export async function serveHttp(o: HttpOptions): Promise<HttpSurface> {
   });
   const server = await new Promise<ServerType>((ok, failed) => {
     const hostname = host.replace(/^\[|\]$/g, '');
-    const s = serve({ fetch: app.fetch, hostname, port: Number(o.address.slice(at + 1)) }, () =>
+    const port = Number(o.address.slice(at + 1));
+    // `Request` and `Response` are the host's.
+    const s = serve({ fetch: app.fetch, hostname, port, overrideGlobalObjects: false }, () =>
       ok(s),
     );
     s.once('error', failed);
