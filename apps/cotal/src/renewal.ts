@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { fingerprintOf, type Logger, RenewalLease, storeProof } from '@plane3/deliveryd';
+import { fingerprintOf, type Logger, logLink, RenewalLease, storeProof } from '@plane3/deliveryd';
 import { Bucket, type Link } from '@plane3/link';
 import { isPlane3Error, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type StandingCredential, TrustStore, writeSecretFile } from '@plane3/space';
@@ -180,6 +180,8 @@ export class Renewal {
     if (this.#link === undefined || this.#lease === undefined) {
       this.#link = (await openStanding(this.#mesh, 'manager-vault')).link;
       this.#lease = new RenewalLease(this.#link, this.#mesh.names);
+      // By that `status` knows when a broker died, where no daemon was there to see it.
+      this.#link.onEvent((e) => logLink(this.#log, 'manager', e));
       this.#rows = new Bucket(this.#link, undefined, this.#mesh.names.buckets.lease);
     }
     return this.#lease;

@@ -223,7 +223,9 @@ async function credentialsPart(
   if (mesh.record.mode === 'open')
     return { state: 'unknown', since: null, reason: 'open mode', ends_at: null };
   const all = await Promise.all(STANDING.map((n) => credentialState(mesh.paths, n, nowMs)));
+  // A mesh may do without it; `doctor` warns of that.
   const bad = all
+    .filter((c) => c.name !== 'connection-evictor' || c.state !== 'missing')
     .filter((c) => c.state !== 'fresh' && c.state !== 'due')
     .map((c) => `${c.name} ${c.state}`);
   const renewal = lastReport(mesh);

@@ -1,5 +1,13 @@
 import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { readPidFile } from '@plane3/broker';
 import { Bucket } from '@plane3/link';
@@ -85,6 +93,7 @@ describe('a mesh whose parts die', () => {
     expect(dead).toMatchObject({ code: 3, state: 'down', daemon: { state: 'down' } });
     expect(dead.daemon.reason).toContain('killed');
     expect(Math.abs(Date.parse(dead.daemon.since ?? '') - killedMs)).toBeLessThan(15_000);
+    utimesSync(pathsOf(mesh).brokerLog, 0, 0); // a quiet broker logs nothing for days
     process.kill(before.broker.pid, 'SIGKILL');
     await eventually(() => isGone(pathsOf(mesh).brokerPid));
     const both = await statusOf(mesh);

@@ -4,6 +4,7 @@ export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
 export { fingerprintOf, storeProof } from './fingerprint.ts';
 export type { HostTime } from './host.ts';
+export { logLink } from './link-log.ts';
 export { type LiveSubscriptions, liveMembers } from './live-members.ts';
 export { createFileLogger, createLogger, type Logger } from './log.ts';
 export { LOG_EVENTS } from './log-events.ts';

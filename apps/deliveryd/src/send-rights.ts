@@ -3,11 +3,11 @@ import {
   handOverSubject,
   handSubject,
   type Outcome,
-  Plane3Error,
   replySubject,
   unknown,
 } from '@plane3/protocol';
 import type { EngineParts } from './engine.ts';
+import { denied } from './must.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -35,9 +35,9 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
     nonce: instanceId,
   });
   const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
-  const denied: string[] = [];
+  const subjects: string[] = [];
   const off = link.onDenied(({ subject }) => {
-    if ([reply, hand, copy].includes(subject)) denied.push(subject);
+    if ([reply, hand, copy].includes(subject)) subjects.push(subject);
   });
   const { generation } = link;
   link.publish(reply, NOTHING);
@@ -46,10 +46,6 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
   const flushed = await link.flush();
   off();
-  if (denied.length > 0)
-    throw new Plane3Error('permission-denied', {
-      detail: `the daemon may not publish on ${denied.join(', ')}`,
-      help: 'start it with the credential that this issues: cotal up',
-    });
+  if (subjects.length > 0) throw denied(`the daemon may not publish on ${subjects.join(', ')}`);
   return generation === link.generation ? flushed : unknown('disconnected');
 }

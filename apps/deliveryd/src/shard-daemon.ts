@@ -235,8 +235,10 @@ export class ShardDaemon {
 
   #notServing(): Pick<DeliveryReport, 'state' | 'reason'> {
     if (this.#closing !== undefined) return { state: 'closing', reason: 'it was told to stop' };
+    const { awaySince } = this.#p.connections.lease;
+    const why = awaySince === undefined ? '' : `: the broker is unreachable ${awaySince}`;
     return this.#served
-      ? { state: 'in-doubt', reason: 'the lease is in doubt' }
+      ? { state: 'in-doubt', reason: `the lease is in doubt${why}` }
       : { state: 'starting', reason: 'the start is not through' };
   }
 

@@ -3,6 +3,7 @@ import { bucketStream, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import { deliverySpecs, type StreamReport, streamSpecs } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import type { Connections } from './connections.ts';
+import { denied } from './must.ts';
 
 /** Every stream is there with the settings that peers and the promise rely on, or a refusal. */
 export async function requireStreams(c: Connections, names: SpaceNames): Promise<void> {
@@ -12,8 +13,7 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
     const reports = await verifyStreams(account === 'space' ? c.space : c.vault, own);
     if (reports.kind === 'unknown')
       throw new Plane3Error('broker-unreachable', { detail: reports.cause });
-    if (reports.kind === 'refused')
-      throw new Plane3Error('permission-denied', { detail: reports.detail });
+    if (reports.kind === 'refused') throw denied(reports.detail);
     const isGone = (r: { readonly kind: string }): boolean =>
       r.kind === 'missing' || r.kind === 'lost';
     if (reports.value.some((r) => isGone(r) && r.name === names.streams.inbox))

@@ -196,8 +196,8 @@ export const ERRORS = {
     'lease',
     'stop',
     4,
-    'the lease went to another daemon',
-    'nothing: the other one serves',
+    'this daemon has lost its lease, or cannot be sure of it',
+    'nothing, if another one serves; else: cotal up',
   ),
   'lease-expiry-broken': e(
     'lease',
