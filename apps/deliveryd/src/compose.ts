@@ -392,6 +392,7 @@ class DeliveryEngine implements Engine {
       storeMissing: watch.isMissing,
       lossNotices: gaps.status().notices,
       registry: this.#registry.status(),
+      fencesLost: this.#p.fencesLost,
       fenceRepairs: this.#handOverFence.repairs,
       endpoint: this.#server?.stats(),
       views: {

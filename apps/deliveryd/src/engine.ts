@@ -32,6 +32,8 @@ export interface EngineParts {
   readonly fence: { readonly inbox: number; readonly dlv: number };
   /** It goes on with buckets made anew, and with lost rights for which a start was refused before. */
   readonly acceptsLosses: boolean;
+  /** Earlier terms of this process that ended at a fence, as for a hand-over stream made anew. */
+  readonly fencesLost: number;
   readonly recollection: Recollection;
   readonly observer: { readonly evictor: 'present' | 'absent' };
   readonly schedules: () => StatusPart;

@@ -102,6 +102,7 @@ export class ShardDaemon {
   #fences: readonly { dlv: number; leaseRevision: number }[] = [];
   /** How often the lease came into doubt. */
   #doubts = 0;
+  #fencesLost = 0;
   /** At least one term began to serve. */
   #served = false;
   /** Time in vain of the last terms that a broker which is there did not answer. */
@@ -300,6 +301,7 @@ export class ShardDaemon {
       fence: { inbox: fence.inbox, dlv: fence.dlv },
       // Whoever started it has looked at what was lost until then, not at what is lost later.
       acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isTakenOver,
+      fencesLost: this.#fencesLost,
       recollection: this.#recollection,
       observer: this.#p.observer,
       schedules: () => this.#ofSpace(() => this.#lodger.part()),
@@ -414,6 +416,7 @@ export class ShardDaemon {
    */
   #fenceRefused(detail: string): void {
     this.#p.log.warn({ event: 'fence.refused', component: 'fence', detail }, 'a write was refused');
+    this.#fencesLost++;
     this.#lease.fenceRefused();
   }
 

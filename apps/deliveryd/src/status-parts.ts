@@ -17,6 +17,7 @@ export interface StatusFacts {
   readonly endpoint: EndpointStats | undefined;
   /** How often the fence of the hand-over stream was put again over what was planted on it. */
   readonly fenceRepairs: number;
+  readonly fencesLost: number;
   /** What is followed in memory, by name. */
   readonly views: Readonly<Record<string, ViewFacts>>;
   readonly schedules: StatusPart;
@@ -88,6 +89,7 @@ function readerPart(f: StatusFacts): StatusPart {
       ...reader.counters,
       durables_unfit: reader.unfitDurables.length,
       fence_repairs: fenceRepairs,
+      fences_lost: f.fencesLost,
       oldest_unconfirmed_ms: reader.oldestUnconfirmed?.ageMs ?? 0,
       attached: reader.attached,
       handed_over_now: reader.handedOver,

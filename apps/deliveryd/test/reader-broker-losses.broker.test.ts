@@ -41,6 +41,8 @@ test('a hand-over stream that is made anew: what was not confirmed comes again w
     expect(performance.now() - fromMs).toBeLessThan(REPAIR_MAX_MS);
     await gone(agent);
   }
+  const { reader } = (await world.ask('status', {})).parts;
+  expect(reader?.counters?.['fences_lost']).toBeGreaterThan(0);
 });
 
 test('the state of the durables: what was taken before can still be confirmed, the rest comes', async () => {
