@@ -70,7 +70,10 @@ export interface ReceiveOptions {
    * message that alone is larger comes in slices.
    */
   readonly maxBytes?: number;
-  /** Goes on with the message of that slice; if it waits no more this is a read like any other. */
+  /**
+   * Goes on with the message of that slice, and may be repeated. Once that is confirmed, refused or
+   * gone this is a read like any other.
+   */
   readonly continuation?: string;
   /** How long to wait when there is nothing; default 0, at most 10 minutes. */
   readonly waitMs?: number;

@@ -12,7 +12,7 @@ import { giveBackSeen } from './dedup.ts';
 import { DurableReader, PULL_BYTES_MAX, PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
-import type { Mailbox, Waiting } from './mailbox.ts';
+import type { Mailbox } from './mailbox.ts';
 import {
   type Item,
   RECEIVE_BYTES_MIN,
@@ -20,9 +20,8 @@ import {
   RECEIVE_WAIT_MAX_MS,
   type Received,
   type ReceiveOptions,
-  type Slice,
 } from './model.ts';
-import { continuationOf, cut, digestOf, type Place, parseContinuation } from './slices.ts';
+import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
 /** Without an answer on the own durables they are not asked again at once. */
@@ -68,6 +67,7 @@ export class Receiver {
   readonly #backlog = new Backlog();
   /** What the host was given. */
   readonly items: Items;
+  readonly #slicer: Slicer;
   #turn: Promise<void> = Promise.resolve();
   #directAtMs = Number.NEGATIVE_INFINITY;
   #asked: Asked | undefined;
@@ -83,6 +83,7 @@ export class Receiver {
     const onEnd = (): void => this.wake();
     this.#acks = new Acknowledger({ link, inbox, batch });
     this.items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
+    this.#slicer = new Slicer(ports.mailbox, this.items);
     this.#handOver = new DurableReader({
       link,
       stream: streams.dlv,
@@ -161,6 +162,7 @@ export class Receiver {
   /** The member leaves the channel: nothing that is here of it waits for the host, or its handler. */
   left(channel: string, idle: readonly Item[]): void {
     this.#p.mailbox.left(channel);
+    this.#slicer.left(channel);
     for (const seen of this.#held.take(channel)) {
       this.#p.mailbox.forget(seen);
       if (seen.stage === 'handling') seen.stage = 'back';
@@ -171,7 +173,7 @@ export class Receiver {
   async #receive(o: ReceiveOptions, by: 'surfaced' | 'handling'): Promise<Received> {
     const max = Math.min(Math.max(1, o.maxEntries ?? ENTRIES_DEFAULT), RECEIVE_ENTRIES_MAX);
     const waitMs = Math.min(Math.max(0, o.waitMs ?? 0), RECEIVE_WAIT_MAX_MS);
-    const untilMs = performance.now() + waitMs;
+    const untilMs = performance.now() + (this.#slicer.isRepeat(o.continuation) ? 0 : waitMs);
     const { mailbox, attachment } = this.#p;
     const wake = (): void => this.wake();
     const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
@@ -323,10 +325,10 @@ export class Receiver {
     const { mailbox } = this.#p;
     const bytes = Math.max(RECEIVE_BYTES_MIN, o.maxBytes ?? Number.MAX_SAFE_INTEGER);
     const peek = o.peek === true;
-    const goesOn = this.#sliceFrom(o.continuation, bytes, peek);
+    const goesOn = this.#slicer.from(o.continuation, bytes, peek);
     const taken = goesOn === undefined ? mailbox.take(max, bytes, peek ? 'peek' : by) : [];
     const first = taken.length === 0 ? mailbox.first() : undefined;
-    const slice = goesOn ?? (first && this.#slice(first, 0, bytes, peek));
+    const slice = goesOn ?? (first && this.#slicer.slice(first, 0, bytes, peek));
     const notices = mailbox.takeNotices();
     const items = taken.map((w) => this.items.of(w));
     const more = mailbox.size + this.behind;
@@ -344,40 +346,4 @@ export class Receiver {
       more,
     };
   }
-
-  #sliceFrom(continuation: string | undefined, bytes: number, peek: boolean): Slice | undefined {
-    const place = continuation === undefined ? undefined : parseContinuation(continuation);
-    if (place === undefined) return undefined;
-    const found = this.#p.mailbox.find((w) => isAt(w, place));
-    return found && this.#slice(found, place.at, bytes, peek);
-  }
-
-  #slice(w: Waiting, at: number, bytes: number, peek: boolean): Slice {
-    const json = jsonOf(w);
-    const { json: text, next, of } = cut(json, at, bytes);
-    if (next === undefined && !peek) this.#p.mailbox.takeOne(w);
-    const { channel, from, message } = w.copy;
-    return {
-      channel,
-      seq: w.seq,
-      id: message.id,
-      from,
-      json: text,
-      at,
-      of,
-      continuation:
-        next === undefined ? undefined : continuationOf({ digest: digestOf(json), at: next }),
-      item: next === undefined && !peek ? this.items.of(w) : undefined,
-    };
-  }
 }
-
-const jsonOf = (w: Waiting): Buffer => Buffer.from(JSON.stringify(w.copy.message));
-
-/** Only the digest tells, and it costs: first what can be that long. */
-function isAt(w: Waiting, { digest, at }: Place): boolean {
-  if (w.copy.bytes * JSON_GROWTH_MAX <= at) return false;
-  return digestOf(jsonOf(w)) === digest;
-}
-/** Our JSON of a message may be longer than its sender's: each `1e20,` of a list has 22 bytes then. */
-const JSON_GROWTH_MAX = 5;

@@ -10,6 +10,7 @@ import {
   NAMES,
   openAlice,
   openTestLink,
+  postAs,
   provision,
   startDaemon,
 } from './world.ts';
@@ -71,3 +72,24 @@ test('a message whose numbers are longer in our JSON is read to its end in slice
     ({ slice } = await alice.receive({ maxBytes, continuation: slice.continuation }));
   expect(slice?.item).toBeDefined();
 });
+
+test.each(['confirmed', 'left'])(
+  'the last slice can be asked for again until it is %s',
+  async (end) => {
+    alice = await openAlice(link);
+    await alice.join('talk');
+    const post = (text: string) => postAs(publisher, messageOf({ channel: 'talk', text }));
+    await post('x'.repeat(1_500));
+    const first = await alice.receive({ maxBytes: 1_000, waitMs: 20_000 });
+    const on = { maxBytes: 1_000, continuation: first.slice?.continuation ?? '' };
+    const last = { json: (await alice.receive(on)).slice?.json, item: { kind: 'live' } };
+    await post('behind');
+    await expect.poll(() => alice.state().counts.live).toBe(2);
+    expect((await alice.receive(on)).slice).toMatchObject(last);
+    expect((await alice.receive()).items).toMatchObject([{ text: 'behind' }]);
+    const { slice } = await alice.receive({ ...on, waitMs: 600_000 });
+    expect(slice).toMatchObject(last);
+    await (end === 'left' ? alice.leave('talk') : slice?.item?.confirm());
+    expect((await alice.receive(on)).slice).toBeUndefined();
+  },
+);
