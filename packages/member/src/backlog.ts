@@ -17,7 +17,7 @@ export class Backlog {
   #window = Number.POSITIVE_INFINITY;
   #atMs = Number.NEGATIVE_INFINITY;
 
-  /** `held`: unconfirmed copies that are here. */
+  /** `held`: unconfirmed posts that are here. */
   answered(data: AttachData, held: number, nowMs: number): void {
     this.#behind = data.behind ?? 0;
     this.#underWay = Math.max(0, (data.handedOver ?? 0) - held);
@@ -30,8 +30,13 @@ export class Backlog {
     this.#came++;
   }
 
-  get behind(): number {
-    return Math.max(0, this.#behind - Math.max(0, this.#came - this.#underWay));
+  wentBack(): void {
+    this.#came--;
+  }
+
+  /** `onDurable`: those have left the daemon too, and are not here. */
+  behind(onDurable: number): number {
+    return Math.max(0, this.#behind - Math.max(0, this.#came + onDurable - this.#underWay));
   }
 
   /** With a full window more may wait than was told, and only the daemon knows. */

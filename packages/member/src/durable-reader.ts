@@ -1,4 +1,4 @@
-import type { Link, Msg } from '@plane3/link';
+import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import { done, type Outcome, parseAck } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
 import { type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
@@ -17,6 +17,7 @@ const HEAD_BYTES_MAX = 64 << 10;
  * acknowledged (ADR 50). One that waits has it look into the store; so long is the time it gets for that.
  */
 const LAST_LOOK_MS = 10;
+const INFO_TIMEOUT_MS = 1_000;
 
 export interface DurableReaderPorts {
   readonly link: Link;
@@ -24,6 +25,8 @@ export interface DurableReaderPorts {
   readonly durable: string;
   /** What it holds, for reasons. */
   readonly what: string;
+  /** How many of its messages are with this process, unconfirmed. */
+  readonly held: () => number;
   readonly onCopy: (m: Msg) => void;
   /** A pull that stood has ended: something came, or its time is over. */
   readonly onEnd: () => void;
@@ -36,15 +39,27 @@ export class DurableReader {
   #standing: Pull | undefined;
   #last: Outcome<number, PullRefusal> = done(0);
   #behind = 0;
+  /** To come again. The count that a message bears leaves those out; they come before all new ones. */
+  #repeats = 0;
+  #isRepeating = false;
 
   constructor(ports: DurableReaderPorts) {
     this.#p = ports;
     this.#pulls = new PullConsumer(ports.link, ports.stream, ports.durable);
   }
 
-  /** Messages that wait at the durable, as of the last one or of a proved end. */
+  /** New messages that wait at the durable, as of the last one or of a proved end. */
   get behind(): number {
     return this.#behind;
+  }
+
+  /** With those that come again. */
+  get waiting(): number {
+    return this.#behind + this.#repeats;
+  }
+
+  wentBack(): void {
+    this.#repeats++;
   }
 
   /** Why the last pull failed. */
@@ -85,13 +100,31 @@ export class DurableReader {
 
   async #ask(o: PullOptions): Promise<Asked> {
     this.#last = await this.#pull(o).answer;
-    if (this.#last.kind === 'done' && this.#last.value === 0) this.#behind = 0;
-    return { answered: this.#last.kind === 'done', reason: this.reason };
+    const asked = { answered: this.#last.kind === 'done', reason: this.reason };
+    if (this.#last.kind !== 'done') return asked;
+    if (this.#last.value === 0) {
+      this.#behind = 0;
+      this.#repeats = 0;
+    } else if (this.#isRepeating) {
+      const info = await this.#info();
+      if (info !== undefined) this.#repeats = Math.max(0, info.num_ack_pending - this.#p.held());
+    }
+    return asked;
+  }
+
+  async #info(): Promise<ConsumerInfo | undefined> {
+    const { link, stream, durable } = this.#p;
+    const api = new JetStreamApi(link, { timeoutMs: INFO_TIMEOUT_MS });
+    const info = await api.consumerInfo(stream, durable);
+    return info.kind === 'done' ? info.value : undefined;
   }
 
   #pull(o: PullOptions): Pull {
     return this.#pulls.pull(o, (m) => {
-      this.#behind = parseAck(m.reply ?? '')?.waiting ?? 0;
+      const ack = parseAck(m.reply ?? '');
+      this.#behind = ack?.waiting ?? 0;
+      this.#isRepeating = (ack?.deliveries ?? 1) > 1;
+      this.#repeats = this.#isRepeating ? Math.max(0, this.#repeats - 1) : 0;
       this.#p.onCopy(m);
     });
   }

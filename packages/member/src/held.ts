@@ -18,6 +18,11 @@ export class Held {
     return { count: this.#posts.size, oldestAtMs: oldest?.atMs };
   }
 
+  /** Without the direct messages. */
+  get posts(): number {
+    return [...this.#posts.values()].filter((p) => p.channel !== undefined).length;
+  }
+
   /** Of the posts alone: they take the daemon's window. */
   get postBytes(): number {
     let bytes = 0;

@@ -12,7 +12,7 @@ import { giveBackSeen } from './dedup.ts';
 import { DurableReader, PULL_BYTES_MAX, PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
-import type { Mailbox } from './mailbox.ts';
+import type { Mailbox, Waiting } from './mailbox.ts';
 import {
   type Item,
   RECEIVE_BYTES_MIN,
@@ -89,6 +89,7 @@ export class Receiver {
       stream: streams.dlv,
       durable: handOverDurable(member),
       what: 'hand-over',
+      held: () => this.#held.posts,
       onCopy: (m) => this.#arrived(m, judgeFrame),
       onEnd,
     });
@@ -97,6 +98,7 @@ export class Receiver {
       stream: streams.dm,
       durable: directDurable(member),
       what: 'direct messages',
+      held: () => this.held.count - this.#held.posts,
       onCopy: (m) => this.#arrived(m, judgeDirectCopy),
       onEnd,
     });
@@ -118,12 +120,13 @@ export class Receiver {
 
   /** Messages that wait elsewhere, by the last answers. */
   get behind(): number {
-    return this.#direct.behind + this.#handOver.behind + this.#backlog.behind;
+    const onDurable = this.#isDirect ? 0 : this.#handOver.waiting;
+    return this.#direct.waiting + onDurable + this.#backlog.behind(onDurable);
   }
 
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
-    this.#backlog.answered(data, this.held.count, performance.now());
+    this.#backlog.answered(data, this.#held.posts, performance.now());
   }
 
   /** Something arrived that a waiting read should look at. */
@@ -334,7 +337,7 @@ export class Receiver {
     const more = mailbox.size + this.behind;
     if (peek) {
       const tokens = mailbox.putBack(taken, notices, isHandToken);
-      for (const { seen } of taken) if (seen.tokens.length === 0) this.#held.drop(seen);
+      for (const w of taken) if (w.seen.stage === 'back') this.#wentBack(w);
       await this.#acks.putBack(tokens);
     }
     return {
@@ -345,5 +348,11 @@ export class Receiver {
       reason: asked.reason,
       more,
     };
+  }
+
+  #wentBack({ seen, kind }: Waiting): void {
+    this.#held.drop(seen);
+    (kind === 'direct' ? this.#direct : this.#handOver).wentBack();
+    if (kind !== 'direct') this.#backlog.wentBack();
   }
 }

@@ -40,6 +40,15 @@ const open = async (over: Parameters<typeof openAlice>[1] = {}): Promise<Member>
   members.push(member);
   return member;
 };
+const startDaemonThatSays = (counts: () => { handedOver: number; behind?: number }) =>
+  startDaemon(link, {
+    handlers: {
+      attach: async (_, { mode, window }) => ({
+        ok: true,
+        data: { mode, window, renewMs: 600_000, ...counts() },
+      }),
+    },
+  });
 
 describe('joining', () => {
   test('without a daemon a member is joined live, says why, and becomes durable once one serves', async () => {
@@ -319,6 +328,28 @@ describe('receiving', () => {
     expect(again.items).toMatchObject([{ text: 'owed', redelivered: true }]);
     expect(await again.items[0]?.confirm()).toMatchObject({ kind: 'done' });
     expect(await outstanding(link)).toEqual({ unacked: 0, waiting: 0 });
+  });
+
+  test('`more` counts once what has moved from the daemon to the durable', async () => {
+    await startDaemonThatSays(() => ({ handedOver: 2, behind: 4 }));
+    alice = await open();
+    for (const seq of [1, 2]) await handOver(link, messageOf({}), { seq });
+    expect((await alice.receive({ maxEntries: 1 })).more).toBe(5);
+    for (const seq of [3, 4, 5]) await handOver(link, messageOf({}), { seq });
+    expect((await alice.receive({ peek: true })).more).toBe(1);
+    expect((await alice.receive({ maxEntries: 1 })).more).toBe(4);
+    await handOver(link, messageOf({}), { seq: 6 });
+    expect((await alice.receive({ maxEntries: 1 })).more).toBe(3);
+  });
+
+  test('`more` counts what was given back, also by another process', async () => {
+    await startDaemon(link);
+    const [first, bob] = [await open(), await open({ lifecycle: BOB })];
+    for (let n = 0; n < 5; n++) await bob.direct(ALICE, `d${n}`);
+    await expect.poll(async () => (await first.receive({ peek: true })).items).toHaveLength(5);
+    expect(first.state().receiving).toMatchObject({ pending: 5 });
+    alice = await open();
+    for (const more of [3, 1, 0]) expect((await alice.receive({ maxEntries: 2 })).more).toBe(more);
   });
 
   test('peeking takes nothing', async () => {

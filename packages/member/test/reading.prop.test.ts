@@ -218,9 +218,9 @@ describe('what waits at the daemon', () => {
     const backlog = new Backlog();
     backlog.answered({ ...answer, handedOver: 64, behind: 100 }, 60, 0);
     for (let n = 0; n < 14; n++) backlog.came();
-    expect(backlog.behind).toBe(90);
+    expect(backlog.behind(0)).toBe(90);
     for (let n = 0; n < 200; n++) backlog.came();
-    expect(backlog.behind).toBe(0);
+    expect(backlog.behind(0)).toBe(0);
   });
 
   test('is asked for again only behind a full window, and once a second', () => {
