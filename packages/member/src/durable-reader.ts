@@ -80,6 +80,12 @@ export class DurableReader {
     return this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
   }
 
+  /** All that it has unconfirmed, whoever has pulled it; `undefined`: the broker did not say. */
+  async unconfirmed(): Promise<number | undefined> {
+    const info = await this.#info();
+    return info && info.num_pending + info.num_ack_pending;
+  }
+
   /** A pull of one message stands from now on, unless the last one failed. Whether it does. */
   stand(ms: number): boolean {
     if (this.#standing !== undefined) return true;

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Link, type Msg, within } from '@plane3/link';
@@ -28,6 +28,8 @@ const ENTRIES_DEFAULT = 64;
 const REPULL_PAUSE_MS = 500;
 /** While something else waits to be read, direct messages are looked for this often. */
 const DIRECT_FRESH_MS = 50;
+/** The daemon counts a copy until it has heard of its confirm: it is asked again after each of these. */
+const RECOUNT_PAUSES_MS = [10, 50, 200, 700];
 
 export interface ReceiverPorts {
   readonly link: Link;
@@ -54,6 +56,7 @@ export const rawOf = (m: Msg): RawCopy => ({
 const ANSWERED: Asked = { answered: true, reason: undefined };
 const LOSSES_UNREAD: Asked = { answered: false, reason: 'notices of lost posts could not be read' };
 const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
+const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
 const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
@@ -70,6 +73,8 @@ export class Receiver {
   readonly #slicer: Slicer;
   #turn: Promise<void> = Promise.resolve();
   #directAtMs = Number.NEGATIVE_INFINITY;
+  /** By the daemon's last answer. */
+  #handedOver = 0;
   #asked: Asked | undefined;
   /** Those that wait or are under way, and when the last one ended. */
   readonly #reads = new Set<Promise<Received>>();
@@ -126,6 +131,7 @@ export class Receiver {
 
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
+    this.#handedOver = data.handedOver ?? 0;
     this.#backlog.answered(data, this.#held.posts, performance.now());
   }
 
@@ -200,7 +206,7 @@ export class Receiver {
           await this.#look(max, { attach: false, pull: true });
       }
       const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
-      if (saysNoMail) asked = await this.#lastLook();
+      if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
       // It has skipped the question that a read without mail ends with.
@@ -252,6 +258,27 @@ export class Receiver {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     return this.#direct.now(room);
+  }
+
+  /** An empty durable proves nothing where copies were removed behind the daemon's back. */
+  async #proveNoMail(max: number, isEnded: () => boolean): Promise<Asked> {
+    for (let round = 0; ; round++) {
+      const asked = await this.#lastLook();
+      if (!asked.answered || this.#p.mailbox.size > 0 || (await this.#isAllFound())) return asked;
+      const pauseMs = RECOUNT_PAUSES_MS[round];
+      if (pauseMs === undefined) break;
+      await sleep(pauseMs);
+      if (isEnded()) return ABORTED;
+      const again = await this.#look(max, { attach: true, pull: !this.#onlyDirect });
+      if (!again.answered) return again;
+    }
+    this.#asked = NOT_FOUND;
+    return NOT_FOUND;
+  }
+
+  async #isAllFound(): Promise<boolean> {
+    if (this.#isDirect || this.#handedOver <= this.#held.posts) return true;
+    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0);
   }
 
   async #lastLook(): Promise<Asked> {

@@ -614,6 +614,20 @@ describe('receiving', () => {
     expect(alice.state().handOver.mode).toBe('dlv');
   });
 
+  test('nor is it said while copies that the daemon has handed over are gone', async () => {
+    let answers = [1];
+    await startDaemonThatSays(() => ({ handedOver: answers.shift() ?? 1 }));
+    await handOver(link, messageOf({}), { seq: 1 });
+    expect((await (await open()).receive()).items).toHaveLength(1);
+    alice = await open();
+    expect((await alice.receive()).mail, 'another process has it').toBe('answered');
+    await link.nc.request(`$JS.API.STREAM.PURGE.${NAMES.streams.dlv}`, '', { timeout: 10_000 });
+    expect(await alice.receive()).toMatchObject({ items: [], mail: 'unknown' });
+    expect(alice.state().receiving).toMatchObject({ state: 'stuck', leg: 'hand-over' });
+    answers = [1, 1, 0];
+    expect((await alice.receive()).mail, 'its ack was on its way').toBe('answered');
+  });
+
   test('a live flood is bounded and told, and displaces no durable copy', async () => {
     await startDaemon(link);
     alice = await open();
