@@ -15,6 +15,7 @@ import { disconnect } from './connection-verbs.ts';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { previous } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
+import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
@@ -96,10 +97,7 @@ function warnOfStreamInfo(mesh: MeshContext, { row, lifecycle: { actor } }: Issu
 }
 
 function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgent): void {
-  if (skipsDirect === true)
-    mesh.out.warn(
-      `the direct durable of ${lifecycle.actor} was lost, and where it began is not on record: direct messages that were unread are skipped`,
-    );
+  if (skipsDirect === true) mesh.out.warn(skippedText(lifecycle));
 }
 
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {

@@ -18,6 +18,7 @@ import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts'
 import { exitReason } from './last-words.ts';
 import { goOnBehindLostEnd } from './lost-end.ts';
 import { requireSameMesh } from './made-before.ts';
+import { ensureDurables } from './missing-durables.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { spawnSelf } from './spawn.ts';
@@ -39,7 +40,7 @@ interface ManagerStep {
 export interface WholeMesh {
   readonly mesh: MeshContext;
   readonly broker: BrokerStep;
-  /** Streams or buckets were made or changed. */
+  /** Streams, buckets or durables were made or changed. */
   readonly repaired: boolean;
   readonly manager: ManagerStep;
   readonly daemon: Serving;
@@ -73,10 +74,11 @@ export async function ensureMesh(
   ctx.out.step('waiting until manager and daemon serve');
   // Neither waits for the other: two programs begin in the time of one.
   const both = [ensureManager(mesh), serving(mesh, o)] as const;
+  const durables = withAdmin(mesh, (links) => ensureDurables(mesh, links));
   // If one fails the other is there all the same, and has to be found by whoever stops the rest.
-  await Promise.allSettled(both);
+  await Promise.allSettled([...both, durables]);
   const [manager, daemon] = await Promise.all(both);
-  return { mesh, broker, repaired, manager, daemon };
+  return { mesh, broker, repaired: (await durables) || repaired, manager, daemon };
 }
 
 async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {

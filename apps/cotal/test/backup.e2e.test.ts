@@ -269,10 +269,16 @@ it('what an unfinished restore has made takes no message and goes into no backup
   const post = await posterOf(mesh);
   const { link } = await peer(mesh, 'alice');
   onTestFinished(() => link.close());
+  const from = { id: 'local.alice', name: 'alice' };
+  const parts = [{ kind: 'text', text: 'for dee' }];
+  const body = JSON.stringify({ id: 'd', ts: 1, space: 'main', from, to: 'local.dee', parts });
   const direct = () =>
-    link.nc.request(`${prefix}.inst.local.bob.local.alice`, '{}', { timeout: 30_000 });
+    link.nc.request(`${prefix}.inst.local.dee.local.alice`, body, { timeout: 30_000 });
   await post(SMALL.bytes);
   await mesh.ok('backup', folder);
+  // Its direct messages begin beyond the end of the backup.
+  await direct();
+  await mesh.ok('agent', 'add', 'dee', '--read', 'a');
   await mesh.ok('down', '--keep-broker');
   const [set, spoiled] = [readBackupSet(folder), readBackupSet(folder)];
   for (const s of spoiled.streams) if (s.role === 'chat') s.head.state.last_seq++;
@@ -288,6 +294,7 @@ it('what an unfinished restore has made takes no message and goes into no backup
   expect((await direct()).json()).toMatchObject({ seq: 1 });
   await mesh.ok('up');
   await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 2 });
+  expect((await mesh.run('inbox', '--as', 'dee')).stdout).toContain('for dee');
 
   // Cut off when the channel stream takes posts again, and called again as it was.
   await mesh.ok('down', '--keep-broker');

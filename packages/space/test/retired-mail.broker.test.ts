@@ -1,6 +1,6 @@
 import { JetStreamApi, Publisher } from '@plane3/link';
 import { directDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
-import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
+import { type AdminLinks, type Agent, Agents, makeMissingDurables } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 
@@ -123,4 +123,27 @@ test('a place in another stream, or beyond the end, hides no new mail and shows 
     await sendTo(actor);
     expect(await owed(actor), actor).toBe(expected);
   }
+});
+
+test('a missing durable is made with no write to the rights, and a renewal learns its place', async () => {
+  const cid = await addAmidMail('cid');
+  await rewrite(cid, { ...cid.row.directBegin, frontier: 99 });
+  await loseDurable(cid);
+  value(await agents.retire(local('bob')));
+  const rows = value(await agents.list());
+  expect(value(await makeMissingDurables(links, rows, vi.fn()))).toBe(1);
+  expect(value(await agents.list())).toEqual(rows);
+  await sendTo('cid');
+  value(await agents.renew(cid.lifecycle));
+  await loseDurable(cid);
+  value(await agents.renew(cid.lifecycle));
+  expect(await owed('cid')).toBe(1);
+});
+
+test('nothing in a restored stream that ends before a lifecycle began is for it', async () => {
+  const cid = await addAmidMail('cid');
+  await rewrite(cid, { ...cid.row.directBegin, at: Date.now() + 1_000 });
+  await loseDurable(cid);
+  value(await agents.renew(cid.lifecycle));
+  expect(await owed('cid')).toBe(0);
 });

@@ -27,6 +27,7 @@ import { ensureBroker, HOST } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { inTurn } from '../mesh-lock.ts';
+import { ensureDurables } from '../missing-durables.ts';
 import { onceReady } from '../once-ready.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
@@ -158,6 +159,9 @@ async function bringBack(
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
   }
+  // While it takes nothing: an agent that is younger than the backup begins at this very end.
+  const dm = replace.find((s) => s.role === 'dm');
+  if (dm !== undefined) await ensureDurables(ctx, links, dm.incarnation);
   if (f.older) markGoneBack(ctx.paths, set);
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);

@@ -28,6 +28,7 @@ import type { AdminLinks } from './links.ts';
 
 /** Of one bucket, for all processes with one credential: each shard of the daemon is one. */
 const FOLLOWERS_MAX = 100;
+const DURABLES_AT_ONCE = 16;
 
 /** The hand-over durable of an agent, its direct one, and that of its role; those that are there stay. */
 export async function makeDurables(
@@ -58,6 +59,45 @@ export async function makeDurables(
   return done(
     dm.value === 'made' && begin === undefined && messages > 0 ? { skipsDirect: true } : {},
   );
+}
+
+/**
+ * The direct and role durables that living agents lack; answers how many. No row is written: that could
+ * hide from a daemon that the rights have lost their end (ADR 48).
+ * @param onSkip its direct durable begins at the end, for want of a known place
+ * @param incarnation of the stream of direct messages, while a restore has not marked it yet
+ */
+export async function makeMissingDurables(
+  links: AdminLinks,
+  agents: readonly { readonly lifecycle: Lifecycle; readonly row: AgentRow }[],
+  onSkip: (member: Lifecycle) => void,
+  incarnation?: string,
+): Promise<Outcome<number, ApiRefusal>> {
+  const { names } = links;
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const info = await api.streamInfo(names.streams.dm);
+  if (info.kind !== 'done') return info;
+  const { last_seq: lastSeq, messages } = info.value.state;
+  const ensure = (stream: string, config: DurableConfig) =>
+    ensureDurable(api, stream, config, { bringsBack: false });
+  const living = agents.filter((a) => a.row.retiredAt === undefined);
+  const steps = living.map(({ lifecycle, row }) => async () => {
+    const begin = beginIn(info.value, row.directBegin, incarnation);
+    const config = directDurableConfig(names, lifecycle, begin?.frontier ?? lastSeq);
+    const dm = await ensure(names.streams.dm, config);
+    if (dm.kind === 'done' && dm.value === 'made' && begin === undefined && messages > 0)
+      onSkip(lifecycle);
+    return dm;
+  });
+  for (const role of new Set(living.flatMap((a) => a.row.role ?? [])))
+    steps.push(() => ensure(names.streams.task, roleDurableConfig(names, role)));
+  let made = 0;
+  while (steps.length > 0)
+    for (const o of await Promise.all(steps.splice(0, DURABLES_AT_ONCE).map((step) => step()))) {
+      if (o.kind !== 'done') return o;
+      if (o.value === 'made') made++;
+    }
+  return done(made);
 }
 
 /** What it had in its hands, and the durables by which it got it. */

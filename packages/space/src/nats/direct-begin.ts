@@ -8,10 +8,18 @@ import type { AdminLinks } from './links.ts';
 type Begin = AgentRow['directBegin'];
 
 /** In the stream as it is now, which may be shorter or another one; `undefined`: nobody can tell. */
-export function beginIn(stream: StreamInfo, recorded: Begin): Begin {
+export function beginIn(
+  stream: StreamInfo,
+  recorded: Begin,
+  incarnation = incarnationOf(stream),
+): Begin {
   if (recorded === undefined) return undefined;
   const { state } = stream;
-  const incarnation = incarnationOf(stream);
+  const lastMs = Date.parse(state.last_ts);
+  const isEndDated = state.messages > 0 && lastMs >= Date.parse(state.first_ts);
+  // A restore may bring back more than the stream had when the lifecycle began.
+  if (isEndDated && lastMs < recorded.at)
+    return { ...recorded, incarnation, frontier: state.last_seq };
   if (incarnation === recorded.incarnation)
     return { ...recorded, frontier: Math.min(recorded.frontier, state.last_seq) };
   const isAllLater = state.messages === 0 || Date.parse(state.first_ts) > recorded.at;
@@ -39,13 +47,15 @@ export async function beginOf(
   const info = await api.streamInfo(dm);
   if (info.kind !== 'done') return info;
   const known = beginIn(info.value, recorded);
-  if (known !== undefined) return done(known);
   const found = await api.consumerInfo(dm, directDurable(member));
   if (found.kind !== 'done' || found.value.config.opt_start_seq === undefined)
-    return done(recorded);
+    return done(found.kind === 'unknown' ? recorded : (known ?? recorded));
+  const frontier = found.value.config.opt_start_seq - 1;
+  // It may have been made when the stream had gone back.
+  if (known !== undefined) return done({ ...known, frontier: Math.min(known.frontier, frontier) });
   return done({
     incarnation: incarnationOf(info.value),
-    frontier: found.value.config.opt_start_seq - 1,
+    frontier,
     at: Date.parse(found.value.created),
   });
 }

@@ -1,3 +1,4 @@
+export { makeMissingDurables } from './agent-durables.ts';
 export {
   type Agent,
   type AgentRefusal,
