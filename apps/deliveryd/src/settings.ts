@@ -135,17 +135,14 @@ export function resolveSettings(sources: {
     Object.entries(sources.flags).filter(([, v]) => v !== undefined),
   );
   const said = { ...fromFile(sources.file), ...fromEnvironment(sources.env), ...given };
-  for (const [key, value] of Object.entries(said)) if (isBlank(value)) invalid(`${key}: is empty`);
+  const empty = Object.entries(said).flatMap(([key, v]) => (isBlank(v) ? `${key}: is empty` : []));
   const parsed = settingsSchema.safeParse({ ...sources.unsaid?.(said), ...said });
-  if (parsed.success)
+  if (parsed.success && empty.length === 0)
     return { ...parsed.data, detachGraceMs: parsed.data.detachGraceMs ?? parsed.data.ackWaitMs };
-  return invalid(
-    parsed.error.issues
-      .map((i) =>
-        i.code === 'unrecognized_keys'
-          ? `unknown ${i.keys.join(', ')}`
-          : `${i.path.join('.')}: ${i.message}`,
-      )
-      .join('; '),
+  const wrong = (parsed.error?.issues ?? []).map((i) =>
+    i.code === 'unrecognized_keys'
+      ? `unknown ${i.keys.join(', ')}`
+      : `${i.path.join('.')}: ${i.message}`,
   );
+  return invalid([...empty, ...wrong].join('; '));
 }

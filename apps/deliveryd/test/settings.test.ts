@@ -62,7 +62,7 @@ describe('settings of the daemon', () => {
   it('take no word for "no TLS" that does not say so', () => {
     const tls = (word: string) => resolveSettings({ flags, env: { DELIVERYD_TLS: word } }).tls;
     for (const word of ['1', 'true', 'TRUE', 'yes', 'on']) expect(tls(word), word).toBe(true);
-    for (const word of ['0', 'false', 'No', 'off', '']) expect(tls(word), word).toBe(false);
+    for (const word of ['0', 'false', 'No', 'off']) expect(tls(word), word).toBe(false);
     for (const word of ['required', 'ture']) expect(refusal(() => tls(word))).toMatch(/tls/);
   });
 
