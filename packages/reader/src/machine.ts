@@ -234,7 +234,7 @@ function working(s: MemberState, e: Extract<Event, { kind: 'working' }>, out: De
   if (h?.state !== 'handed-over' || (h.storedNs ?? e.storedNs) !== e.storedNs) return;
   // The stream lets it go at its age all the same. Then nobody can say any more when it was stored.
   if (h.storedNs === undefined) out.push({ kind: 'learn', copySeq: e.copySeq });
-  s.held.set(h.facts.storeSeq, { ...h, sinceMs: e.nowMs, isInWork: true });
+  s.held.set(h.facts.storeSeq, { ...h, sinceMs: e.nowMs, firstMs: h.firstMs ?? h.sinceMs });
   // Its copies are being taken back otherwise.
   if (!s.detaching) attach(s, e.nowMs, e.nowMs + s.limits.copyAgeMs);
 }

@@ -18,6 +18,8 @@ export class MissingCopies {
   readonly #term: Term;
   readonly #recaller: Recaller;
   readonly #listener: Listener;
+  /** The difference for which all was read last: an ack with a false time would have it read for ever. */
+  readonly #readFor = new WeakMap<Desk, string>();
   #looking = false;
   #sweeps = 0;
 
@@ -53,31 +55,40 @@ export class MissingCopies {
     const seen = await this.#term.ports.handOver.floorOf(desk.member);
     if (seen.kind !== 'done' || seen.value === undefined) return;
     const out = before.filter((h) => desk.state.byCopy.has(h.copySeq));
-    const { unanswered, unpulled } = seen.value;
-    if (unanswered + unpulled < out.length) await this.#read(desk, out, seen.value);
+    const missing = out.length - seen.value.unanswered - seen.value.unpulled;
+    const difference = `${missing} from ${out[0]?.copySeq}`;
+    if (missing <= 0) this.#readFor.delete(desk);
+    else if (this.#readFor.get(desk) !== difference && (await this.#read(desk, out, seen.value)))
+      this.#readFor.set(desk, difference);
   }
 
-  /** Those that have to lie in the stream: an old one, and one that is long in work, expires there. */
+  /** Those that have to lie in the stream: an old one expires there, also while it is in work. */
   #expected({ state }: Desk): HandedOver[] {
     const oldMs = this.#term.nowMs() - state.limits.copyAgeMs;
     return [...state.held.values()]
       .filter((h) => h.state === 'handed-over')
-      .filter((h) => !isDirectCopy(h.copySeq) && h.isInWork !== true && h.sinceMs > oldMs);
+      .filter((h) => !isDirectCopy(h.copySeq) && (h.firstMs ?? h.sinceMs) > oldMs);
   }
 
-  /** Whatever is not answered waits for the next look. */
-  async #read(desk: Desk, out: readonly HandedOver[], seen: FloorSeen | undefined): Promise<void> {
+  /** `true`: all was answered, and none is lost. */
+  async #read(
+    desk: Desk,
+    out: readonly HandedOver[],
+    seen: FloorSeen | undefined,
+  ): Promise<boolean> {
     const { handOver } = this.#term.ports;
     const lost: HandedOver[] = [];
     const given: StoredCopy[] = [];
     for (const h of out) {
       const there = await handOver.readCopy(h.copySeq);
-      if (this.#term.ended || there.kind !== 'done') return;
+      if (this.#term.ended || there.kind !== 'done') return false;
       if (there.value?.entryId !== h.facts.entryId) lost.push(h);
       else if (h.copySeq <= (seen?.givenThrough ?? 0)) given.push(there.value);
     }
     await this.#writeOff(desk, lost, seen?.givenThrough ?? Number.POSITIVE_INFINITY);
-    for (const copy of given) if (!(await this.#listener.hearKept(copy, seen?.floor ?? 0))) return;
+    for (const copy of given)
+      if (!(await this.#listener.hearKept(copy, seen?.floor ?? 0))) return false;
+    return lost.length === 0;
   }
 
   /** What is not pulled yet goes with them, so that it keeps its place behind. */

@@ -70,8 +70,8 @@ export interface HandedOver extends HeldBase {
   readonly state: 'handed-over';
   readonly copySeq: number;
   readonly sinceMs: number;
-  /** Its member has said so, last at `sinceMs`. */
-  readonly isInWork?: true;
+  /** When it was handed over, where its member has moved `sinceMs` on by saying that it is at work. */
+  readonly firstMs?: number;
   /** Stored timestamp of the copy; unknown until somebody had to know it. */
   readonly storedNs: string | undefined;
   /** What an ack said the timestamp is, while it is being learnt. */

@@ -64,11 +64,31 @@ test('no copy is read of a member that is only busy', async () => {
 });
 
 test('a copy that expires while its member says that it is at work is not repeated', async () => {
-  w.handOver.ack(copies[0], { payload: 'progress' });
-  await w.time.settle();
-  w.handOver.copies.delete(copies[0].copySeq);
+  for (let s = 0; s < 120; s += 30) {
+    for (const copy of copies) w.handOver.ack(copy, { payload: 'progress' });
+    await w.time.advance(30_000);
+  }
+  w.handOver.copies.clear();
   await w.time.advance(10_000);
   expect(w.reader.status().counters.redelivered).toBe(0);
+});
+
+test('one that is purged before its time is, in its place', async () => {
+  w.handOver.ack(copies[0], { payload: 'progress' });
+  await w.time.settle();
+  w.handOver.copies.clear();
+  await w.time.advance(5_000);
+  expect(handOvers()).toEqual(copies.map((c) => [c.storeSeq, 2]));
+});
+
+test('a difference that the copies do not explain has them read once, and hides no purge', async () => {
+  const read = vi.spyOn(w.handOver, 'readCopy');
+  w.handOver.ack(copies[2], { storedNs: '1', heard: false });
+  await w.time.advance(20_000);
+  expect(read).toHaveBeenCalledTimes(3);
+  w.handOver.copies.clear();
+  await w.time.advance(5_000);
+  expect(handOvers()).toHaveLength(3);
 });
 
 // A stock client asks for its durable before it pulls, so it would never be heard.
