@@ -5,6 +5,7 @@ import type { Reader } from '@plane3/reader';
 import { fingerprintOf } from './fingerprint.ts';
 import { must } from './must.ts';
 import { Observation, type ObserverWatch } from './observation.ts';
+import { PacedTurns } from './paced-turns.ts';
 import type { DaemonParts } from './shard-daemon.ts';
 
 /** From one look at the observer's credential to the next; twice as long after each fault. */
@@ -12,10 +13,8 @@ const ADOPT_EVERY_MS = 1_000;
 const BACK_OFF_MS_MAX = 30_000;
 /** The member's next attach waits for the answer, and has a deadline of its own. */
 const ANSWER_MS_MAX = 750;
-/** For each question the broker looks through all subscriptions of the account. */
-const ASKING_MAX = 4;
-/** The attachments of further members run out by themselves. */
-const WAITING_MAX = 10_000;
+/** For each question the broker looks through all subscriptions of the account, and an agent can make them many. */
+const PACE = { runningMax: 4, waitingMax: 10_000, shareMax: 0.05 };
 
 type Parts = Pick<DaemonParts, 'mesh' | 'names' | 'observer' | 'log'>;
 
@@ -27,9 +26,7 @@ export class DisconnectWatch {
   readonly #p: Parts;
   readonly #tell: Reader['disconnected'];
   readonly #stopping = new AbortController();
-  /** Of each member its last one, so that none takes the place of others. */
-  readonly #waiting = new Map<LifecycleKey, () => Promise<boolean>>();
-  readonly #asking = new Set<LifecycleKey>();
+  readonly #turns = new PacedTurns<LifecycleKey>(PACE, this.#stopping.signal);
   #watch: ObserverWatch | undefined;
 
   constructor(p: Parts, tell: Reader['disconnected']) {
@@ -44,7 +41,6 @@ export class DisconnectWatch {
   /** Waits for no dial: what that brings is closed at once. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    this.#waiting.clear();
     await this.#watch?.link.close();
   }
 
@@ -82,24 +78,16 @@ export class DisconnectWatch {
 
   #heard(link: Link, gone: Disconnect): void {
     const lifecycle = parseLifecycle(`${gone.principal}.${gone.uid}`);
-    if (lifecycle === undefined || this.#waiting.size >= WAITING_MAX) return;
+    if (lifecycle === undefined) return;
     const subject = handSubject(this.#p.names.prefix, lifecycle);
-    this.#waiting.set(lifecycleKey(lifecycle), async () => {
-      return (await within(ANSWER_MS_MAX, wasLastListener(this.#on(link), gone, subject))) === true;
-    });
-    this.#goOn();
-  }
-
-  #goOn(): void {
-    for (const [member, wasLast] of this.#waiting) {
-      if (this.#asking.size >= ASKING_MAX) return;
-      if (this.#asking.has(member)) continue;
-      this.#waiting.delete(member);
-      this.#asking.add(member);
-      void this.#tell(member, wasLast).finally(() => {
-        this.#asking.delete(member);
-        this.#goOn();
+    const member = lifecycleKey(lifecycle);
+    this.#turns.add(member, async () => {
+      let asked: Promise<boolean> | undefined;
+      await this.#tell(member, async () => {
+        asked = wasLastListener(this.#on(link), gone, subject);
+        return (await within(ANSWER_MS_MAX, asked)) === true;
       });
-    }
+      await asked; // the broker is still at it
+    });
   }
 }
