@@ -72,6 +72,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'timers.stopped': 'the schedule writer was stopped',
   'timers.unavailable': 'this broker has no schedules: no timer fires',
   'timers.backing-off': 'the schedule writer failed and starts again later',
+  'timers.down': 'it has not served for five seconds since',
   'timers.refused': 'a timer request was refused',
   'timers.passed-over': 'the durable of an endpoint had passed over fires; they were fired again',
   'timers.rearmed': 'a timer that the broker had lost was armed again',

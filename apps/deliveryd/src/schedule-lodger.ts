@@ -1,6 +1,6 @@
 import type { StatusPart } from '@plane3/endpoint';
 import type { SpaceNames } from '@plane3/protocol';
-import { ScheduleWriter } from '@plane3/schedule-writer';
+import { ScheduleWriter, type WriterEvent } from '@plane3/schedule-writer';
 import { natsSessions } from '@plane3/schedule-writer/nats';
 import type { Time } from './host.ts';
 import type { Logger } from './log.ts';
@@ -10,7 +10,28 @@ import type { StandingLinks } from './standing-links.ts';
 /** After a comparison that failed or had too much to do. */
 const SOON_MS = 5_000;
 /** Timers do not fire. */
-const TROUBLES: readonly string[] = ['timers.backing-off', 'timers.unavailable', 'timers.overdue'];
+const TROUBLES: readonly string[] = ['timers.unavailable', 'timers.overdue'];
+/** It backs off for a moment at each renewal of a credential: only what lasts is a warning. */
+const DOWN_AFTER_MS = 5_000;
+
+export function timerLog(
+  log: Pick<Logger, 'info' | 'warn'>,
+  timers: Pick<Time['timers'], 'after'>,
+): (e: WriterEvent) => void {
+  const component = 'schedule-writer';
+  let cancel: (() => void) | undefined;
+  return (e) => {
+    log[TROUBLES.includes(e.event) ? 'warn' : 'info']({ component, ...e }, e.event);
+    if (e.event === 'timers.backing-off')
+      cancel ??= timers.after(DOWN_AFTER_MS, () =>
+        log.warn({ event: 'timers.down', component, why: e.why }, 'no timer is armed'),
+      );
+    else if (e.event === 'timers.serving' || e.event === 'timers.stopped') {
+      cancel?.();
+      cancel = undefined;
+    }
+  };
+}
 
 /** The schedule writer as a lodger: own connections, own supervisor, no way to reach delivery. */
 export class ScheduleLodger {
@@ -34,11 +55,7 @@ export class ScheduleLodger {
         }),
         ...p.time,
         random: Math.random,
-        onEvent: (e) =>
-          log[TROUBLES.includes(e.event) ? 'warn' : 'info'](
-            { component: 'schedule-writer', ...e },
-            e.event,
-          ),
+        onEvent: timerLog(log, p.time.timers),
       },
       {
         prefix: names.prefix,

@@ -37,7 +37,7 @@ export type Notice = { readonly kind: 'notice'; readonly text: string } & (
 export interface LossNotice {
   readonly reason: 'lost';
   readonly channel: string;
-  /** Sequences in the channel stream; at least one post between them is missing. */
+  /** Sequences in the channel stream; at least one post between them is missing, or may be. */
   readonly from: number;
   readonly to: number;
   /** As `list` says it: `evicted`, `store-limit`, `too-large`, `crashed`, `joined-late`. */
@@ -86,5 +86,5 @@ export const lost = (loss: Omit<LossNotice, 'reason'>): Notice => ({
   kind: 'notice',
   reason: 'lost',
   ...loss,
-  text: `posts between ${loss.from} and ${loss.to} on ${loss.channel} were not kept (${loss.why})`,
+  text: `posts between ${loss.from} and ${loss.to} on ${loss.channel} ${loss.why === 'joined-late' ? 'may be missing' : 'were not kept'} (${loss.why})`,
 });

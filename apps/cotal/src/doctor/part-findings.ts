@@ -83,7 +83,7 @@ export function partFindings({ status, streams }: Facts): Finding[] {
     found.push(
       warning(
         'posts-lost',
-        `${notices} notices of posts that were not stored for a member: ${count('fan_out', 'evicted')} left the channel too early, ${count('fan_out', 'over_limit')} copies were for full members`,
+        `${notices} notices of posts that were not stored for a member: ${count('fan_out', 'evicted')} left the channel too early, ${count('fan_out', 'over_limit')} copies were for full members; others are of late joins or an earlier daemon`,
         null,
         'each member is told at its next read and acknowledges it; what the channel still has: cotal history CH --as NAME',
       ),
