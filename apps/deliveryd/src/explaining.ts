@@ -2,6 +2,7 @@ import type { DeadLetterFacts, Explained } from '@plane3/endpoint';
 import type { GapLedger } from '@plane3/fan-out';
 import { earlierLifeOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
 import {
+  BROKER_HEADERS,
   done,
   judgePost,
   type Lifecycle,
@@ -130,7 +131,9 @@ export class Explainer {
     if (stored === undefined)
       return seq > decided
         ? why('no-post', 'nothing was posted there yet')
-        : this.#ofMembership(lifecycle, channel, seq);
+        : unkept(this.#ofMembership(lifecycle, channel, seq));
+    const header = BROKER_HEADERS.find((name) => stored.header(name) !== undefined);
+    if (header !== undefined) return { ...why('not-a-post', header), reason: 'broker-headers' };
     const post = judgePost(this.#p.names.prefix, stored.subject, stored.body);
     if (post.kind !== 'post')
       return { ...why('not-a-post', post.detail.slice(0, 512)), reason: post.anomaly };
@@ -157,7 +160,7 @@ export class Explainer {
       ? this.#ofOwed(
           lifecycle,
           { channel: post.channel, seq },
-          'the member confirmed its copy, or the sender named too many within a minute',
+          'the member confirmed its copy, or could not read the channel then, or the sender named too many within a minute',
         )
       : why('live-only', 'the post names it, but it may not read the channel');
   }
@@ -192,6 +195,11 @@ export class Explainer {
     return why('gone', gaps.hasRowOf(member) ? ways + lost : ways);
   }
 }
+
+const unkept = (told: Why): Why => ({
+  ...told,
+  detail: `the post is not kept any more; if it was one of this channel: ${told.detail}`,
+});
 
 function ofStored({ facts, state, verdict }: Explanation): Why {
   const { entryId: entry, storedAt } = facts;

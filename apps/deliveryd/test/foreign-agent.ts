@@ -45,7 +45,11 @@ export class ForeignAgent {
   async post(
     channel: string,
     text: string,
-    o: { readonly id?: string; readonly mentions?: readonly string[] } = {},
+    o: {
+      readonly id?: string;
+      readonly mentions?: readonly string[];
+      readonly header?: string;
+    } = {},
   ): Promise<number> {
     const { owner, actor } = this.lifecycle;
     const id = o.id ?? randomUUID();
@@ -59,7 +63,7 @@ export class ForeignAgent {
       ...(o.mentions === undefined ? {} : { mentions: o.mentions }),
     };
     const body = new TextEncoder().encode(JSON.stringify(message));
-    const headers = [['Nats-Msg-Id', id]] as const;
+    const headers = [[o.header ?? 'Nats-Msg-Id', id]] as const;
     const stored = await this.#publisher.publish(
       `${P}.chat.${owner}.${actor}.${channel}`,
       body,

@@ -258,3 +258,14 @@ test('I57 a read says how much more there is also behind a window that is full b
   const { items, more } = await member.receive({ waitMs: 30_000 });
   expect(items.length + more).toBe(12);
 });
+
+// Anybody can have the broker write such a one, in whichever sender's name.
+test('a post with a header of the broker is none in the history, nor for `explain`', async () => {
+  const member = await world.member(await absent('historian'));
+  await poster.post('team', 'genuine');
+  const seq = await poster.post('team', 'forged', { header: 'Nats-Stream' });
+  const { posts } = must(await member.history('team', { last: 2 }));
+  expect.soft(posts.map((p) => p.text)).toEqual(['genuine']);
+  const told = await world.ask('explain', { member: 'local.historian', channel: 'team', seq });
+  expect(told).toMatchObject({ state: 'not-a-post', reason: 'broker-headers' });
+});
