@@ -260,3 +260,17 @@ test('S187 after a cut connection the durable channel misses nothing, and the li
   const [notice] = notices;
   expect(notice?.reason === 'live-gap' && notice.awayMs).toBeGreaterThanOrEqual(cutMs);
 });
+
+test('S187 so does one that was made live since the member last looked, once it knows', async () => {
+  const relay = await world.relay();
+  const member = await world.member(bob, { through: relay });
+  await member.join('team');
+  await world.channel('team', 'live');
+  relay.cut();
+  const notices = async () => {
+    await member.list();
+    return (await member.receive()).notices;
+  };
+  await expect.poll(notices).toMatchObject([{ reason: 'live-gap', channel: 'team' }]);
+  expect(await notices()).toEqual([]);
+});

@@ -33,6 +33,8 @@ export class Channels {
   readonly #joins = new Map<string, ChannelJoin>();
   /** The last leave of each channel, while somebody waits for its answer. */
   readonly #leaves = new Map<string, Leave>();
+  /** Time without a connection, of those that had a backstop as far as was known; until a list proves it. */
+  readonly #awayMs = new Map<string, number>();
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
@@ -92,6 +94,7 @@ export class Channels {
     for (const [channel, c] of this.#joins) {
       const { live, durable } = c.report;
       if (live && !durable) this.#p.mailbox.gap(channel, awayMs);
+      else if (live) this.#awayMs.set(channel, (this.#awayMs.get(channel) ?? 0) + awayMs);
       c.hurry();
     }
     this.#look(LOOK_SOON_MS);
@@ -104,7 +107,10 @@ export class Channels {
     for (const [channel, c] of this.#joins) {
       const { class: is = 'unknown', frontier } = rows.get(channel) ?? {};
       c.seen({ type: 'seen', class: is, frontier, isMember: own.has(channel) }, askedAtMs);
+      const awayMs = this.#awayMs.get(channel);
+      if (awayMs !== undefined && is === 'live') this.#p.mailbox.gap(channel, awayMs);
     }
+    this.#awayMs.clear();
   }
 
   close(): void {
