@@ -16,7 +16,7 @@ import { type Seat, seatText } from './seat.ts';
 import { type Supervision, supervision } from './service.ts';
 import { type ShardReport, shardReport } from './shards.ts';
 import { table } from './table.ts';
-import { undelivered, undeliveredLines } from './undelivered.ts';
+import { unconfirmedLines, undelivered, undeliveredLines } from './undelivered.ts';
 import { type WaitingMember, waitingMembers } from './waiting.ts';
 
 type Light = 'serving' | 'degraded' | 'down' | 'unknown';
@@ -50,6 +50,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     if (manager.state !== 'unknown') states.push(manager.state);
   }
   const parts = { ...partsOf(mesh, answer.data), credentials };
+  const { statuses = [] } = answer;
   const value = {
     space: mesh.space,
     state: overall(states),
@@ -60,13 +61,17 @@ export async function status(mesh: MeshContext): Promise<number> {
     broker: { ...broker, sync: mesh.record.sync },
     manager,
     parts,
-    undelivered: answer.undelivered ?? {},
+    undelivered: undelivered(statuses),
     backstop,
     supervision: supervised,
     as_of: new Date(asOf).toISOString(),
   };
   mesh.out.asOf(asOf, 'the daemon, the broker and this host');
-  mesh.out.data(value, () => render(value, asOf, (text) => mesh.out.runnable(text)));
+  mesh.out.data(value, () =>
+    [render(value, asOf, (text) => mesh.out.runnable(text)), ...unconfirmedLines(statuses)].join(
+      '\n',
+    ),
+  );
   return value.state === 'serving' ? 0 : ERRORS['not-serving'].exitCode;
 }
 
@@ -95,7 +100,7 @@ interface Answer {
   readonly account: string | null;
   /** Of every shard of the space; none where it cannot be asked. */
   readonly shards: readonly ShardReport[];
-  readonly undelivered?: Readonly<Record<string, number>>;
+  readonly statuses?: readonly (StatusData | undefined)[];
 }
 
 export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
@@ -109,7 +114,7 @@ export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
       seat,
       account,
       shards: looks.map(shardReport),
-      undelivered: undelivered(looks.map((l) => l.status)),
+      statuses: looks.map((l) => l.status),
     };
   } catch (e) {
     const why = isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e);

@@ -1,4 +1,7 @@
 import type { StatusData } from '@plane3/endpoint';
+import { ago } from './output.ts';
+
+type Shards = readonly (Pick<StatusData, 'parts'> | undefined)[];
 
 /** Of each part, the counters of what has not reached a member. */
 const COUNTERS = {
@@ -7,9 +10,7 @@ const COUNTERS = {
 };
 
 /** Those that are not zero, summed over the shards that answered. */
-export function undelivered(
-  shards: readonly (Pick<StatusData, 'parts'> | undefined)[],
-): Record<string, number> {
+export function undelivered(shards: Shards): Record<string, number> {
   const sums: Record<string, number> = {};
   for (const [part, names] of Object.entries(COUNTERS)) {
     const counters = shards.flatMap((s) => Object.entries(s?.parts[part]?.counters ?? {}));
@@ -26,3 +27,15 @@ export function undeliveredLines(sums: Readonly<Record<string, number>>): string
   );
   return each.length === 0 ? [] : [`not delivered: ${each.join(', ')}`];
 }
+
+/** An agent's turn takes its time: only what is older is worth a line. */
+const UNCONFIRMED_SHOWN_MS = 60_000;
+
+/** Of each shard the member that has left something unconfirmed for longest. */
+export const unconfirmedLines = (shards: Shards): string[] =>
+  shards.flatMap((s) => {
+    const { counters, facts } = s?.parts['reader'] ?? {};
+    const ageMs = counters?.['oldest_unconfirmed_ms'] ?? 0;
+    if (ageMs < UNCONFIRMED_SHOWN_MS) return [];
+    return `oldest unconfirmed: ${ago(ageMs)}, with ${facts?.['oldest_unconfirmed']}`;
+  });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { undelivered, undeliveredLines } from '../src/undelivered.ts';
+import { unconfirmedLines, undelivered, undeliveredLines } from '../src/undelivered.ts';
 
 const part = (counters: Record<string, number>) =>
   ({ state: 'serving', since: 0, counters }) as const;
@@ -16,4 +16,15 @@ test('status has one line for what all shards have not delivered, by reason', ()
 
 test('and none where all is well', () => {
   expect(undeliveredLines(undelivered([{ parts: { fan_out: part({ evicted: 0 }) } }]))).toEqual([]);
+});
+
+test('S21 it names who has left a post unconfirmed for over a minute', () => {
+  const shard = (ms: number, member: string) => ({
+    parts: {
+      reader: { ...part({ oldest_unconfirmed_ms: ms }), facts: { oldest_unconfirmed: member } },
+    },
+  });
+  expect(unconfirmedLines([shard(59_000, 'ann'), shard(300_000, 'bob')])).toEqual([
+    'oldest unconfirmed: 5 min, with bob',
+  ]);
 });
