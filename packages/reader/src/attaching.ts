@@ -81,18 +81,19 @@ export class Attacher {
       const isGone = await wasLast();
       if (this.#term.ended || this.#parts.modes.modeOf(member) !== 'direct') return;
       this.#term.counters.disconnects[isGone ? 'detached' : 'kept']++;
-      if (!isGone) return;
-      await this.#detach(member);
-      void this.#parts.unheard(member); // another program of it may wait at the durable
+      if (isGone) await this.#detach(member);
     });
   }
 
-  #detach(member: LifecycleKey): Promise<Outcome<number, never>> {
+  async #detach(member: LifecycleKey): Promise<Outcome<number, never>> {
     const desk = this.#term.desks.get(member);
     if (desk === undefined) return this.#parts.recaller.takeBack(member, () => true, 'detached');
     this.#goodBye(desk);
     desk.state.detaching = true;
-    return this.#parts.forget(desk);
+    const wasDirect = this.#parts.modes.modeOf(member) === 'direct';
+    const back = await this.#parts.forget(desk);
+    if (wasDirect) void this.#parts.unheard(member); // another program of it may wait at the durable
+    return back;
   }
 
   hear(n: AttachmentNews): void {

@@ -37,10 +37,13 @@ test('an attach that comes before the answer holds, and gets what was unconfirme
   expect(w.reader.status()).toMatchObject({ direct: 1, counters: { redelivered: 1 } });
 });
 
-test('a pull that waited meanwhile is served', async () => {
+test.each([
+  ['a disconnect', () => w.reader.disconnected(bob, async () => true)],
+  ['a detach, as of `cotal inbox`', () => w.reader.detach(bob)],
+])('a pull that waited meanwhile is served after %s', async (_, end) => {
   const floor = { floor: 0, givenThrough: 0, unanswered: 0, unpulled: 0, waitingPulls: 1 };
   vi.spyOn(w.handOver, 'floorOf').mockResolvedValue(done(floor));
-  void w.reader.disconnected(bob, async () => true);
+  void end();
   await w.time.advance(100);
   expect(w.handOver.of(bob)).toHaveLength(1);
 });
