@@ -274,3 +274,25 @@ test('S187 so does one that was made live since the member last looked, once it 
   await expect.poll(notices).toMatchObject([{ reason: 'live-gap', channel: 'team' }]);
   expect(await notices()).toEqual([]);
 });
+
+test('on the durable a new process gets first, and at once, what the last one had pulled', async () => {
+  await daemon.stop();
+  await world.daemon({ ackWaitMs: 600_000 });
+  await world.joinAs(bob, 'team');
+  await post(3);
+  await (await world.foreign(bob)).take(2);
+  const { items } = await (await world.member(bob, { handOver: 'dlv' })).receive({
+    waitMs: 30_000,
+  });
+  expect(items[0]).toMatchObject({ text: 'n0', redelivered: true });
+});
+
+test('on the durable a read of a whole window says what came behind it since the attach', async () => {
+  await world.joinAs(bob, 'team');
+  const member = await world.member(bob, { handOver: 'dlv' });
+  await member.receive();
+  await post(100);
+  await expect.poll(() => world.footprint()).toMatchObject({ entries: 100, copies: 64 });
+  const { items, more } = await member.receive();
+  expect(items.length + more).toBe(100);
+});

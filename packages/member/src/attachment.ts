@@ -50,6 +50,8 @@ export interface AttachmentPorts {
   /** Absent: by the durable only. */
   readonly direct: DirectReceiver | undefined;
   readonly connected: () => boolean;
+  /** Whether the durable has given out copies that are not with this process. */
+  readonly hasLeftovers: () => Promise<boolean>;
   /** Direct hand-over is given up, or tried again: presence says so. */
   readonly onChange: () => void;
   /** A daemon took an attach; what it says of what waits. */
@@ -210,8 +212,12 @@ export class Attachment {
   }
 
   async #attachDlv(): Promise<Asked> {
+    // Only then: copies that nobody has pulled would come marked as repeats.
+    if (this.#fresh && (await this.#p.hasLeftovers()))
+      await this.#p.caller.call('detach', { mode: 'dlv' }, this.#at(ATTACH_DEADLINE_MS));
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#failed(textOf(answer));
+    this.#fresh = false;
     const { epoch, instanceId } = answer;
     const asked = this.#attached('dlv', epoch, answer.data);
     if (this.#without !== undefined && this.#without.epoch !== epoch) {

@@ -39,6 +39,13 @@ export class Backlog {
     return Math.max(0, this.#behind - Math.max(0, this.#came + onDurable - this.#underWay));
   }
 
+  /** More has come than the daemon had told of, and fills the window: that nothing waits would be a guess. */
+  isOutrun(held: number, onDurable: number): boolean {
+    return (
+      held + onDurable >= this.#window && this.#came + onDurable > this.#underWay + this.#behind
+    );
+  }
+
   /** With a full window more may wait than was told, and only the daemon knows. */
   isDue(held: number, heldBytes: number, nowMs: number): boolean {
     return (held >= this.#window || heldBytes >= HEAVY_BYTES) && nowMs - this.#atMs >= ASK_EVERY_MS;

@@ -86,6 +86,12 @@ export class DurableReader {
     return info && info.num_pending + info.num_ack_pending;
   }
 
+  /** Given out, unconfirmed, and not with this process; `undefined`: the broker did not say. */
+  async elsewhere(): Promise<number | undefined> {
+    const info = await this.#info();
+    return info && Math.max(0, info.num_ack_pending - this.#p.held());
+  }
+
   /** A pull of one message stands from now on, unless the last one failed. Whether it does. */
   stand(ms: number): boolean {
     if (this.#standing !== undefined) return true;
@@ -111,10 +117,7 @@ export class DurableReader {
     if (this.#last.value === 0) {
       this.#behind = 0;
       this.#repeats = 0;
-    } else if (this.#isRepeating) {
-      const info = await this.#info();
-      if (info !== undefined) this.#repeats = Math.max(0, info.num_ack_pending - this.#p.held());
-    }
+    } else if (this.#isRepeating) this.#repeats = (await this.elsewhere()) ?? this.#repeats;
     return asked;
   }
 

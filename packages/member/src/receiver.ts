@@ -129,6 +129,10 @@ export class Receiver {
     return this.#direct.waiting + onDurable + this.#backlog.behind(onDurable);
   }
 
+  async hasLeftovers(): Promise<boolean> {
+    return ((await this.#handOver.elsewhere()) ?? 0) > 0;
+  }
+
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
     this.#handedOver = data.handedOver ?? 0;
@@ -205,6 +209,12 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
+      if (
+        !this.#isDirect &&
+        !isEnded() &&
+        this.#backlog.isOutrun(this.#held.posts, this.#handOver.waiting)
+      )
+        await attachment.attach();
       const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
       if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();

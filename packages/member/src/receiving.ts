@@ -37,7 +37,15 @@ export function receiving(
     receiver.attached(data);
     o.onAnswer(data);
   };
-  const attachment = new Attachment({ caller, direct, connected, onChange, onAnswer });
+  const hasLeftovers = (): Promise<boolean> => receiver.hasLeftovers();
+  const attachment = new Attachment({
+    caller,
+    direct,
+    connected,
+    hasLeftovers,
+    onChange,
+    onAnswer,
+  });
   const confirms = new ConfirmBatch({ link, inbox, prefix, member });
   const receiver: Receiver = new Receiver({ ...o, attachment, confirms });
   return { receiver, attachment, direct };

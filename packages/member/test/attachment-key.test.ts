@@ -37,6 +37,7 @@ async function attached() {
     caller,
     direct: undefined,
     connected: () => true,
+    hasLeftovers: async () => false,
     ...ignored,
   });
   onTestFinished(() => attachment.close());
