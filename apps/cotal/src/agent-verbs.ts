@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
+import { within } from '@plane3/link';
 import {
   isActor,
   isChannelPattern,
@@ -112,6 +113,9 @@ export async function renewAgent(mesh: MeshContext, actor: string): Promise<void
   report(mesh, await renewed(mesh, actor));
 }
 
+/** Its old key is revoked by then: a daemon that is silent must not keep the agent out. */
+const CREDENTIAL_HELD_MS_MAX = 1_500;
+
 /** Rights recorded, hand-overs taken back, old key revoked; then the daemon must have settled it. */
 export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
@@ -127,6 +131,12 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   );
   const { keys } = issued.row;
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
+  // Before the agent can be back, the daemon puts what was purged ahead of what came since.
+  const settled = confirmSettled(mesh, issued.revision);
+  await within(
+    CREDENTIAL_HELD_MS_MAX,
+    settled.catch(() => {}),
+  );
   writeCredential(mesh, issued);
   warnOfStreamInfo(mesh, issued);
   warnOfSkipped(mesh, issued);
@@ -134,7 +144,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   mesh.out.note(
     `what runs as ${actor} was disconnected and has to be started again: its key is new`,
   );
-  await confirmSettled(mesh, issued.revision);
+  await settled;
   report(mesh, issued);
 }
 

@@ -78,7 +78,11 @@ export async function evict(
     o.revoke && who !== undefined
       ? await withAdmin(mesh, async (links) => proved(await new Agents(links).revoke(who)))
       : [];
-  const a = await disconnect(mesh, principal, revoked);
+  const a = await disconnect(mesh, principal, revoked).catch((e: unknown) => {
+    if (revoked.length > 0)
+      mesh.out.warn(`the credentials of ${principal} are revoked all the same`);
+    throw e;
+  });
   if (a.verdict === 'gone' && a.disconnected === 0) await requireKnown(mesh, principal);
   const state = {
     live: 'still connected',
