@@ -67,7 +67,7 @@ test('the durable of a member that is away is made anew, too', async () => {
   await daemon.stop();
   await world.daemon();
   must(await (await admin()).consumerDelete(streams.dlv, name));
-  await expect.poll(() => exists(streams.dlv, name), { timeout: REPAIR_MAX_MS }).toBe(true);
+  await expect.poll(() => exists(streams.dlv, name)).toBe(true);
 });
 
 test.each([true, false])(

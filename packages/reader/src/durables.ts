@@ -11,6 +11,8 @@ const SWEEPS_PER_LOOK = 3;
 const UNFIT_PER_LOOK_MAX = 64;
 /** Each retirement looks like a lost durable: the lists for that take this share of the time at most. */
 const LISTING_SHARE_MAX = 0.05;
+/** A list may have taken long only because this process was stopped. */
+const LISTING_REST_MS_MAX = 60_000;
 /** A pull that was waiting already when somebody looked counts for this long, then it is looked again. */
 const WAITING_HOLD_MS = 60_000;
 
@@ -140,7 +142,8 @@ export class DurableKeeper {
     const listed = await untilAnswered(this.#term, deadlineMs, async () => {
       const fromMs = this.#term.nowMs();
       const o = await durables.list();
-      this.#restsUntilMs = fromMs + (this.#term.nowMs() - fromMs) / LISTING_SHARE_MAX;
+      const restMs = (this.#term.nowMs() - fromMs) / LISTING_SHARE_MAX;
+      this.#restsUntilMs = fromMs + Math.min(restMs, LISTING_REST_MS_MAX);
       return o;
     });
     if (listed.kind !== 'done') {
