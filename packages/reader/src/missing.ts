@@ -3,7 +3,7 @@ import { isDirectCopy } from './direct/tokens.ts';
 import type { Listener } from './listening.ts';
 import type { HandedOver } from './model.ts';
 import type { FloorSeen, StoredCopy } from './ports.ts';
-import type { Recaller } from './recalling.ts';
+import { handedOver, type Recaller } from './recalling.ts';
 
 /** Members looked at together. */
 const LOOKS_AT_ONCE = 8;
@@ -63,11 +63,11 @@ export class MissingCopies {
   }
 
   /** Those that have to lie in the stream: an old one expires there, also while it is in work. */
-  #expected({ state }: Desk): HandedOver[] {
-    const oldMs = this.#term.nowMs() - state.limits.copyAgeMs;
-    return [...state.held.values()]
-      .filter((h) => h.state === 'handed-over')
-      .filter((h) => !isDirectCopy(h.copySeq) && (h.firstMs ?? h.sinceMs) > oldMs);
+  #expected(desk: Desk): HandedOver[] {
+    const oldMs = this.#term.nowMs() - desk.state.limits.copyAgeMs;
+    return handedOver(desk).filter(
+      (h) => !isDirectCopy(h.copySeq) && (h.firstMs ?? h.sinceMs) > oldMs,
+    );
   }
 
   /** `true`: all was answered, and none is lost. */

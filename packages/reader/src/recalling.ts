@@ -213,7 +213,7 @@ export class Recaller {
   }
 }
 
-function handedOver(desk: Desk): HandedOver[] {
+export function handedOver(desk: Desk): HandedOver[] {
   const out: HandedOver[] = [];
   for (const h of desk.state.held.values()) if (h.state === 'handed-over') out.push(h);
   return out;

@@ -3,7 +3,7 @@ import type { ModalHandOver } from './direct/modal.ts';
 import type { Listener } from './listening.ts';
 import type { HandedOver, Issuing } from './model.ts';
 import type { FloorSeen } from './ports.ts';
-import type { Recaller } from './recalling.ts';
+import { handedOver, type Recaller } from './recalling.ts';
 
 /** Members looked at together. */
 const LOOKS_AT_ONCE = 8;
@@ -130,11 +130,8 @@ export class Reconciler {
 
   /** Copies of a member that may have been confirmed before the connection was back. */
   #doubted(desk: Desk, returnedMs: number): HandedOver[] {
-    const out: HandedOver[] = [];
-    for (const h of desk.state.held.values()) {
-      if (h.state !== 'handed-over') continue;
-      if (h.sinceMs <= returnedMs || this.#unanswered.has(h.facts.storeSeq)) out.push(h);
-    }
-    return out;
+    return handedOver(desk).filter(
+      (h) => h.sinceMs <= returnedMs || this.#unanswered.has(h.facts.storeSeq),
+    );
   }
 }
