@@ -2,7 +2,6 @@ import { type Link, pause, within } from '@plane3/link';
 import { type Disconnect, hearDisconnects, wasLastListener } from '@plane3/observer-check/nats';
 import { handSubject, type LifecycleKey, lifecycleKey, parseLifecycle } from '@plane3/protocol';
 import type { Reader } from '@plane3/reader';
-import { fingerprintOf } from './fingerprint.ts';
 import { must } from './must.ts';
 import { Observation, type ObserverWatch } from './observation.ts';
 import { PacedTurns } from './paced-turns.ts';
@@ -61,9 +60,8 @@ export class DisconnectWatch {
   /** A connection ends with the credential that it began with: a renewed one needs a new dial. */
   async #adopt(): Promise<void> {
     const { mesh, observer } = this.#p;
-    const found = must('observer', await mesh.secrets.read('membership-observer'));
-    if (found !== undefined && fingerprintOf(found) === this.#watch?.fingerprint) return;
-    const next = must('observer', await new Observation(mesh, observer).watch());
+    const next = await new Observation(mesh, observer).watch(this.#watch);
+    if (next === this.#watch) return;
     const heard = await hearDisconnects(this.#on(next.link), (d) => this.#heard(next.link, d));
     const isKept = heard.kind === 'done' && !this.#stopping.signal.aborted;
     const spare = isKept ? this.#watch : next;

@@ -195,11 +195,9 @@ class Session {
 
   /** The one of now: who was renewed or replaced is judged and connected anew. */
   async #observer(): Promise<ObserverWatch> {
-    const found = must('observer', await this.#p.mesh.secrets.read('membership-observer'));
     const before = this.#watch;
-    if (before !== undefined && found !== undefined && fingerprintOf(found) === before.fingerprint)
-      return before;
-    const next = must('observer', await this.#p.observation.watch());
+    const next = await this.#p.observation.watch(before);
+    if (next === before) return next;
     this.#watch = next;
     await this.#sweeping;
     await before?.link.close();

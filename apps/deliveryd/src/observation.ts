@@ -27,6 +27,7 @@ import {
 import type { Admitted } from './admission.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { dial, type Mesh } from './mesh.ts';
+import { must } from './must.ts';
 
 export type ObservationRefusal = ErrorCode | 'not-provisioned';
 
@@ -72,11 +73,17 @@ export class Observation {
   }
 
   /**
-   * A listing with what each connection subscribes, to be asked many times; for displays. Its owner
-   * closes the link, and opens another one once the credential of `fingerprint` is not the one in
-   * the source any more.
+   * A listing with what each connection subscribes, to be asked many times: `before` while its credential
+   * is the one in the source, else a new one. Its owner closes the links. Throws a refusal by its code.
    */
-  async watch(): Promise<Outcome<ObserverWatch, ObservationRefusal>> {
+  async watch(before: ObserverWatch | undefined): Promise<ObserverWatch> {
+    const found = must('observer', await this.#mesh.secrets.read('membership-observer'));
+    if (before !== undefined && found !== undefined && fingerprintOf(found) === before.fingerprint)
+      return before;
+    return must('observer', await this.#newWatch());
+  }
+
+  async #newWatch(): Promise<Outcome<ObserverWatch, ObservationRefusal>> {
     const secrets = new ReadOnce(this.#mesh.secrets);
     const refusal = await this.#refusal(secrets);
     if (refusal !== undefined) return refusal;
