@@ -19,7 +19,7 @@ class Brokers {
   created = 'once';
   canStore = true;
   lists = 0;
-  during: { list?: () => void; fill?: () => void } = {};
+  during: { list?: () => void; fill?: () => void; answer?: () => void } = {};
   readonly news: EndNews[] = [];
   readonly link = { isClustered: true, generation: 1 };
   readonly guard = new EndGuard({
@@ -37,11 +37,9 @@ class Brokers {
     api: {
       streamInfo: async () => {
         const cluster = { leader: 'n0', leader_since: this.ledSince };
-        return done({
-          created: this.created,
-          cluster,
-          state: { last_seq: this.lastSeq },
-        } as StreamInfo);
+        const info = { created: this.created, cluster, state: { last_seq: this.lastSeq } };
+        this.during.answer?.();
+        return done(info as StreamInfo);
       },
     },
     useUp: async (count) => {
@@ -129,6 +127,17 @@ test('what another shard stores during the list is no loss', async () => {
   b.during.list = () => Object.assign(b, { lastSeq: 12, durables: [at(12)] });
   expect(await b.provedAfter()).toBe(true);
   expect(b.news).toEqual([]);
+});
+
+test.each([
+  { ledSince: 'first', lists: 1 },
+  { ledSince: 'second', lists: 2 },
+])('nor are own copies that overtake each answer; led since $ledSince', async (c) => {
+  await b.provedAfter();
+  b.ledSince = c.ledSince;
+  b.during.answer = () => b.guard.reached(++b.lastSeq);
+  expect(await b.provedAfter()).toBe(true);
+  expect([b.news, b.lists]).toEqual([[], c.lists]);
 });
 
 test.each(['list', 'fill'] as const)('an election during the %s voids it', async (step) => {

@@ -34,6 +34,8 @@ interface End {
   readonly created: string;
   readonly leadership: string;
   readonly lastSeq: number;
+  /** Sequences beyond that which had been reached before it was asked. */
+  readonly lost: number;
 }
 
 /** Lasts until all durables are known to lie within the stream. */
@@ -111,17 +113,21 @@ export class EndGuard {
 
   /** Whatever is not as it was raises a doubt. */
   async #look(): Promise<Outcome<End, string>> {
+    // The answer to a later copy may overtake this one.
+    const reachedSeq = this.#reachedSeq;
     const info = await this.#o.api.streamInfo(this.#o.stream);
     if (info.kind !== 'done') return info;
     const { created, cluster, state } = info.value;
     // Where a broker does not say since when it leads, each return may be one from its restart.
     const leadership = `${cluster?.leader} ${cluster?.leader_since ?? this.#o.link.generation}`;
-    if (created !== this.#seen?.created) this.#reachedSeq = 0;
+    const isSame = created === this.#seen?.created;
+    if (!isSame) this.#reachedSeq = 0;
+    const lost = isSame ? Math.max(0, reachedSeq - state.last_seq) : 0;
     // On a single broker our durables lie in memory, and end with it.
     const isElected = this.#o.link.isClustered && leadership !== this.#seen?.leadership;
-    if (isElected || state.last_seq < this.#reachedSeq) this.doubt();
+    if (isElected || lost > 0) this.doubt();
     this.reached(state.last_seq);
-    this.#seen = { created, leadership, lastSeq: state.last_seq };
+    this.#seen = { created, leadership, lastSeq: state.last_seq, lost };
     return done(this.#seen);
   }
 
@@ -136,7 +142,7 @@ export class EndGuard {
     if (listed.kind !== 'done') return listed;
     // Once more: the daemon of another shard may have stored what they have given out.
     let end = await this.#look();
-    if (end.kind === 'done' && end.value.lastSeq < this.#reachedSeq) {
+    if (end.kind === 'done' && end.value.lost > 0) {
       doubt.isEndLost = true;
       const count = this.#reachedSeq - end.value.lastSeq;
       const used = await useUp(count);
