@@ -78,9 +78,7 @@ export const MUTANTS = [
     ['mentions without a budget', '!budget.charge(post.from, post.seq, post.storedAtMs)', 'false'],
     ['a name of two peers is one of them', "if (who === 'ambiguous') return 'ambiguous';", ''],
   ]),
-  ...of('fan-out', 'judge.ts', [
-    ["the broker's answers are posts", 'post.brokerHeaders.length > 0', 'false'],
-  ]),
+  ...of('fan-out', 'judge.ts', [["the broker's answers are posts", 'post.brokerHeaders', '[]']]),
   ...of('fan-out', 'cursor.ts', [
     ['the cursor passes open posts', 'work?.open === 0', 'work !== undefined'],
     ['a late copy lies below the floor', 's.completed < s.foundThrough', 'false'],

@@ -2,7 +2,6 @@ import type { DeadLetterFacts, Explained } from '@plane3/endpoint';
 import type { GapLedger } from '@plane3/fan-out';
 import { earlierLifeOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
 import {
-  BROKER_HEADERS,
   done,
   judgePost,
   type Lifecycle,
@@ -132,9 +131,7 @@ export class Explainer {
       return seq > decided
         ? why('no-post', 'nothing was posted there yet')
         : unkept(this.#ofMembership(lifecycle, channel, seq));
-    const header = BROKER_HEADERS.find((name) => stored.header(name) !== undefined);
-    if (header !== undefined) return { ...why('not-a-post', header), reason: 'broker-headers' };
-    const post = judgePost(this.#p.names.prefix, stored.subject, stored.body);
+    const post = judgePost(this.#p.names.prefix, stored.subject, stored.body, stored.headerNames());
     if (post.kind !== 'post')
       return { ...why('not-a-post', post.detail.slice(0, 512)), reason: post.anomaly };
     if (post.channel !== channel) return why('no-post', `that one is on ${post.channel}`);

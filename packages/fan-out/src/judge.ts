@@ -13,13 +13,11 @@ const buried = (reason: BurialReason, detail: string): Judged => ({
 
 /**
  * The verdict on one post: protocol's own, the same as on the live and the history path; what passes
- * it makes a frame that decodes. Headers that only the broker writes show a stored answer of the
- * broker's, not a post (a sender can aim those at any subject of its account).
+ * it makes a frame that decodes.
  */
 export function judge(prefix: string, post: Post): Judged {
   if (post.crashed !== undefined) return buried('crashed', post.crashed);
-  if (post.brokerHeaders.length > 0) return buried('broker-headers', post.brokerHeaders.join(' '));
-  const verdict = judgePost(prefix, post.subject, post.body);
+  const verdict = judgePost(prefix, post.subject, post.body, post.brokerHeaders);
   if (verdict.kind === 'anomaly') return buried(verdict.anomaly, verdict.detail);
   return {
     kind: 'sound',

@@ -46,8 +46,7 @@ export function judgeLive(prefix: string, member: Lifecycle, raw: RawCopy): Live
 
 /** Live or of the history: what is no post is dropped, and so is what the own principal wrote. */
 export function judgeHeard(prefix: string, member: Lifecycle, raw: RawCopy): LiveVerdict {
-  if (hasBrokerHeader(raw.headerNames)) return { kind: 'drop', reason: 'invalid' };
-  const verdict = judgePost(prefix, raw.subject, raw.body);
+  const verdict = judgePost(prefix, raw.subject, raw.body, raw.headerNames);
   if (verdict.kind !== 'post') return { kind: 'drop', reason: 'invalid' };
   const from = principalId(verdict.from);
   if (from === principalId(member)) return { kind: 'drop', reason: 'own' };
@@ -114,8 +113,7 @@ export function judgeDirectCopy(
   raw: RawCopy,
   ack: string,
 ): DirectCopy | Terminate {
-  if (hasBrokerHeader(raw.headerNames)) return terminate('headers of the broker');
-  const verdict = judgeDirect(prefix, raw.subject, raw.body);
+  const verdict = judgeDirect(prefix, raw.subject, raw.body, raw.headerNames);
   if (verdict.kind === 'anomaly') return terminate(verdict.anomaly);
   if (principalId(verdict.to) !== principalId(member)) return terminate('another recipient');
   const at = parseAck(ack);

@@ -1,4 +1,3 @@
-import { hasBrokerHeader } from '@plane3/endpoint';
 import { done, judgePost, type Lifecycle, type Outcome, principalId } from '@plane3/protocol';
 import { judgeHeard } from './copies.ts';
 import type { HistoryReader, HistoryRefusal } from './history.ts';
@@ -29,8 +28,8 @@ export class Past {
     const read = await this.#p.reader.read(channel, { last });
     if (read.kind !== 'done') return read;
     const posts = read.value.posts.flatMap(({ seq, message: m }) => {
-      const v = judgePost(this.#p.prefix, m.subject, m.data);
-      if (v.kind !== 'post' || hasBrokerHeader(rawOf(m).headerNames)) return [];
+      const v = judgePost(this.#p.prefix, m.subject, m.data, rawOf(m).headerNames);
+      if (v.kind !== 'post') return [];
       return [historyPost({ channel, from: principalId(v.from), message: v.message }, seq)];
     });
     return done({ posts, more: read.value.more });

@@ -1,4 +1,4 @@
-import { BROKER_HEADERS } from './frame.ts';
+import { BROKER_HEADERS } from './broker-headers.ts';
 import { parseRecord, timerRequestSchema } from './records.ts';
 import { type TimerSubject, timerSubject } from './subjects.ts';
 

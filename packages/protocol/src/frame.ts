@@ -45,14 +45,6 @@ export const HEADER = {
   batchCommit: 'Nats-Batch-Commit',
 } as const;
 
-/** Set by the broker on what it makes or answers itself; a frame, row or request that bears one is hostile. */
-export const BROKER_HEADERS = [
-  'Nats-Stream',
-  'Nats-Subject',
-  'Nats-Sequence',
-  'Nats-Time-Stamp',
-] as const;
-
 /** What anybody wrote, cut and made fit for a header: it can bear no line break. */
 export const headerText = (text: string, charactersMax: number): string =>
   text

@@ -1,3 +1,4 @@
+export { BROKER_HEADERS, brokerHeadersIn } from './broker-headers.ts';
 export {
   anyCovers,
   CHANNEL_CHARACTERS_MAX,
@@ -38,7 +39,6 @@ export {
 export { Fifo } from './fifo.ts';
 export { readFire } from './fire.ts';
 export {
-  BROKER_HEADERS,
   decodeFrame,
   encodeFrame,
   FRAME_VERSION,

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { brokerHeadersIn } from './broker-headers.ts';
 import { isChannel } from './channels.ts';
 import { type Principal, parsePrincipal, principalId } from './ids.ts';
 import { parseChat, parseDirect } from './subjects.ts';
@@ -96,7 +97,7 @@ export type ChannelMessage = Message & { readonly channel: string };
 export type DirectMessage = Message & { readonly to: string };
 
 /** Why a post can never be handled; it is terminated or quarantined once, never retried. */
-export type Anomaly = 'malformed-subject' | 'sender-mismatch' | 'malformed-json';
+export type Anomaly = 'malformed-subject' | 'sender-mismatch' | 'malformed-json' | 'broker-headers';
 
 interface Unfit {
   readonly kind: 'anomaly';
@@ -180,8 +181,16 @@ export function parseJson(
 /**
  * The one verdict on a channel post, the same on the live, history and durable path: the subject
  * names sender and channel, the body must agree with both. `prefix` is `cotal.<space token>`.
+ * Headers that only the broker writes show an answer of the broker's, which anybody can aim at any subject.
  */
-export function judgePost(prefix: string, subject: string, body: Uint8Array): PostVerdict {
+export function judgePost(
+  prefix: string,
+  subject: string,
+  body: Uint8Array,
+  headerNames: readonly string[],
+): PostVerdict {
+  const made = brokerHeadersIn(headerNames);
+  if (made.length > 0) return anomaly('broker-headers', made.join(' '));
   const at = parseChat(prefix, subject);
   if (at === undefined) return anomaly('malformed-subject', subject.slice(0, 200));
   const read = readMessage(body, at.from);
@@ -198,7 +207,14 @@ export function judgePost(prefix: string, subject: string, body: Uint8Array): Po
 }
 
 /** The same verdict on a direct message: its subject names sender and recipient. */
-export function judgeDirect(prefix: string, subject: string, body: Uint8Array): DirectVerdict {
+export function judgeDirect(
+  prefix: string,
+  subject: string,
+  body: Uint8Array,
+  headerNames: readonly string[],
+): DirectVerdict {
+  const made = brokerHeadersIn(headerNames);
+  if (made.length > 0) return anomaly('broker-headers', made.join(' '));
   const at = parseDirect(prefix, subject);
   if (at === undefined) return anomaly('malformed-subject', subject.slice(0, 200));
   const read = readMessage(body, at.from);

@@ -37,7 +37,7 @@ describe('the hand-over frame (wire contract section 5)', () => {
     fc.assert(
       fc.property(whole, odd, odd, (w, before, after) => {
         const body = bytes(`${before}${w.text}${after}`);
-        const verdict = judgePost(PREFIX, chatSubject(PREFIX, w.from, w.channel), body);
+        const verdict = judgePost(PREFIX, chatSubject(PREFIX, w.from, w.channel), body, []);
         const frame = decodeFrame(encodeFrame(w.channel, body));
         expect(frame !== undefined).toBe(verdict.kind === 'post');
       }),
@@ -52,9 +52,9 @@ describe('the hand-over frame (wire contract section 5)', () => {
         `${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}`,
       );
     const subject = `${PREFIX}.chat.local.a.c`;
-    expect(judgePost(PREFIX, subject, bytes(text(JSON_DEPTH_MAX))).kind).toBe('post');
+    expect(judgePost(PREFIX, subject, bytes(text(JSON_DEPTH_MAX)), []).kind).toBe('post');
     expect(decodeFrame(encodeFrame('c', bytes(text(JSON_DEPTH_MAX))))).toBeDefined();
-    expect(judgePost(PREFIX, subject, bytes(text(JSON_DEPTH_MAX + 1))).kind).toBe('anomaly');
+    expect(judgePost(PREFIX, subject, bytes(text(JSON_DEPTH_MAX + 1)), []).kind).toBe('anomaly');
   });
 
   it('is no frame with another version, another channel, a pattern, or without a message', () => {

@@ -24,7 +24,7 @@ const post = {
   parts: [{ kind: 'text', text: 'hello' }],
 };
 const SUBJECT = `${P}.chat.local.alice.team`;
-const judge = (body: unknown, subject = SUBJECT) => judgePost(P, subject, bytes(body));
+const judge = (body: unknown, subject = SUBJECT) => judgePost(P, subject, bytes(body), []);
 const accepts = (message: unknown): boolean => messageSchema.safeParse(message).success;
 const withParts = (...parts: unknown[]) => ({ ...post, parts });
 
@@ -166,7 +166,7 @@ describe('the verdict on a post', () => {
   it('is malformed-json for bytes that are not UTF-8', () => {
     const body = bytes(post);
     body[body.length - 4] = 0xff;
-    expect(judgePost(P, SUBJECT, body)).toMatchObject({
+    expect(judgePost(P, SUBJECT, body, [])).toMatchObject({
       kind: 'anomaly',
       anomaly: 'malformed-json',
     });
@@ -190,7 +190,7 @@ describe('the verdict on a post', () => {
       return Math.min(...runs);
     };
     const parseMs = timeOf(() => JSON.parse(text));
-    expect(timeOf(() => judgePost(P, SUBJECT, body))).toBeLessThan(20 * parseMs + 20);
+    expect(timeOf(() => judgePost(P, SUBJECT, body, []))).toBeLessThan(20 * parseMs + 20);
   });
 });
 
@@ -225,8 +225,21 @@ describe('a direct message', () => {
   const direct = { ...rest, to: 'local.bob' };
   const subject = `${P}.inst.local.bob.local.alice`;
 
+  it.each(['Nats-Stream', 'Nats-Subject', 'Nats-Sequence', 'Nats-Time-Stamp'])(
+    'is none if it bears %s as the broker spells it, and nor is a post',
+    (name) => {
+      const verdicts = (...names: string[]) => [
+        judgeDirect(P, subject, bytes(direct), names),
+        judgePost(P, SUBJECT, bytes(post), names),
+      ];
+      const unfit = { kind: 'anomaly', anomaly: 'broker-headers', detail: name };
+      expect(verdicts('Nats-Msg-Id', name)).toEqual([unfit, unfit]);
+      expect(verdicts(name.toLowerCase()).map((v) => v.kind)).toEqual(['direct', 'post']);
+    },
+  );
+
   it('is from and to whom its subject names', () => {
-    expect(judgeDirect(P, subject, bytes(direct))).toMatchObject({
+    expect(judgeDirect(P, subject, bytes(direct), [])).toMatchObject({
       kind: 'direct',
       from: { owner: 'local', actor: 'alice' },
       to: { owner: 'local', actor: 'bob' },
@@ -242,6 +255,6 @@ describe('a direct message', () => {
     ['malformed-subject', direct, `${P}.inst.local.bob.local`],
     ['malformed-subject', direct, `${P}.chat.local.alice.team`],
   ])('%s is no message', (anomaly, body, at) => {
-    expect(judgeDirect(P, at, bytes(body))).toMatchObject({ kind: 'anomaly', anomaly });
+    expect(judgeDirect(P, at, bytes(body), [])).toMatchObject({ kind: 'anomaly', anomaly });
   });
 });

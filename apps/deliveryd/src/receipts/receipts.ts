@@ -105,7 +105,9 @@ export class Receipts {
     const { chat, names, fanOut } = this.#p;
     const stored = await chat.atSeq(names.streams.chat, seq);
     if (stored.kind !== 'done') return no('unavailable', 'the channel stream did not answer');
-    const post = stored.value && judgePost(names.prefix, stored.value.subject, stored.value.body);
+    const post =
+      stored.value &&
+      judgePost(names.prefix, stored.value.subject, stored.value.body, stored.value.headerNames());
     const isOwn = post?.kind === 'post' && principalId(post.from) === principalId(c.caller);
     if (stored.value === undefined || !isOwn || post.channel !== channel)
       return no('not-found', `no post of yours is kept as ${channel} ${seq}`);

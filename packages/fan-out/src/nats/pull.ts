@@ -1,5 +1,5 @@
 import type { Link, LinkSubscription, Msg } from '@plane3/link';
-import { BROKER_HEADERS, done, HEADER, type Outcome, refused } from '@plane3/protocol';
+import { brokerHeadersIn, done, HEADER, type Outcome, refused } from '@plane3/protocol';
 import type { Post } from '../model.ts';
 
 const NS_PER_MS = 1_000_000;
@@ -161,7 +161,7 @@ function pulledOf(m: Msg, acks: AckSubjects): Pulled | undefined {
       subject: m.subject,
       body: m.data,
       storedAtMs,
-      brokerHeaders: headers === undefined ? NONE : BROKER_HEADERS.filter((n) => headers.has(n)),
+      brokerHeaders: headers === undefined ? NONE : brokerHeadersIn(headers.keys()),
       pending,
     },
     consumerSeq: ack.consumerSeq,
