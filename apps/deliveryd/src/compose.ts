@@ -22,7 +22,7 @@ import { readerOf } from './reader-part.ts';
 import { Receipts } from './receipts/receipts.ts';
 import { registryOf } from './registry-part.ts';
 import { RightsSettler } from './rights-settler.ts';
-import { proveSendRights } from './send-rights.ts';
+import { proveSendRights, unlessStoreDenied } from './send-rights.ts';
 import { loadServeKey, type ServeKey } from './serve-key.ts';
 import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
@@ -203,11 +203,9 @@ class DeliveryEngine implements Engine {
     await this.#step('receipts', async () => done(await this.#receipts.load()));
     await this.#step('memberships and rights', () => this.#judgeBuckets());
     // Without a cursor (a space's first start) every post that is kept is decided.
-    const { onRecreated } = this.#p.settings;
+    const from = { fenceSeq: fence.inbox, incarnation, onRecreated: this.#p.settings.onRecreated };
     await this.#step('member store', async () => done(await watch.start()));
-    await this.#step('fan-out', () =>
-      this.#fanOut.start({ fenceSeq: fence.inbox, incarnation, onRecreated }),
-    );
+    await this.#step('fan-out', () => unlessStoreDenied(this.#p, this.#fanOut.start(from)));
     await this.#step('witness', () => this.#witness.start());
     const judgedBy = rights.view.revision;
     await this.#step('reader', () => this.#reader.start({ fenceSeq: fence.dlv, incarnation }));

@@ -39,7 +39,7 @@ export async function openConnections(mesh: Mesh, log: Logger): Promise<Connecti
   const opened: Link[] = [];
   const standing = new StandingLinks(mesh, log);
   const open = async (name: string, credential: MeshCredential): Promise<Link> => {
-    const link = await standing.open(name, credential);
+    const link = await standing.open(name, credential, { delivers: true });
     link.onLost(() => {
       losses++;
       lost.add(name);

@@ -23,27 +23,24 @@ export async function recordInstance(
   /** Public half of the key that signs frames. */
   serveKey: string | undefined,
   sinceMs: number,
-): Promise<Outcome<void, 'superseded' | 'not-stored'>> {
+): Promise<Outcome<void>> {
   const { incarnation: instanceId, epoch, connections, names } = p;
   const bucket = new Bucket(connections.vault, connections.vaultWrites, names.buckets.records);
   const key = `svc.delivery.${instanceId}`;
   const spec = { v: 1, endpoint: 'delivery', instanceId, protocol: { v: 1 }, serveKey };
   const made = await bucket.put(`${key}.spec`, bytesOf(spec), 0);
   if (made.kind === 'unknown') return made;
-  if (made.kind === 'refused' && made.reason !== 'wrong-sequence')
-    return refused('not-stored', `${made.reason} ${made.detail}`);
+  if (made.kind === 'refused' && made.reason !== 'wrong-sequence') return made;
   const status = bytesOf({ v: 1, epoch, since: sinceMs });
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const now = await bucket.get(`${key}.status`);
-    if (now.kind === 'unknown') return now;
-    if (now.kind === 'refused') return refused('not-stored', `${now.reason} ${now.detail}`);
+    if (now.kind !== 'done') return now;
     const recorded = now.value === undefined ? -1 : epochOf(now.value.value);
     if (recorded === Number(epoch) && attempt > 0) return done(undefined);
     if (recorded >= Number(epoch)) return refused('superseded', `epoch ${recorded} is recorded`);
     const put = await bucket.put(`${key}.status`, status, now.value?.revision ?? 0);
     if (put.kind === 'done') return done(undefined);
-    if (put.kind === 'refused' && put.reason !== 'wrong-sequence')
-      return refused('not-stored', `${put.reason} ${put.detail}`);
+    if (put.kind === 'refused' && put.reason !== 'wrong-sequence') return put;
   }
   return refused('not-stored', 'the record keeps changing');
 }

@@ -3,6 +3,7 @@ import {
   handOverSubject,
   handSubject,
   type Outcome,
+  refused,
   replySubject,
   unknown,
 } from '@plane3/protocol';
@@ -48,4 +49,18 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   off();
   if (subjects.length > 0) throw denied(`the daemon may not publish on ${subjects.join(', ')}`);
   return generation === link.generation ? flushed : unknown('disconnected');
+}
+
+/** For a step that would try again and again: a right to the member store does not come by waiting. */
+export function unlessStoreDenied<T>(
+  { connections, names }: EngineParts,
+  step: Promise<Outcome<T>>,
+): Promise<Outcome<T>> {
+  return new Promise((ok, fail) => {
+    const off = connections.vault.onDenied(({ subject }) => {
+      if (subject.startsWith(`${names.prefix}.dinbox.`) || subject.endsWith(names.streams.inbox))
+        ok(refused('permission-denied', subject));
+    });
+    void step.then(ok, fail).then(off);
+  });
 }

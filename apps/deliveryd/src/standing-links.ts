@@ -1,6 +1,6 @@
 import type { CredentialInForce, StatusPart } from '@plane3/endpoint';
 import { type CredentialFacts, credentialFacts, type Link, type LinkOptions } from '@plane3/link';
-import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, Plane3Error, shownSubject } from '@plane3/protocol';
 import { shareSpent } from '@plane3/space';
 import { leaveCutOff } from './cut-off.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -28,6 +28,8 @@ interface Standing {
   readonly link: Link;
   readonly credential: MeshCredential;
   accepted: Uint8Array;
+  /** The first subject that delivery needed and the broker refused since it has accepted that. */
+  lacks?: string | undefined;
 }
 
 /** As their files are called. */
@@ -73,11 +75,14 @@ export class StandingLinks {
     this.#timer.unref();
   }
 
-  /** @throws Plane3Error as `openLink` */
+  /**
+   * `delivers`: it is no lodger's, so a right that it lacks degrades the daemon.
+   * @throws Plane3Error as `openLink`
+   */
   async open(
     name: string,
     credential: MeshCredential,
-    o: Pick<LinkOptions, 'echo'> = {},
+    { delivers, ...o }: Pick<LinkOptions, 'echo'> & { readonly delivers?: true } = {},
   ): Promise<Link> {
     let read: Uint8Array = new Uint8Array(0);
     const link = await dial(this.#mesh, {
@@ -100,7 +105,13 @@ export class StandingLinks {
     this.#standing.add(standing);
     link.onRestored(() => {
       standing.accepted = read;
+      standing.lacks = undefined;
       void this.#learn(standing);
+    });
+    link.onDenied(({ subject }) => {
+      // An agent may name a subject for an answer, but none in the vault or under the private head.
+      const shown = shownSubject(subject, link.privateHead);
+      if (delivers && (credential === 'vault' || shown !== subject)) standing.lacks ??= shown;
     });
     link.onEvent((e) => e.kind === 'closed' && this.#standing.delete(standing));
     await this.#learn(standing);
@@ -115,7 +126,7 @@ export class StandingLinks {
     return this.#adopting;
   }
 
-  /** How long the credentials in force last, and why a newer one is not. */
+  /** How long the credentials in force last, what they lack, and why a newer one is not. */
   part(): StatusPart {
     const nowMs = Date.now();
     const facts: Record<string, string> = {};
@@ -132,6 +143,8 @@ export class StandingLinks {
       if (spent >= 1) bad.push(`${name} is expired`);
       else if (spent >= DEGRADED_SHARE) bad.push(`${name} ends soon and is not renewed`);
     }
+    for (const { credential, lacks } of this.#standing)
+      if (lacks !== undefined) bad.push(`${SHOWN[credential]} lacks the right to ${lacks}`);
     const state = bad.length === 0 ? 'serving' : 'degraded';
     const reason = bad.length === 0 ? {} : { reason: bad.join('; ').slice(0, 1_024) };
     return { state, since: this.#sinceMs, ...reason, counters, facts };

@@ -1,5 +1,5 @@
 import { spacePaths, writeSecretFile } from '@plane3/space';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { resigned } from './resigned.ts';
 import { NAMES, World } from './world.ts';
 
@@ -9,21 +9,59 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
+/** Until the end of the test. */
+async function deny(account: 'space' | 'vault', ...subjects: string[]): Promise<void> {
+  const profile = account === 'space' ? 'delivery' : 'delivery-vault';
+  const file = spacePaths(world.root, world.space).credential(profile);
+  writeSecretFile(file, await resigned(world, subjects, account));
+  onTestFinished(async () => writeSecretFile(file, await resigned(world, [], account)));
+}
+
 test('the proof of its rights leaves nothing in the hand-over stream', async () => {
   const daemon = await world.daemon();
   expect((await world.footprint()).copies).toBe(0);
   await daemon.stop();
 });
 
-test.each(['ep.reply', 'hand', 'dlv.local'])(
-  'a daemon that may not publish on %s is never ready, and names the subject',
-  async (kind) => {
-    const head = `${NAMES.prefix}.${kind}.`;
-    const file = spacePaths(world.root, world.space).credential('delivery');
-    writeSecretFile(file, await resigned(world, [`${head}>`]));
+test.each([
+  ['space', `${NAMES.prefix}.ep.reply.`],
+  ['space', `${NAMES.prefix}.hand.`],
+  ['space', `${NAMES.prefix}.dlv.local.`],
+  ['vault', `${NAMES.prefix}.dinbox._cursor.`],
+  ['vault', '$JS.API.DIRECT.GET.'],
+  ['vault', `$KV.${NAMES.buckets.records}.`],
+] as const)(
+  'a daemon that may not publish in the %s on %s is never ready, and names the subject',
+  async (account, head) => {
+    await deny(account, `${head}>`);
     await expect(world.daemon().then((d) => d.stop())).rejects.toMatchObject({
       code: 'permission-denied',
       message: expect.stringContaining(head),
     });
+  },
+);
+
+test.each([
+  ['vault', '$JS.API', NAMES.streams.inbox],
+  ['space', '*', NAMES.streams.dlv],
+] as const)(
+  'one that finds out later that it may remove nothing in the %s is degraded, until it may',
+  async (account, head, stream) => {
+    const call = `STREAM.MSG.DELETE.${stream}`;
+    const daemon = await world.daemon();
+    onTestFinished(() => daemon.stop());
+    await deny(account, `${head}.${call}`);
+    await world.askAs('manager', 'reload-creds', {});
+    const agent = await world.agent(account);
+    await world.joinAs(agent, 'team');
+    await (await world.foreign(await world.agent(`${account}2`))).post('team', 'stays');
+    for (const frame of await (await world.foreign(agent)).take(1)) await frame.ack();
+    const status = () => daemon.delivery.status();
+    await expect.poll(() => status().parts['credentials']?.reason).toContain(`$JS.API.${call}`);
+    expect(status().state).toBe('degraded');
+    expect(JSON.stringify([status(), daemon.log])).not.toContain('_API_');
+    await deny(account);
+    await world.askAs('manager', 'reload-creds', {});
+    await expect.poll(() => status().state).toBe('serving');
   },
 );

@@ -1,6 +1,6 @@
 import type { ConsumerConfig, ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/nats-core';
-import { apiSubject, done, type Outcome, refused, unknown } from '@plane3/protocol';
+import { apiSubject, done, type Outcome, refused, shownSubject, unknown } from '@plane3/protocol';
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { leaderBatch, questionsOf } from './leader-batch.ts';
@@ -375,7 +375,8 @@ export class JetStreamApi implements ReplySink<Settle> {
 
   /** Called by what reads the answers. */
   onFailure(settle: Settle, failure: ReplyFailure, detail: string): void {
-    settle(failure === 'denied' ? refused('permission-denied', detail) : unknown(failure));
+    if (failure !== 'denied') settle(unknown(failure));
+    else settle(refused('permission-denied', shownSubject(detail, this.#privateHead)));
   }
 }
 

@@ -5,7 +5,7 @@ import {
   PermissionViolationError,
   type Status,
 } from '@nats-io/nats-core';
-import { done, type Outcome, Plane3Error, refused, unknown } from '@plane3/protocol';
+import { done, type Outcome, Plane3Error, refused, shownSubject, unknown } from '@plane3/protocol';
 import { abandonDial, isGreetedUnproved } from './client-internals.ts';
 import { type Dialler, dial, isRefusal } from './dial.ts';
 import type { Denial, LinkEvent, LinkOptions, LinkSubscription } from './link-types.ts';
@@ -293,7 +293,8 @@ export class Link {
       const { operation, subject, queue } = error;
       const denial: Denial = { operation, subject, ...(queue === undefined ? {} : { queue }) };
       for (const listener of [...this.#denials]) this.guard(subject, listener, denial);
-      this.#emit('permission-denied', { denial });
+      const shown = { ...denial, subject: shownSubject(subject, this.privateHead) };
+      this.#emit('permission-denied', { denial: shown });
     } else if (isRefusal(error)) {
       if (this.#dialler.refused(error.message))
         this.#emit('credential-refused', { detail: error.message });

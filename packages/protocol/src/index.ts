@@ -68,7 +68,13 @@ export {
   spaceFileKey,
   spaceToken,
 } from './ids.ts';
-export { API_HEAD, apiSubject, privateHeadOf, privateHeadTag } from './jetstream-api.ts';
+export {
+  API_HEAD,
+  apiSubject,
+  privateHeadOf,
+  privateHeadTag,
+  shownSubject,
+} from './jetstream-api.ts';
 export {
   type Anomaly,
   type ChannelMessage,

@@ -23,3 +23,7 @@ export const privateHeadTag = (head: string): string => `${HEAD_TAG}${head}`;
 /** The subject of a call: `operation` is what follows the head. */
 export const apiSubject = (operation: string, privateHead: string): string =>
   `${DESTROYS.test(operation) ? privateHead : API_HEAD}.${operation}`;
+
+/** As a log or an answer may tell it: the private head is a secret. */
+export const shownSubject = (subject: string, privateHead: string): string =>
+  subject.startsWith(`${privateHead}.`) ? API_HEAD + subject.slice(privateHead.length) : subject;
