@@ -160,10 +160,11 @@ async function awaitServing(
             help: 'there is nothing to repair; who serves: cotal status',
           });
         holder ??= await Holder.open(mesh);
-        const { status, shards } = await holder.statusOf(own.incarnation);
-        if (status !== undefined && status.state !== 'starting') {
+        const told = await holder.statusOf(own.incarnation);
+        if (told !== undefined && told.status.state !== 'starting') {
+          const { status, shards } = told;
           // One that was started here has been told, and refuses another number by itself.
-          if (child === undefined && wanted !== undefined) asWanted(await holder.shards(), wanted);
+          if (child === undefined && wanted !== undefined) asWanted(shards, wanted);
           degradedAtMs ??= performance.now();
           if (status.state === 'serving' || performance.now() - degradedAtMs > DEGRADED_GRACE_MS)
             return { pid, status, started: child !== undefined, shards };

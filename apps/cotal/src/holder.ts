@@ -73,15 +73,16 @@ export class Holder {
   /** What the daemon of that incarnation says, if it holds the lease of one of the `shards`. */
   async statusOf(
     incarnation: string,
-  ): Promise<{ readonly status?: StatusData; readonly shards: number }> {
+  ): Promise<{ readonly status: StatusData; readonly shards: number } | undefined> {
     const count = await readShardCount(this.#state);
-    const shards = (count.kind === 'done' ? count.value : 1) ?? 1;
+    if (count.kind === 'unknown') return undefined;
+    const shards = proved(count) ?? 1;
     for (let shard = 0; shard < shards; shard++) {
       if ((await this.row(shard))?.incarnation !== incarnation) continue;
       const answer = await this.call('status', {}, ASK_DEADLINE_MS, shard);
-      return answer?.ok === true ? { status: answer.data, shards } : { shards };
+      return answer?.ok === true ? { status: answer.data, shards } : undefined;
     }
-    return { shards };
+    return undefined;
   }
 
   /** How many shards the space has; for an operator. */

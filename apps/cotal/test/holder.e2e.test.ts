@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { Link } from '@plane3/link';
-import { parseRequest, replySubject, spaceNames } from '@plane3/protocol';
+import { Bucket, Link } from '@plane3/link';
+import { parseRequest, replySubject, spaceNames, unknown } from '@plane3/protocol';
 import { mint, readMeshRecord, spacePaths, TrustStore, writeSecretFile } from '@plane3/space';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Holder } from '../src/holder.ts';
 import { ask } from '../src/operator-verbs.ts';
@@ -55,7 +55,7 @@ it('S51: of 50 questions every accepted answer is that of the lease’s holder',
   const holder = await Holder.open(context());
   const { incarnation = '' } = (await holder.row()) ?? {};
   for (let i = 0; i < 50; i++)
-    expect((await holder.statusOf(incarnation)).status?.incarnation, `question ${i}`).toBe(
+    expect((await holder.statusOf(incarnation))?.status.incarnation, `question ${i}`).toBe(
       incarnation,
     );
   expect(heard).toBeGreaterThanOrEqual(50); // it was asked, and answered, each time
@@ -66,6 +66,16 @@ it('S51: the verbs of an operator, too, take the answer of nobody else', async (
   const fromMs = Date.now();
   for (let i = 0; i < 50; i++)
     expect((await ask(context(), 'pending', {})).asOf, `question ${i}`).toBeGreaterThan(fromMs);
+});
+
+it('a count of shards that is not answered is not taken for one', async () => {
+  const holder = await Holder.open(context());
+  const { incarnation = '' } = (await holder.row()) ?? {};
+  const get = vi.spyOn(Bucket.prototype, 'get').mockResolvedValueOnce(unknown('timeout'));
+  expect(await holder.statusOf(incarnation)).toBeUndefined();
+  expect(await holder.statusOf(incarnation)).toMatchObject({ shards: 1 });
+  get.mockRestore();
+  await holder.close();
 });
 
 it('I56: a lease that may not be read is not one that nobody holds', async () => {
