@@ -5,6 +5,7 @@ import { Command, CommanderError } from 'commander';
 import { type Delivery, startDelivery } from './delivery.ts';
 import { keepSmall } from './idle-collection.ts';
 import { createFileLogger, createLogger, type Logger } from './log.ts';
+import { resolveMesh } from './mesh.ts';
 import { ProcessRecord } from './process-record.ts';
 import { resolveSettings, type Settings, type SettingsInput } from './settings.ts';
 
@@ -49,10 +50,13 @@ export async function runDeliveryd(
   try {
     const { flags, file } = parse(argv);
     settings = resolveSettings({ flags, env: process.env, file, unsaid });
+    const paths = spacePaths(settings.root, settings.space);
+    // A mistyped root or space is refused before a log is left there.
+    if (!existsSync(paths.meshRecord)) resolveMesh(settings);
     log = createFileLogger({
       space: settings.space,
       level: settings.logLevel,
-      file: spacePaths(settings.root, settings.space).deliveryLog,
+      file: paths.deliveryLog,
     });
   } catch (e) {
     return reportStartFailure(e);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { LogFile } from '../src/log-file.ts';
+import { runDeliveryd } from '../src/run.ts';
 
 let dir: string;
 beforeEach(() => {
@@ -39,4 +40,10 @@ it('goes on in a file of its own when a bound was reached before it began', () =
   new LogFile(file, 10).write('now\n');
   expect(readFileSync(file, 'utf8')).toBe('now\n');
   expect(readFileSync(`${file}.1`, 'utf8')).toContain('before');
+});
+
+it('is not begun where no mesh is', async () => {
+  const root = path.join(dir, 'typo');
+  expect(await runDeliveryd(['--root', root, '--space', 'main'])).toBe(2);
+  expect(existsSync(root)).toBe(false);
 });
