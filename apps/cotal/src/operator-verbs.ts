@@ -54,6 +54,7 @@ export async function pending(mesh: MeshContext, name: string | undefined): Prom
     uid: m.uid,
     pending: m.pending,
     handed_over: m.handedOver,
+    deferred: m.deferred ?? {},
     withheld: m.withheld,
     attempts: m.attempts ?? null,
     oldest_age_ms: m.oldestAgeMs,
@@ -66,14 +67,13 @@ export async function pending(mesh: MeshContext, name: string | undefined): Prom
     rows.length === 0
       ? 'nothing waits for anybody'
       : table(
-          ['member', 'pending', 'handed over', 'withheld', 'failed', 'oldest'],
+          ['member', 'pending', 'handed over', 'deferred', 'withheld', 'failed', 'oldest'],
           rows.map((r) => [
             r.member,
             r.pending,
             r.handed_over,
-            Object.entries(r.withheld)
-              .map(([why, n]) => `${n} ${why}`)
-              .join(', '),
+            byReason(r.deferred),
+            byReason(r.withheld),
             r.attempts ?? 0,
             r.oldest_age_ms === null ? '' : ago(r.oldest_age_ms),
           ]),
@@ -84,6 +84,11 @@ export async function pending(mesh: MeshContext, name: string | undefined): Prom
       'dead-lettered entries stay, and can block their member, while its dead letters are full; retry or drop some: cotal dead-letters list',
     );
 }
+
+const byReason = (counts: Readonly<Record<string, number>>): string =>
+  Object.entries(counts)
+    .map(([why, n]) => `${n} ${printable(why)}`)
+    .join(', ');
 
 /** Of all members, however many answers it takes; as old as the first. */
 const askAll = async <C extends 'pending' | 'members'>(

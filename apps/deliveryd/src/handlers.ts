@@ -247,12 +247,13 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
         const lifecycle = parseLifecycle(member);
         if (counts.kind !== 'done' || lifecycle === undefined)
           return no('unavailable', 'the store did not answer');
-        const { pending, handedOver, attempts, oldestAgeMs } = counts.value;
+        const { pending, handedOver, deferred, attempts, oldestAgeMs } = counts.value;
         out.push({
           member: principalId(lifecycle),
           uid: lifecycle.uid,
           pending,
           handedOver,
+          deferred,
           withheld: keptBack(counts.value),
           attempts,
           oldestAgeMs: oldestAgeMs ?? null,

@@ -7,7 +7,7 @@ import {
   parsePrincipal,
   principalId,
 } from '@plane3/protocol';
-import type { Released } from '@plane3/reader';
+import type { EntryStore, Released } from '@plane3/reader';
 import { BODY_SLICE_MAX, type LetterDone, type StoresMet } from './dead-letters.ts';
 import { Explainer, type ExplainerParts } from './explaining.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
@@ -20,6 +20,7 @@ const LETTERS_MAX = 200;
 export interface OperatorActParts
   extends ExplainerParts,
     Pick<PausingParts, 'reader' | 'holds' | 'onDrain'> {
+  readonly entries: Pick<EntryStore, 'members'>;
   readonly log: Logger;
 }
 
@@ -58,7 +59,14 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
     },
     explain: async (_, a) => {
       if (!isChannel(a.channel)) return no('bad-request', 'not a concrete channel');
-      const key = lifecyclesOf(p, a.member).at(-1);
+      let key = lifecyclesOf(p, a.member).at(-1);
+      if (key === undefined || !p.rights.isLive(key)) {
+        // Entries wait for a lifecycle whose row is missing or unreadable.
+        const stored = await p.entries.members();
+        if (stored.kind !== 'done') return no('unavailable', 'a store did not answer');
+        const own = [...stored.value.keys()].filter((k) => k.startsWith(`${a.member}.`));
+        key = own.find((k) => p.rights.rowOf(k) === undefined) ?? key;
+      }
       const lifecycle = key === undefined ? undefined : parseLifecycle(key);
       if (lifecycle === undefined) return no('not-found', `no lifecycle of ${a.member}`);
       const o = await explainer.explain(lifecycle, a.channel, a.seq);

@@ -1,5 +1,5 @@
-import { JetStreamApi } from '@plane3/link';
-import { chatFilter, historyDurable } from '@plane3/protocol';
+import { Bucket, JetStreamApi } from '@plane3/link';
+import { chatFilter, historyDurable, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { editRights } from './behind.ts';
@@ -99,5 +99,24 @@ describe.each(MODES)('by %s', (mode) => {
     await expect
       .poll(async () => (await world.ask('pending', { member: `local.${mode}2` })).members)
       .toMatchObject([{ pending: 0, handedOver: 0, withheld: { 'no-right': 3 } }]);
+  });
+});
+
+test('what waits behind a rights row that cannot be read is shown as deferred, not as a retired namesake’s', async () => {
+  await world.retire(await world.agent('torn', { read: ['a'] }));
+  const agent = await world.agent('torn', { read: ['a'] });
+  await world.joinAs(agent, 'a');
+  const seq = await poster.post('a', 'waits');
+  await expect.poll(() => world.pending(agent)).toBe(1);
+  const acl = new Bucket(await world.links.get('operator-vault'), undefined, NAMES.buckets.acl);
+  await world.settled(must(await acl.put(lifecycleKey(agent.lifecycle), Buffer.from('{'))));
+  const [member, reason] = ['local.torn', 'rights-row-never-seen'];
+  expect
+    .soft((await world.ask('pending', { member })).members)
+    .toMatchObject([{ pending: 1, deferred: { [reason]: 1 } }]);
+  expect(await world.ask('explain', { member, channel: 'a', seq })).toMatchObject({
+    uid: agent.lifecycle.uid,
+    state: 'deferred',
+    reason,
   });
 });

@@ -49,7 +49,7 @@ const pendingMember = object(
     /** `null`: nothing waits. */
     oldestAgeMs: orNull(durationMs),
   },
-  { attempts: count, attached: flag },
+  { attempts: count, attached: flag, deferred: mapOf(count) },
 );
 
 /** One of them, without its content. */
