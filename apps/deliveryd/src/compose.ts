@@ -10,7 +10,7 @@ import { DeadLetterBook } from './dead-letters.ts';
 import type { Engine, EngineParts } from './engine.ts';
 import { fanOutLog } from './fan-out-log.ts';
 import { fanOutOf } from './fan-out-part.ts';
-import { forgottenByCursor, SeenRevisions } from './forgotten-rows.ts';
+import { forgottenByCursor, SeenRevisions, tellHollowEnds } from './forgotten-rows.ts';
 import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
 import { goesInStep, keepInStep } from './in-step.ts';
@@ -221,6 +221,7 @@ class DeliveryEngine implements Engine {
     const { names, shard, log } = this.#p;
     const { rights, channels, memberships, inbox: api } = this.#stores;
     const buckets = { acl: rights.view, channels: channels.view, members: memberships.facts() };
+    void tellHollowEnds({ api, names, log }, buckets);
     const found = await forgottenByCursor({ api, names, shard: shard.index, log }, buckets);
     return found.kind === 'done' ? this.#witness.judge(found.value) : found;
   }

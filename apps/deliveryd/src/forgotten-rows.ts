@@ -7,7 +7,11 @@ import {
   parseJson,
   type SpaceNames,
 } from '@plane3/protocol';
+import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
+
+/** The marker of a removed membership stays for a day at least. */
+const NOTHING_EXPIRES_MS = 86_400_000;
 
 /** Last sequences of the buckets that say who is owed what. */
 export type Revisions = Readonly<Record<string, number>>;
@@ -53,14 +57,29 @@ export async function forgottenByCursor(
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
     if (name === 'acl') found.rights = detail;
     else if (Date.parse(now.created) > Date.parse(cursor.value.time)) found.madeAnew = detail;
-    else
-      o.log.warn(
-        { event: 'bucket.end-lost', component: 'daemon', bucket: name, seen, last: now.revision },
-        'its last changes are lost, as by a power cut',
-      );
+    else tellEndLost(o.log, { bucket: name, seen, last: now.revision });
   }
   return done(found);
 }
+
+/** Of memberships and channels whose lost revisions stay used. Only a warning: no start fails for it. */
+export async function tellHollowEnds(
+  o: { readonly api: JetStreamApi; readonly names: SpaceNames; readonly log: Logger },
+  buckets: Readonly<Record<'members' | 'channels', ReadBucket>>,
+): Promise<void> {
+  for (const bucket of ['members', 'channels'] as const) {
+    const last = buckets[bucket].revision;
+    const end = await hollowEnd(o.api, o.names.buckets[bucket], last);
+    if (end.kind === 'done' && end.value !== undefined && end.value.ageMs < NOTHING_EXPIRES_MS)
+      tellEndLost(o.log, { bucket, last });
+  }
+}
+
+const tellEndLost = (log: Logger, facts: { bucket: string; seen?: number; last: number }): void =>
+  log.warn(
+    { event: 'bucket.end-lost', component: 'daemon', ...facts },
+    'its last changes are lost, as by a power cut',
+  );
 
 /**
  * The same while a daemon runs: a bucket that ends before what was seen of it has forgotten somebody's

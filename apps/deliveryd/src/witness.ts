@@ -1,6 +1,7 @@
 import {
   Bucket,
   type BucketView,
+  JetStreamApi,
   type Link,
   type Publisher,
   readBucket,
@@ -17,6 +18,7 @@ import {
 } from '@plane3/protocol';
 import * as z from 'zod';
 import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
+import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
 import { whyNot } from './must.ts';
 
@@ -25,6 +27,8 @@ const KEY = 'seen';
 /** A change of rights is in force without its note: nobody waits longer for that. */
 const NOTE_WAIT_MS = 1_000;
 const NOTE_AGAIN_MS = 2_000;
+/** More than the clocks of operator, broker and daemon differ. */
+const CLOCKS_APART_MS = 86_400_000;
 
 const seenSchema = z.looseObject({
   v: z.literal(1),
@@ -33,6 +37,8 @@ const seenSchema = z.looseObject({
   /** How far the rights went, and the latest `updatedAt` of their rows up to there. */
   revision: z.number(),
   updatedAt: z.number(),
+  /** The row that had that revision, and when it expires, if ever. */
+  last: z.object({ key: z.string(), goesAt: z.number().optional() }).optional(),
   /** What showed that rights were lost. It stays until that is accepted: later writes hide the signs. */
   lost: z.string().optional(),
 });
@@ -97,12 +103,15 @@ export class Witness {
     if (row.kind !== 'done') return row;
     this.#noted = row.value && parseRecord(seenSchema, row.value.value);
     const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
+    const unseen = await this.#unseenLoss(before);
+    if (unseen.kind !== 'done') return unseen;
     const told = this.#noted?.lost;
     const lost =
       told ??
       recollection.lost ??
       byCursor.rights ??
-      before.map((s) => lossOf(s, rights)).find(Boolean);
+      before.map((s) => lossOf(s, rights)).find(Boolean) ??
+      unseen.value;
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);
@@ -121,6 +130,15 @@ export class Witness {
       if (why.code === 'broker-unreachable' || why.code === 'lease-lost') throw why;
     }
     throw new Plane3Error('rights-lost', { detail });
+  }
+
+  /** Of rows behind all that was seen. One that expires is written beside a daemon, which notes it. */
+  async #unseenLoss(before: readonly Seen[]): Promise<Outcome<string | undefined>> {
+    const { link, names, rights } = this.#p;
+    const { revision } = rights;
+    if (before.length === 0 || before.some((s) => s.revision >= revision)) return done(undefined);
+    const hollow = await hollowEnd(new JetStreamApi(link), names.buckets.acl, revision);
+    return hollow.kind === 'done' ? done(hollow.value && lacksRow(revision)) : hollow;
   }
 
   /** Once the cursor is a new one: until then a start that fails leaves a loss as it was told. */
@@ -162,10 +180,16 @@ export class Witness {
   #now(): Seen {
     const { rights, members } = this.#p;
     let updatedAt = 0;
-    for (const [, { value }] of rights.entries()) updatedAt = Math.max(updatedAt, value.updatedAt);
+    let last: Seen['last'];
+    for (const [key, { value, revision }] of rights.entries()) {
+      updatedAt = Math.max(updatedAt, value.updatedAt);
+      const { goesAt } = value;
+      if (revision === rights.revision)
+        last = typeof goesAt === 'number' ? { key, goesAt } : { key };
+    }
     const { revision, created } = members();
     const joined = revision > 0 ? { members: created } : {};
-    return { v: 1, ...joined, revision: rights.revision, updatedAt };
+    return { v: 1, ...joined, revision: rights.revision, updatedAt, last };
   }
 
   #look(onLoss = this.#p.onLoss): void {
@@ -224,7 +248,9 @@ export async function areRightsMissed(
 }
 
 const isNoted = (seen: Seen, noted: Seen | undefined): boolean =>
-  seen.revision === noted?.revision && seen.members === noted.members;
+  seen.revision === noted?.revision &&
+  seen.members === noted.members &&
+  seen.last?.key === noted.last?.key;
 
 /** One that was put back from a copy has another time of creation too, but its rows. */
 const remakeOf = ({ members }: Seen, now: ReadBucket): string | undefined =>
@@ -239,5 +265,16 @@ function lossOf(seen: Seen, rights: BucketView<RightsRow>): string | undefined {
   for (const [, { revision, value }] of rights.entries())
     if (revision <= seen.revision && value.updatedAt > seen.updatedAt)
       return `acl has another row at ${revision} than was seen`;
-  return undefined;
+  return isLastRowLost(seen, rights) ? lacksRow(seen.revision) : undefined;
+}
+
+const lacksRow = (revision: number): string => `acl has lost its row at ${revision}`;
+
+/** Or the broker has kept them used: an older row is back then, or there is none and no write took it. */
+function isLastRowLost({ last, revision }: Seen, rights: BucketView<RightsRow>): boolean {
+  if (last === undefined) return false;
+  const now = rights.get(last.key);
+  if (now !== undefined) return now.revision < revision;
+  const mayHaveExpired = last.goesAt !== undefined && Date.now() + CLOCKS_APART_MS > last.goesAt;
+  return rights.revision === revision && !mayHaveExpired;
 }

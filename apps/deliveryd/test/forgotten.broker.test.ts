@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket } from '@plane3/link';
-import { bucketStream, unknown } from '@plane3/protocol';
+import { bucketStream, lifecycleKey, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { must, NAMES, World } from './world.ts';
+import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
 
 // No post follows the changes here, so no cursor of fan-out tells of them.
 
@@ -25,20 +25,23 @@ async function takeRightAway(): Promise<void> {
 }
 
 /** A daemon has seen a right go, and the broker has forgotten that since. */
-async function loseRevocation(): Promise<void> {
+async function loseRevocation(index?: IndexAfterCut): Promise<void> {
   const daemon = await world.daemon();
   const cutPower = world.synced(ACL);
   await takeRightAway();
   await daemon.stop();
-  await cutPower();
+  await cutPower(index);
 }
 
-test('a right that is back stops the next daemon, until it is accepted once', async () => {
-  await loseRevocation();
-  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
-  await (await world.daemon({ onRecreated: 'restart' })).stop();
-  expect((await world.daemon()).delivery.status().state).toBe('serving');
-});
+test.each(INDEXES_AFTER_CUT)(
+  'a right that is back stops the next daemon, until it is accepted once; index %s',
+  async (index) => {
+    await loseRevocation(index);
+    await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+    await (await world.daemon({ onRecreated: 'restart' })).stop();
+    expect((await world.daemon()).delivery.status().state).toBe('serving');
+  },
+);
 
 test('nobody accepts it who was not told of it, and who is told hears of other losses too', async () => {
   const daemon = await world.daemon();
@@ -65,12 +68,15 @@ test('nor where only the cursor shows it', async () => {
   await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
 });
 
-test('also where other rights were written before any daemon looked', async () => {
-  await loseRevocation();
-  await world.agent('nora');
-  await world.agent('zoe');
-  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
-});
+test.each(INDEXES_AFTER_CUT)(
+  'also where other rights were written before any daemon looked; index %s',
+  async (index) => {
+    await loseRevocation(index);
+    await world.agent('nora');
+    await world.agent('zoe');
+    await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  },
+);
 
 test('and where what showed it was overwritten after the refusal', async () => {
   await loseRevocation();
@@ -80,13 +86,17 @@ test('and where what showed it was overwritten after the refusal', async () => {
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
 });
 
-test.each(['refuse', 'restart'] as const)(
-  'a daemon that outlives the power cut (%s) remembers what the broker forgot altogether',
-  async (onRecreated) => {
+test.each([
+  ['refuse', 'as old'],
+  ['restart', 'as old'],
+  ['refuse', 'newer'],
+] as const)(
+  'a daemon that outlives the power cut (%s) remembers what the broker forgot altogether; index %s',
+  async (onRecreated, index) => {
     const daemon = await world.daemon({ onRecreated });
     const cutPower = world.synced(ACL, STATE);
     await takeRightAway();
-    await cutPower();
+    await cutPower(index);
     expect(await daemon.delivery.ended).toMatchObject(RIGHTS_LOST);
     await daemon.stop();
     await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
@@ -137,4 +147,44 @@ test('memberships made anew are refused, however little the last cursor knew of 
   expect(await daemon.delivery.ended).toMatchObject({ code: 'store-recreated' });
   await daemon.stop();
   await expect(world.daemon()).rejects.toThrow('members was made anew');
+});
+
+test.each([
+  { what: 'its note', lost: [ACL, STATE], after: async () => {} },
+  {
+    what: 'a new agent',
+    lost: [ACL],
+    after: async () => world.settled((await world.agent('nora')).revision),
+  },
+])('a newer index shows a lost revocation also where $what went with it', async (c) => {
+  const daemon = await world.daemon();
+  const cutPower = world.synced(...c.lost);
+  await takeRightAway();
+  await c.after();
+  await daemon.stop();
+  await cutPower('newer');
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
+
+test('the last row of the rights may go when its time has come', async () => {
+  const daemon = await world.daemon();
+  const [acl, key] = [await world.links.bucket('acl'), lifecycleKey(mia.lifecycle)];
+  const row = JSON.stringify({ ...mia.row, retiredAt: 1, goesAt: Date.now() + 2_000 });
+  await world.settled(must(await acl.put(key, Buffer.from(row), undefined, { ttlSeconds: 2 })));
+  await daemon.stop();
+  await expect.poll(async () => must(await acl.get(key))).toBeUndefined();
+  expect((await world.daemon()).delivery.status().state).toBe('serving');
+});
+
+test('memberships that a newer index still counts are missed', async () => {
+  const first = await world.daemon();
+  await world.joinAs(await world.agent('nora'), 'team');
+  const cutPower = world.synced(MEMBERS);
+  await world.joinAs(mia, 'team');
+  await first.stop();
+  await cutPower('newer');
+  const { log } = await world.daemon();
+  await expect
+    .poll(() => [...first.log, ...log].filter((l) => l.event === 'bucket.end-lost'))
+    .toMatchObject([{ bucket: 'members' }]);
 });

@@ -66,6 +66,14 @@ export function* namesIn(index: number, base: string): Generator<string, never> 
 
 type Asker = 'operator' | 'manager';
 
+/**
+ * A broker writes the index of a stream now and then, and at an orderly stop. Where that has reached the
+ * disk and the last messages have not, they are lost and their sequences stay used.
+ */
+export const INDEXES_AFTER_CUT = ['as old', 'newer'] as const;
+export type IndexAfterCut = (typeof INDEXES_AFTER_CUT)[number];
+const INDEX = 'msgs/index.db';
+
 export interface AgentLike {
   readonly read?: readonly string[];
   /** Default: what it may read. */
@@ -380,15 +388,16 @@ export class World {
   }
 
   /** Notes streams as the disk has them now. Answers a power cut after which it has just that. */
-  synced(...names: string[]): () => Promise<void> {
+  synced(...names: string[]): (index?: IndexAfterCut) => Promise<void> {
     const places = names.map((name) => ({
       folder: this.#folderOf(name),
       copy: path.join(this.root, `then-${name}`),
     }));
     for (const { folder, copy } of places) cpSync(folder, copy, { recursive: true });
-    return async () => {
-      await this.nats.kill();
+    return async (index = 'as old') => {
+      await this.nats.kill(index === 'newer' ? 'SIGTERM' : 'SIGKILL');
       for (const { folder, copy } of places) {
+        if (index === 'newer') cpSync(path.join(folder, INDEX), path.join(copy, INDEX));
         rmSync(folder, { recursive: true });
         renameSync(copy, folder);
       }

@@ -130,7 +130,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'power lost': (world, chance, { process }) => {
     // Of one of the two stores the disk has only what was there a moment ago.
     const store = chance.often(world.isClustered ? 0.5 : 0.7) ? 'inbox' : 'dlv';
-    const lose = world.synced(store);
+    const lose = world.synced(store, chance.often(0.25));
     const cut = (): void =>
       killBroker(world, chance, () => {
         if (store === 'inbox' && world.isClustered && chance.often(0.7)) {

@@ -212,8 +212,10 @@ export class World {
    * Notes a store as the disk has it now; answers how it becomes that again. Where a membership or
    * a right has changed meanwhile, or a dead letter has gone, it stays whole: its copies of a join or
    * a retry, and the removals of a leave, are nowhere else, and nobody promises them through a power cut.
+   *
+   * @param isIndexNewer the sequences of what is lost stay used
    */
-  synced(store: 'inbox' | 'dlv'): () => void {
+  synced(store: 'inbox' | 'dlv', isIndexNewer: boolean): () => void {
     const name = this.names.streams[store];
     const { jetstream } = this.account(store === 'inbox' ? 'vault' : 'space');
     const shelf = jetstream.streams.get(name)?.stream.shelf;
@@ -235,7 +237,8 @@ export class World {
       const loss = this.#lastLoss.get(name);
       const disk = loss === undefined || loss === lossBefore ? then : { ...loss };
       this.#lastLoss.set(name, disk);
-      shelf.goBack(disk);
+      shelf.goBack(isIndexNewer ? { ...disk, last: shelf.last } : disk);
+      if (isIndexNewer) this.mark('lost sequences stayed used');
       this.ledger.wentBack(name, disk);
       this.mark(`${store} lost its tail`);
     };
