@@ -119,6 +119,7 @@ export function onHoleNoted(s: State, answer: Answer, out: Decision[]): void {
 export function onPassedOver(s: State, throughSeq: number, out: Decision[]): void {
   if (s.phase !== 'running') return;
   s.passedOver = Math.max(s.passedOver, throughSeq);
+  s.sourcePending = 0; // no post comes that would say so
   settleDown(s, out);
 }
 

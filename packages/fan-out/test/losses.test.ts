@@ -56,6 +56,7 @@ describe('what the channel stream dropped ahead of the cursor', () => {
       { channel: 'team', from: 2, to: 4, reason: 'evicted' },
       { channel: 'ops', from: 2, to: 4, reason: 'evicted' },
     ]);
+    expect(f.status().cursorLag).toBe(0);
   });
 
   test('is told to everybody where the broker never says whom it concerns', async () => {
