@@ -214,6 +214,6 @@ export function agentFile(mesh: MeshContext, name: string): string {
   if (newest !== undefined) return newest.file;
   throw new Plane3Error('agent-unknown', {
     detail: `no credential of ${name} in ${mesh.paths.agentsFolder}`,
-    help: `add it: cotal agent add ${name} --read CH --write CH --space ${mesh.space} --root ${mesh.root}`,
+    help: `add it: cotal agent add ${name} --read CH --write CH --space ${mesh.space} --root ${mesh.root}; if only its file is lost: cotal agent renew ${name}`,
   });
 }

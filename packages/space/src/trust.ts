@@ -390,7 +390,14 @@ function readRevocation(path: string): Revocation | undefined {
     return revocationSchema.parse(JSON.parse(text));
   } catch (cause) {
     // Ignoring it would let a revoked credential in again.
-    throw new Plane3Error('credential-unreadable', { detail: path, context: { path }, cause });
+    const help =
+      'it revokes the key of its name: put it back from a backup; if you remove it, that key may be let in again';
+    throw new Plane3Error('credential-unreadable', {
+      detail: path,
+      context: { path },
+      help,
+      cause,
+    });
   }
 }
 
