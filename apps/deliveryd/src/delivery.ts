@@ -5,7 +5,7 @@ import type { Registry } from 'prom-client';
 import { admit } from './admission.ts';
 import { type Connections, openConnections } from './connections.ts';
 import { type HostTime, timeOf } from './host.ts';
-import type { Logger } from './log.ts';
+import { type Logger, neverThrowing } from './log.ts';
 import { type Mesh, resolveMesh } from './mesh.ts';
 import { remembered } from './remembered.ts';
 import { type DeliveryReport, startingReport } from './report.ts';
@@ -65,7 +65,8 @@ export interface Delivery {
  * is left then. Never exits the host and installs no signal handlers.
  */
 export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
-  const { settings, log } = o;
+  const { settings } = o;
+  const log = neverThrowing(o.log);
   const mesh = o.mesh ?? resolveMesh(settings);
   const names = spaceNames(settings.space);
   const orStopped = stoppable(o.stopRequested);
@@ -112,7 +113,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
     const count = await orStopped(shardCount(connections, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;
-    const parts = { ...o, time, mesh, names, connections, observer, http, count, onClosed };
+    const parts = { ...o, log, time, mesh, names, connections, observer, http, count, onClosed };
     shards = new ShardSet(parts);
     await shards.start(orStopped);
     return shards;

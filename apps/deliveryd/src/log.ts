@@ -31,8 +31,32 @@ export function createLogger(o: {
       redact: { paths: SECRET_PATHS, censor: '[redacted]' },
       hooks: { logMethod: folding(new SteadyNoise(clock.monotonicMs)) },
     },
-    o.destination ?? pino.destination({ fd: 2, sync: true }),
+    o.destination ?? dropping(pino.destination({ fd: 2, sync: true })),
   );
+}
+
+const quietly =
+  <A extends unknown[]>(write: (...args: A) => void) =>
+  (...args: A): void => {
+    try {
+      write(...args);
+    } catch {
+      // Nobody can be told: the log is where it would be said.
+    }
+  };
+
+/** For a full disk, or a terminal that is gone. Without `flushSync`, which would try for ever. */
+const dropping = (to: DestinationStream): DestinationStream => ({
+  write: quietly((line: string) => to.write(line)),
+});
+
+/** The log of a host: lines are written in timers and on the way out, where nobody could catch. */
+export function neverThrowing(log: Logger): Logger {
+  const own = Object.create(log);
+  for (const level of ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const)
+    own[level] = quietly((...args) => Reflect.apply(log[level], log, args));
+  own.child = (bindings: object) => neverThrowing(log.child(bindings));
+  return own;
 }
 
 type LogMethod = NonNullable<NonNullable<LoggerOptions['hooks']>['logMethod']>;
@@ -67,7 +91,7 @@ export function createFileLogger(o: {
     ? toFile
     : pino.multistream([
         { level: 'trace', stream: toFile },
-        { level: 'trace', stream: terminal() },
+        { level: 'trace', stream: dropping(terminal()) },
       ]);
   return createLogger({ space: o.space, level: o.level, destination });
 }

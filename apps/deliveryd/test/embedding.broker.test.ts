@@ -3,6 +3,7 @@ import path from 'node:path';
 import { Bucket, openLink } from '@plane3/link';
 import { leaseKey } from '@plane3/protocol';
 import { startRelay } from '@plane3/testkit';
+import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -100,6 +101,15 @@ test('by the clock of the host a lease ends; ready tells when it serves again, d
     other.names.buckets.lease,
   );
   expect(await rows.get(leaseKey(0))).toEqual({ kind: 'done', value: undefined });
+});
+
+test('a log of the host that throws ends nothing', async () => {
+  const write = (): never => {
+    throw new Error('no room');
+  };
+  const delivery = await startDelivery({ ...hostOf(main).options, log: pino({}, { write }) });
+  await expect.poll(() => delivery.status().parts['membership_feed']?.state).toBe('serving');
+  expect(await delivery.close()).toEqual({ leaseReleased: true });
 });
 
 test('a host gives the ways to the broker, the secrets, the log and the registry of metrics; it gets no file, no signal handler and no exit', async () => {

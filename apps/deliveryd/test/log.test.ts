@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { pino } from 'pino';
+import { expect, it, vi } from 'vitest';
 import { fanOutLog } from '../src/fan-out-log.ts';
 import { createLogger } from '../src/log.ts';
 
@@ -55,4 +56,17 @@ it('tells each trouble of fan-out once until it runs again, however often it tri
     write({ kind: 'phase', phase: 'running', reason: undefined });
     expect(lines.splice(0).map((l) => l.msg)).toEqual(['backing-off', 'backing-off', 'running']);
   }
+});
+
+it('goes on where standard error takes nothing, and does not wait for it with its last words', () => {
+  const write = vi.fn(() => {
+    throw new Error('ENOSPC');
+  });
+  const flushSync = vi.fn();
+  vi.spyOn(pino, 'destination').mockReturnValueOnce({ write, flushSync } as never);
+  const log = createLogger({ space: 'main', level: 'info' });
+  log.info('one');
+  log.child({ shard: 1 }).fatal('last');
+  expect(write).toHaveBeenCalledTimes(2);
+  expect(flushSync).not.toHaveBeenCalled();
 });
