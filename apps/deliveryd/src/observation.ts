@@ -1,9 +1,10 @@
-import type { Link } from '@plane3/link';
+import { type Link, within } from '@plane3/link';
 import {
   type ConnectionListing,
   type Eviction,
   evictPrincipal,
   principalLiveness,
+  SECRET_READ_MS_MAX,
   type SecretName,
   type SecretSource,
   type SubscribedConnection,
@@ -77,7 +78,11 @@ export class Observation {
    * is the one in the source, else a new one. Its owner closes the links. Throws a refusal by its code.
    */
   async watch(before: ObserverWatch | undefined): Promise<ObserverWatch> {
-    const found = must('observer', await this.#mesh.secrets.read('membership-observer'));
+    const read = await within(SECRET_READ_MS_MAX, this.#mesh.secrets.read('membership-observer'));
+    const found = must(
+      'observer',
+      read ?? refused('observer-unreadable', `no answer in ${SECRET_READ_MS_MAX} ms`),
+    );
     if (before !== undefined && found !== undefined && fingerprintOf(found) === before.fingerprint)
       return before;
     return must('observer', await this.#newWatch());
