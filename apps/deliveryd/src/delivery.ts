@@ -92,14 +92,12 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
               (entry) => shards?.stateOf(entry),
             ),
         });
-  const removeMetrics =
-    o.metrics === undefined
-      ? () => {}
-      : (await import('./host-metrics.ts')).registerMetrics(o.metrics, {
-          space: settings.space,
-          facts,
-        });
+  let removeMetrics = (): void => {};
   try {
+    if (o.metrics !== undefined) {
+      const { registerMetrics } = await import('./host-metrics.ts');
+      removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
+    }
     const opening = openConnections(mesh, log);
     connections = await orStopped(opening).catch((e: unknown) => {
       opening.then(
@@ -109,7 +107,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       throw e;
     });
     await orStopped(requireStreams(connections, names));
-    const observer = await admit(mesh, log);
+    const observer = await orStopped(admit(mesh, log));
     const count = await orStopped(shardCount(connections, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;

@@ -4,7 +4,7 @@ import { Bucket, openLink } from '@plane3/link';
 import { leaseKey } from '@plane3/protocol';
 import { startRelay } from '@plane3/testkit';
 import { pino } from 'pino';
-import { Registry } from 'prom-client';
+import { Gauge, Registry } from 'prom-client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   createLogger,
@@ -110,6 +110,32 @@ test('a log of the host that throws ends nothing', async () => {
   const delivery = await startDelivery({ ...hostOf(main).options, log: pino({}, { write }) });
   await expect.poll(() => delivery.status().parts['membership_feed']?.state).toBe('serving');
   expect(await delivery.close()).toEqual({ leaseReleased: true });
+});
+
+test('a start that is stopped waits for no secret', async () => {
+  const { options } = hostOf(main);
+  let stop = (): void => {};
+  const stopRequested = new Promise<void>((ok) => {
+    stop = ok;
+  });
+  const secrets = { where: String, read: () => new Promise<never>(() => stop()) };
+  const mesh = { ...resolveMesh(options.settings), secrets };
+  await expect(startDelivery({ ...options, mesh, stopRequested })).rejects.toMatchObject({
+    code: 'cancelled',
+  });
+});
+
+test('a start whose metrics are refused leaves no listener', async () => {
+  const listening = () => process.getActiveResourcesInfo().filter((r) => r === 'TCPServerWrap');
+  const before = listening();
+  const metrics = new Registry();
+  new Gauge({ name: 'deliveryd_serving', help: 'taken', registers: [metrics] });
+  const flags = { space: main.space, root: main.root, http: '127.0.0.1:0' };
+  const settings = resolveSettings({ flags, env: {} });
+  await expect(startDelivery({ ...hostOf(main).options, settings, metrics })).rejects.toThrow(
+    'deliveryd_serving',
+  );
+  await expect.poll(listening).toEqual(before);
 });
 
 test('a host gives the ways to the broker, the secrets, the log and the registry of metrics; it gets no file, no signal handler and no exit', async () => {
