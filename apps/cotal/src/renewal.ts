@@ -173,7 +173,8 @@ export class Renewal {
   async #leaseLink(renewed: readonly StandingCredential[]): Promise<RenewalLease> {
     if (this.#link !== undefined && renewed.includes('manager-vault')) await this.#link.redial();
     // A link is of one key for good, and a file that was lost is issued anew for another.
-    if (this.#link?.credentialTrouble !== undefined && !this.#closed) {
+    // Any other trouble passes, and a new link would have to wait for the lease of the old one.
+    if (this.#link?.credentialTrouble?.context['otherUser'] === true && !this.#closed) {
       await this.#endLink();
       this.#link = undefined;
     }

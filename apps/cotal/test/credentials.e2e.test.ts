@@ -5,6 +5,7 @@ import { createLogger } from '@plane3/deliveryd';
 import { JetStreamApi, openLink } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import { mint, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
+import { startRelay } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
@@ -213,6 +214,32 @@ test('S65 S72 a daemon that comes later and reads another store than the one tha
   daemon.signal('SIGTERM');
   await daemon.exit();
   await mesh.ok('up');
+});
+
+test('S153 a manager that was without a credential for a moment keeps its lease', async () => {
+  await killRecorded(paths().managerPid);
+  const out = new Output({ json: true, quiet: true });
+  const context = openMeshContext(openContext({ root: mesh.root }, out));
+  const relay = await startRelay(Number(new URL(context.record.server).port));
+  const events: string[] = [];
+  const destination = { write: (line: string) => void events.push(JSON.parse(line).event) };
+  const renewal = new Renewal(
+    { ...context, servers: [relay.url] },
+    createLogger({ space: 'main', level: 'info', destination }),
+  );
+  const state = () => renewal.pass().then(() => lastReport(context)?.state);
+  await expect.poll(state).toBe('owner');
+  events.length = 0;
+  const file = paths().credential('manager-vault');
+  renameSync(file, `${file}.away`);
+  relay.cut();
+  await expect.poll(() => events).toContain('link.credential-unavailable');
+  renameSync(`${file}.away`, file);
+  await expect.poll(state).toBe('owner');
+  await renewal.close();
+  await relay.stop();
+  await mesh.ok('up');
+  expect(events).not.toContain('manager.standby');
 });
 
 test('the $SYS pair is rotated on the running mesh, and half a pair is named and repaired', async () => {
