@@ -155,8 +155,7 @@ export class Handling {
       if (!isRefused) await item.confirm();
     } catch (e) {
       this.#p.onFailure();
-      const reason = e instanceof Error ? e.message : String(e);
-      if (this.#p.failed(item)) this.#failed(item, reason);
+      if (this.#p.failed(item)) this.#failed(item, reasonOf(e));
       else this.#over(item);
     }
     this.#underWay = undefined;
@@ -184,6 +183,15 @@ export class Handling {
       },
       Math.max(1, nextMs - performance.now()),
     );
+  }
+}
+
+/** A handler may throw anything, also what a sender has written. */
+function reasonOf(thrown: unknown): string {
+  try {
+    return String(thrown instanceof Error ? thrown.message : thrown);
+  } catch {
+    return 'the handler threw something that has no text';
   }
 }
 

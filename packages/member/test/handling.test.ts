@@ -99,3 +99,14 @@ test('direct messages that are given up wait for the next process, but not so ma
   put(300, true);
   expect(mailbox.size).toBe(1);
 });
+
+test.each([
+  ['data of a sender', JSON.parse('{"toString":1}')],
+  ['an object without a prototype', Object.create(null)],
+  ['an error whose message is no text', Object.assign(new Error(), { message: null })],
+])('a handler that throws %s has failed like any other', async (_, thrown) => {
+  const { handling } = start([itemOf('1'), itemOf('2')], () => Promise.reject(thrown), 1);
+  await new Promise(setImmediate);
+  expect(handling.failed.map((f) => typeof f.reason)).toEqual(['string', 'string']);
+  await handling.stop();
+});
