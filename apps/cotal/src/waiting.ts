@@ -3,6 +3,7 @@ import {
   isChannel,
   isPlane3Error,
   isUid,
+  PRESENCE_WAITING_MAX,
   type Presence,
   parsePrincipal,
   parseRecord,
@@ -43,7 +44,7 @@ export async function waitingMembers(mesh: MeshContext): Promise<WaitingReport> 
 }
 
 /** Agents write these records: what is not of the right shape says nothing. */
-function waitingOf(key: string, presence: Presence): WaitingMember[] {
+export function waitingOf(key: string, presence: Presence): WaitingMember[] {
   const {
     card,
     lifecycleUid: uid,
@@ -54,7 +55,7 @@ function waitingOf(key: string, presence: Presence): WaitingMember[] {
   if (status === 'offline' || typeof backstop !== 'object' || backstop === null) return [];
   const { waiting } = backstop as { waiting?: unknown };
   if (!Array.isArray(waiting)) return [];
-  return waiting.flatMap((w: unknown) => {
+  return waiting.slice(0, PRESENCE_WAITING_MAX).flatMap((w: unknown) => {
     if (typeof w !== 'object' || w === null) return [];
     const { channel, since } = w as { channel?: unknown; since?: unknown };
     if (typeof channel !== 'string' || !isChannel(channel)) return [];

@@ -3,12 +3,10 @@ import {
   bucketSubject,
   type Lifecycle,
   PRESENCE_HEARTBEAT_MS,
+  PRESENCE_WAITING_MAX,
   type Presence,
   principalId,
 } from '@plane3/protocol';
-
-/** The member's own presence record (wire contract section 4): when it is there, not what it may. */
-const WAITING_SHOWN_MAX = 64;
 
 /** A channel that is joined live and wants a backstop that cannot be had. */
 interface WaitingBackstop {
@@ -23,7 +21,7 @@ export interface PresenceOptions {
   readonly member: Lifecycle;
   readonly name: string;
   readonly role?: string | undefined;
-  /** Channels that wait for their backstop, for operators; at most {@link WAITING_SHOWN_MAX} are told. */
+  /** Channels that wait for their backstop, for operators; at most {@link PRESENCE_WAITING_MAX} are told. */
   readonly waiting: () => readonly WaitingBackstop[];
   /** Whether it takes direct copies only, so that this record attaches it to no durable. */
   readonly takesDirect: () => boolean;
@@ -31,6 +29,7 @@ export interface PresenceOptions {
   readonly nowMs: () => number;
 }
 
+/** The member's own presence record (wire contract section 4): when it is there, not what it may. */
 export class PresenceBeat {
   readonly #o: PresenceOptions;
   #status: Presence['status'] = 'idle';
@@ -65,7 +64,7 @@ export class PresenceBeat {
   async #write(): Promise<void> {
     const { bucket, member, name, role, publisher, nowMs, onFailure } = this.#o;
     const id = principalId(member);
-    const waiting = this.#o.waiting().slice(0, WAITING_SHOWN_MAX);
+    const waiting = this.#o.waiting().slice(0, PRESENCE_WAITING_MAX);
     const record: Presence = {
       card: { id, name, kind: 'agent', ...(role === undefined ? {} : { role }) },
       status: this.#status,

@@ -124,6 +124,7 @@ export {
   leaseRowSchema,
   PRESENCE_HEARTBEAT_MS,
   PRESENCE_TTL_MS,
+  PRESENCE_WAITING_MAX,
   type Presence,
   parseRecord,
   presenceSchema,

@@ -71,6 +71,8 @@ export type Presence = z.infer<typeof presenceSchema>;
 /** A record older than this says nothing any more. */
 export const PRESENCE_TTL_MS = 6_000;
 export const PRESENCE_HEARTBEAT_MS = 2_000;
+/** Of the channels that wait for their backstop, so many are told in a record, and so many read. */
+export const PRESENCE_WAITING_MAX = 64;
 
 export const checkpointStatusSchema = z.looseObject({
   state: z.enum(['waiting', 'resumed', 'expired']),
