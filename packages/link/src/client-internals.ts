@@ -1,3 +1,4 @@
+import { createConnection } from 'node:net';
 import {
   ConnectionError,
   type ConnectionOptions,
@@ -100,7 +101,10 @@ NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to,
   return connect.call(this, to, { ...options, tls });
 };
 
-/** With TLS first the client has no socket to discard until the handshake is through, which may be never. */
+/**
+ * The client has no socket to discard until the handshake is through: that of TCP, which takes minutes
+ * where packets are dropped, or with TLS first that one, which may never end.
+ */
 const handshakes = new WeakMap<NodeTransport, AbortController>();
 const { discard, loadClientCerts } = NodeTransport.prototype;
 NodeTransport.prototype.loadClientCerts = async function loadAbortably(this: NodeTransport) {
@@ -111,6 +115,18 @@ NodeTransport.prototype.loadClientCerts = async function loadAbortably(this: Nod
   const handshake = new AbortController();
   handshakes.set(this, handshake);
   return { ...tls, signal: handshake.signal };
+};
+NodeTransport.prototype.dial = function dialAbortably(this: NodeTransport, { hostname, port }) {
+  const handshake = new AbortController();
+  handshakes.set(this, handshake);
+  return new Promise((ok, fail) => {
+    const socket = createConnection(port, hostname, () => {
+      handshakes.delete(this);
+      ok(socket);
+    });
+    socket.setNoDelay(true).on('error', fail);
+    handshake.signal.onabort = () => socket.destroy(new ConnectionError('the dial was given up'));
+  });
 };
 NodeTransport.prototype.discard = function discardHandshake(this: NodeTransport) {
   if (this.socket === undefined) handshakes.get(this)?.abort();
