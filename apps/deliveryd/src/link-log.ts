@@ -21,5 +21,10 @@ export function logLink(log: Logger, name: string, e: LinkEvent): void {
       { event: 'link.credential-refused', component, detail: e.detail },
       'the broker refuses the credential; tried again with back-off',
     );
+  else if (e.kind === 'transport-refused')
+    log.warn(
+      { event: 'link.transport-refused', component, detail: e.detail },
+      'TLS with the broker fails; tried again',
+    );
   else log.debug({ event: `link.${e.kind}`, component, detail: e.detail }, e.kind);
 }

@@ -93,12 +93,23 @@ NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
   });
 };
 
+const dialWatchers = new WeakMap<ConnectionOptions, (why: unknown) => void>();
+/** The client tells nobody why a dial of a reconnect has failed. */
+export function onDialFailed(nc: NatsConnection, tell: (why: unknown) => void): void {
+  dialWatchers.set((nc as unknown as { protocol: ProtocolHandler }).protocol.options, tell);
+}
+
 /** After a greeting the client names no host for an address, and node:tls then checks for `localhost`. */
 const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
-  if (!greetsBeforeTls(options)) return connect.call(this, to, options);
   const tls = { ...options.tls, host: to.hostname };
-  return connect.call(this, to, { ...options, tls });
+  const connecting = connect.call(
+    this,
+    to,
+    greetsBeforeTls(options) ? { ...options, tls } : options,
+  );
+  connecting.catch((e: unknown) => dialWatchers.get(options)?.(e));
+  return connecting;
 };
 
 /**

@@ -9,7 +9,7 @@ import {
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
 import { API_HEAD, type ErrorCode, Plane3Error } from '@plane3/protocol';
-import { abandonDial, isGreetedUnproved } from './client-internals.ts';
+import { abandonDial, isGreetedUnproved, onDialFailed } from './client-internals.ts';
 import { type Credential, type CredentialSource, readCredential } from './credential.ts';
 import type { LinkOptions } from './link-types.ts';
 import { demanded, tlsOptions } from './transport.ts';
@@ -84,12 +84,15 @@ export class Dialler {
   closing = false;
   /** Told when the reason why no credential can be presented appears or changes. */
   onUnavailable: (e: Plane3Error) => void = () => {};
+  /** Told each check of TLS that fails at a reconnect, once until it is connected again. */
+  onTlsFailed: (code: string) => void = () => {};
   /** What about the credential keeps it from connecting; undefined: nothing that is known. */
   trouble: Plane3Error | undefined;
   readonly #source: CredentialSource | undefined;
   #nc: NatsConnection | undefined;
   #failures = 0;
   #reported = '';
+  readonly #tlsFailures = new Set<string>();
 
   constructor(source: CredentialSource | undefined, userKey: string) {
     this.#source = source;
@@ -99,6 +102,12 @@ export class Dialler {
   /** From now on a dial is abandoned where before the connect had failed as a whole. */
   adopt(nc: NatsConnection): void {
     this.#nc = nc;
+    onDialFailed(nc, (why) => {
+      const code = systemCode(why) ?? '';
+      if (!TLS_CODE.test(code) || this.#tlsFailures.has(code)) return;
+      this.#tlsFailures.add(code);
+      this.onTlsFailed(code);
+    });
   }
 
   /** The client asks for it after the greeting, and after the TLS handshake where there is one. */
@@ -149,6 +158,7 @@ export class Dialler {
     this.trouble = undefined;
     this.#failures = 0;
     this.#reported = '';
+    this.#tlsFailures.clear();
   }
 
   delayMs(): number {

@@ -10,6 +10,8 @@ export type LinkEventKind =
   | 'credential-unavailable'
   /** The broker refused the credential on a reconnect; retried with back-off. */
   | 'credential-refused'
+  /** TLS failed on a reconnect, as for a certificate that has expired; retried. */
+  | 'transport-refused'
   /** A handler or listener of ours threw: a defect, contained here. */
   | 'handler-failed'
   | 'closed';

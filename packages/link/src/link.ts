@@ -79,6 +79,7 @@ export class Link {
     this.#dialler = dialler;
     if (o.onEvent !== undefined) this.#events.add(o.onEvent);
     dialler.onUnavailable = (e) => this.#emit('credential-unavailable', { detail: e.message });
+    dialler.onTlsFailed = (detail) => this.#emit('transport-refused', { detail });
     this.#readServerInfo();
     void this.#followStatus();
     this.#emit('connected');

@@ -1,3 +1,4 @@
+import { copyFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Link, openLink, type Transport } from '@plane3/link';
 import { eventually, makeCertificates } from '@plane3/testkit';
@@ -319,4 +320,24 @@ test('S154 a listener that accepts and says nothing is left, and no dial leaves 
   dials = 0;
   await eventually(() => dials >= 4);
   expect(most).toBe(1);
+});
+
+test('a certificate that is refused at a reconnect is named, once', async () => {
+  const [used, expired] = [makeCertificates(), makeCertificates({ days: -1 })];
+  const m = await mesh({
+    extra: `tls: { cert_file: "${used.certFile}", key_file: "${used.keyFile}" }`,
+  });
+  const { creds } = await m.mint();
+  const relay = await relayTo(m.nats.port);
+  const l = await link(`localhost:${relay.port}`, {
+    transport: { kind: 'tls', caFile: used.caFile },
+    credentials: () => creds,
+  });
+  const told: unknown[] = [];
+  l.onEvent((e) => e.kind === 'transport-refused' && told.push(e.detail));
+  for (const f of ['certFile', 'keyFile', 'caFile'] as const) copyFileSync(expired[f], used[f]);
+  await m.nats.restart();
+  const { accepted } = relay;
+  await eventually(() => relay.accepted > accepted + 2);
+  expect(told).toEqual(['CERT_HAS_EXPIRED']);
 });
