@@ -34,6 +34,23 @@ export function checkCertificate(c: BrokerCertificate, nowMs = Date.now()): void
     checkDates(c.certFile, cert, nowMs);
 }
 
+export interface CertificateTerm {
+  readonly file: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** Of the one in the file that ends first. `undefined`: unreadable, which `up` tells. */
+export function certificateTerm(file: string): CertificateTerm | undefined {
+  try {
+    return readCertificates(file)
+      .map((c) => ({ file, fromMs: Date.parse(c.validFrom), untilMs: Date.parse(c.validTo) }))
+      .sort((a, b) => a.untilMs - b.untilMs)[0];
+  } catch {
+    return undefined;
+  }
+}
+
 function checkDates(file: string, cert: X509Certificate, nowMs: number): void {
   const whose = cert.subject.replaceAll('\n', ', ');
   if (nowMs > Date.parse(cert.validTo)) refuse(file, `${whose} expired at ${cert.validTo}`);

@@ -54,6 +54,7 @@ const WELL: Facts = {
   managerRuns: true,
   renewal: { state: 'owner', reason: null, asOf: NOW_MS },
   credentials: [credential()],
+  certificate: { file: 'mesh.pem', fromMs: NOW_MS - HOUR_MS, untilMs: NOW_MS + HOUR_MS },
   observer: undefined,
   evictor: 'present',
   rotating: false,
@@ -73,6 +74,16 @@ const ofPart = (name: string, p: Partial<StatusPart>) => ({
 });
 
 const CASES: readonly [string, string, Partial<Facts>][] = [
+  [
+    'a certificate near its end',
+    'certificate-ends',
+    { certificate: { file: 'mesh.pem', fromMs: NOW_MS - 23 * HOUR_MS, untilMs: NOW_MS + HOUR_MS } },
+  ],
+  [
+    'a certificate past its end',
+    'certificate-expired',
+    { certificate: { file: 'mesh.pem', fromMs: 0, untilMs: NOW_MS - 1 } },
+  ],
   [
     'no broker',
     'no-broker',

@@ -1,6 +1,7 @@
 import type { StatusData } from '@plane3/endpoint';
 import type { ErrorCode } from '@plane3/protocol';
 import type { StreamReport } from '@plane3/space';
+import type { CertificateTerm } from '../certificate.ts';
 import type { CredentialState } from '../credentials.ts';
 import type { RenewalReport } from '../renewal.ts';
 import type { Seat } from '../seat.ts';
@@ -56,6 +57,8 @@ export interface Facts {
   readonly managerRuns: boolean;
   readonly renewal: RenewalReport | undefined;
   readonly credentials: readonly CredentialState[];
+  /** Of a broker that `up` starts with TLS. */
+  readonly certificate: CertificateTerm | undefined;
   /** What speaks against the `$SYS` pair. */
   readonly observer: { readonly code: ErrorCode; readonly detail: string } | undefined;
   readonly evictor: 'present' | 'absent';

@@ -9,6 +9,8 @@ import { partFindings } from './part-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
+/** A certificate ends soon within both: whatever renews one has done so by then. */
+const CERTIFICATE_LEFT = { share: 0.1, ms: 14 * 86_400_000 };
 const FULL_SHARE = 0.98;
 const NEARLY_FULL_SHARE = 0.9;
 /** The broker ends a row within its tick; more than this over the time to live is no delay. */
@@ -38,6 +40,7 @@ export function findingsOf(f: Facts): Finding[] {
   // Where nothing can be stored neither a lease nor a durable can be had.
   const isFull = f.rooms.some((r) => r.isOfContent !== true && shareOf(r) >= FULL_SHARE);
   const found = [
+    ...certificateFindings(f),
     ...broker,
     ...floodFindings(f),
     ...rooms,
@@ -55,6 +58,24 @@ export function findingsOf(f: Facts): Finding[] {
     .filter((x) => restore.length === 0 || !followsFromRestore(x))
     .map((x) => (f.supervised && x.repair === NEW_DAEMON ? { ...x, repair: DRAINED } : x))
     .sort((a, b) => order[a.level] - order[b.level]);
+}
+
+function certificateFindings({ certificate, nowMs }: Facts): Finding[] {
+  if (certificate === undefined) return [];
+  const { file, fromMs, untilMs } = certificate;
+  const leftMs = untilMs - nowMs;
+  if (leftMs > Math.min((untilMs - fromMs) * CERTIFICATE_LEFT.share, CERTIFICATE_LEFT.ms))
+    return [];
+  const repair = ['cotal up', `first put a renewed one into ${file}`] as const;
+  return [
+    leftMs < 0
+      ? fault('certificate-expired', 'the certificate of the broker has expired', ...repair)
+      : warning(
+          'certificate-ends',
+          `the certificate of the broker ends in ${ago(leftMs)}`,
+          ...repair,
+        ),
+  ];
 }
 
 function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {

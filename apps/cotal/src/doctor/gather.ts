@@ -10,6 +10,7 @@ import { fixedDifferences, streamSpecs } from '@plane3/space';
 import { type AdminLinks, Agents, verifyStreams } from '@plane3/space/nats';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
+import { certificateTerm } from '../certificate.ts';
 import { type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
@@ -60,6 +61,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),
       credentials,
+      certificate: mesh.record.tls && certificateTerm(mesh.record.tls.certFile),
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       evictor: pair.ok ? pair.evictor : 'present',
       rotating: trust.isRotating('system'),
