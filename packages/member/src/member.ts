@@ -123,7 +123,7 @@ export class Member {
   readonly #offs: (() => void)[];
   #announced = Promise.resolve(true);
   #handling: Handling | undefined;
-  #closed = false;
+  #closing: Promise<void> | undefined;
 
   private constructor(o: MemberOptions, link: Link, caller: Caller, inbox: Inbox) {
     this.#o = o;
@@ -206,7 +206,17 @@ export class Member {
 
   /** Throws what `openLink` throws, or `permission-denied` without the own reply rail. */
   static async open(o: MemberOptions): Promise<Member> {
-    const link = isLink(o.link) ? o.link : await openLink(o.link);
+    if (isLink(o.link)) return Member.#openOn(o.link, o);
+    const link = await openLink(o.link);
+    try {
+      return await Member.#openOn(link, o);
+    } catch (e) {
+      await link.close();
+      throw e;
+    }
+  }
+
+  static async #openOn(link: Link, o: MemberOptions): Promise<Member> {
     const { prefix } = spaceNames(o.space);
     const caller = await Caller.open({
       link,
@@ -217,7 +227,6 @@ export class Member {
     });
     const inbox = caller.kind === 'done' ? await Inbox.open(link) : caller;
     if (caller.kind !== 'done' || inbox.kind !== 'done') {
-      if (!isLink(o.link)) await link.close();
       const failed = caller.kind === 'done' ? inbox : caller;
       if (failed.kind === 'refused')
         throw new Plane3Error('permission-denied', { detail: failed.detail });
@@ -289,6 +298,7 @@ export class Member {
    */
   handle(handler: Handler, options: HandleOptions = {}): () => Promise<void> {
     if (this.#handling !== undefined) throw new Plane3Error('usage', { detail: 'handled already' });
+    if (this.#closing !== undefined) return async () => {};
     const { items } = this.#receiver;
     const handling = new Handling(
       {
@@ -389,9 +399,12 @@ export class Member {
   }
 
   /** Gives back what was not confirmed, tells the daemon, goes offline. Memberships stay. */
-  async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     await this.#handling?.stop();
     for (const off of this.#offs) off();
     this.#pulse.stop();

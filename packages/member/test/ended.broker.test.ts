@@ -1,4 +1,4 @@
-import { JetStreamApi, type Link, Publisher } from '@plane3/link';
+import { JetStreamApi, type Link, type LinkEvent, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
 import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
@@ -39,7 +39,39 @@ afterEach(async () => {
   await broker.stop();
 });
 
+test('a member that cannot be opened closes the connection that it has made', async () => {
+  const events: string[] = [];
+  const opening = openAlice(link, {
+    lifecycle: { ...ALICE, actor: 'with blank' },
+    link: {
+      name: 'own',
+      servers: [broker.url],
+      transport: { kind: 'plain' },
+      onEvent: (e: LinkEvent) => void events.push(e.kind),
+    },
+  });
+  await expect(opening).rejects.toThrow();
+  expect(events.at(-1)).toBe('closed');
+});
+
 describe('a member that is closed', () => {
+  test('is so for whoever has waited for a close, the second too', async () => {
+    const first = vi.fn();
+    void alice.close().then(first);
+    await alice.close();
+    expect(first).toHaveBeenCalled();
+  });
+
+  test('begins no handler, which would keep its process alive', async () => {
+    await alice.close();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    alice.handle(() => {});
+    await alice.receive();
+    const timers = vi.getTimerCount();
+    vi.useRealTimers();
+    expect(timers).toBe(0);
+  });
+
   /** An owed post and a live one wait in the mailbox. */
   async function fill(): Promise<void> {
     const text = 'x'.repeat(1_000);
