@@ -112,12 +112,14 @@ export class EndpointTimers {
    * handler that threw. The checkpoint is `expired` by then. One loop at a time.
    */
   async onExpired(handler: (e: Expiry) => Promise<void> | void): Promise<Outcome<void, string>> {
-    await this.#fires?.close();
+    const before = this.#fires;
     const { names, endpoint, instanceId, space } = this.#o;
     const owner = { prefix: names.prefix, endpoint, instanceId };
     const parts = { names, owner, space, checkpoints: this.#checkpoints, onExpired: handler };
-    this.#fires = new FireLoop(parts);
-    return this.#fires.start();
+    const fires = new FireLoop(parts);
+    this.#fires = fires; // at once, so that a close finds it
+    await before?.close();
+    return fires.start();
   }
 
   /** `undefined` before {@link onExpired}. */

@@ -89,7 +89,8 @@ export class FireLoop {
     const opened = await Puller.open(space, { stream: names.streams.timers, consumer });
     if (opened.kind !== 'done') return opened;
     this.#puller = opened.value;
-    this.#running = this.#run(opened.value);
+    if (this.#closed) opened.value.close();
+    else this.#running = this.#run(opened.value);
     return made;
   }
 

@@ -1,9 +1,9 @@
-import { Bucket, JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
+import { Bucket, JetStreamApi, type Link, openLink, Publisher, Puller } from '@plane3/link';
 import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { EndpointTimers, type Expiry } from '@plane3/timers';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 const names = spaceNames('main');
 const HOUR_MS = 3_600_000;
@@ -271,4 +271,13 @@ describe('what a run hears', () => {
     await nats.restart();
     await expect.poll(() => heard).toContain('g1'); // its acknowledgement may go with the broker
   });
+});
+
+it.each([1, 2])('a close ends %i loops that have not begun yet', async (loops) => {
+  const pull = vi.spyOn(Puller.prototype, 'pull');
+  onTestFinished(() => pull.mockRestore());
+  const t = instance();
+  const starts = Array.from({ length: loops }, () => t.onExpired(() => {}));
+  await Promise.all([...starts, t.close()]);
+  expect(pull).not.toHaveBeenCalled();
 });
