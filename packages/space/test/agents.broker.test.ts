@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { JetStreamApi, type Link, Publisher } from '@plane3/link';
+import { Bucket, JetStreamApi, type Link, Publisher } from '@plane3/link';
 import {
   bucketStream,
   bucketSubject,
@@ -302,6 +302,25 @@ test.each([
       return get(profile);
     });
     await expect(act(who)).rejects.toThrow('the broker is gone');
+    expect(await connects(minted)).toBe(false);
+  },
+);
+
+test.each(['set', 'retire'] as const)(
+  'so does a %s that is killed as soon as its row says so',
+  async (act) => {
+    const who = local(`killed_${act}`);
+    const { minted } = value(await agents.add(ask(who.actor)));
+    const { put } = Bucket.prototype;
+    const spy = vi.spyOn(Bucket.prototype, 'put');
+    onTestFinished(() => spy.mockRestore());
+    await new Promise((written) => {
+      spy.mockImplementation(function (this: Bucket, ...args) {
+        written(put.apply(this, args));
+        return new Promise(() => {});
+      });
+      void agents[act](who, { read: [] });
+    });
     expect(await connects(minted)).toBe(false);
   },
 );

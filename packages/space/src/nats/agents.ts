@@ -72,8 +72,8 @@ const UNANSWERED_MAX = 3;
 const encoder = new TextEncoder();
 
 /**
- * Agents of a space. Of a narrowing and a retirement the row comes first, then the old keys are refused,
- * then everything else that may fail.
+ * Agents of a space. Of a narrowing and a retirement the old keys are refused first, then comes the row,
+ * then everything else that may fail (ADR 64).
  * Every step may be repeated after a crash; each answers what the broker proved.
  */
 export class Agents {
@@ -115,8 +115,8 @@ export class Agents {
   }
 
   /**
-   * Changes the rights: row, old keys revoked (which ends their connections) with the history reads that
-   * were begun with them, hand-overs taken back, fresh credential. The answered revision is
+   * Changes the rights: old keys revoked (which ends their connections) with the history reads that
+   * were begun with them, row, hand-overs taken back, fresh credential. The answered revision is
    * what the daemon must have settled. Of two lifecycles, as two additions at once leave them, both
    * are changed, or whoever has the credential of the other would go on with the old rights.
    * @throws Plane3Error `settings-invalid` before anything is written
@@ -160,13 +160,13 @@ export class Agents {
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
     const own = await this.#lives(who);
     if (own.kind !== 'done') return own;
+    const cut = await this.#cutOff(own.value, keysOf(own.value));
     const retired: Agent[] = [];
     for (const agent of own.value) {
       const gone = await this.#bury(agent);
       if (gone.kind !== 'done') return gone;
       retired.push(gone.value);
     }
-    const cut = await this.#cutOff(retired, keysOf(retired));
     if (cut.kind !== 'done') return cut;
     for (const { lifecycle } of retired) {
       const removed = await insisting(() => removeDurables(this.#links, lifecycle));
@@ -243,7 +243,7 @@ export class Agents {
     return this.#reissue({ ...agent, row }, isUsable ? key : newUserKey());
   }
 
-  /** Row and credential; with a change of rights what was had by those of before ends in between. */
+  /** Row and credential; with a change of rights what was had by those of before ends. */
   async #reissue(
     agent: Agent,
     key: UserKey,
@@ -256,11 +256,10 @@ export class Agents {
     const row = changedRow(known, change ?? {}, { publicKey: key.publicKey, expiresAtMs }, nowMs);
     const { lifecycle } = agent;
     const minted = await this.#sign(lifecycle, row, key);
+    const cut = change && (await this.#cutOff([agent], known.keys));
     const written = await this.#write(lifecycle, row, agent.revision);
     if (written.kind !== 'done') return written;
-    if (change !== undefined) {
-      const older = row.keys.filter((k) => k.key !== key.publicKey);
-      const cut = await this.#cutOff([agent], older);
+    if (cut !== undefined) {
       if (cut.kind !== 'done') return cut;
       const purged = await insisting(() => takeBack(this.#links, lifecycle, 'operator'));
       if (purged.kind !== 'done') return purged;
@@ -311,8 +310,8 @@ export class Agents {
   }
 
   /**
-   * Refuses the keys, and ends the reads that were begun with them. Directly behind the row: whatever
-   * fails or is interrupted later, nobody reads on with the rights of before.
+   * Refuses the keys, and ends the reads that were begun with them. Before the row, which would look like
+   * a change that is done. Where this fails the row is written all the same: the daemon goes by it.
    */
   async #cutOff(
     agents: readonly Agent[],
