@@ -10,17 +10,18 @@ interface Source {
 
 /** A name is registered once, and a host may embed the daemons of several spaces. */
 const sourcesOf = new WeakMap<Registry, Set<Source>>();
+const ours = new WeakSet<object>();
 
 /**
  * Puts the daemon's metrics into a registry of the host, each with the label `space`. Answers how to
  * take them out again.
  */
 export function registerMetrics(registry: Registry, source: Source): () => void {
-  let sources = sourcesOf.get(registry);
-  if (sources === undefined) {
-    sources = new Set();
-    sourcesOf.set(registry, sources);
-    for (const metric of CATALOGUE) register(registry, metric, sources);
+  const sources = sourcesOf.get(registry) ?? new Set();
+  sourcesOf.set(registry, sources);
+  for (const metric of CATALOGUE) {
+    const there = registry.getSingleMetric(metric.name);
+    if (there === undefined || !ours.has(there)) register(registry, metric, sources);
   }
   sources.add(source);
   return () => void sources.delete(source);
@@ -47,4 +48,5 @@ function register(registry: Registry, metric: Metric, sources: ReadonlySet<Sourc
             shown.inc({ space, [label as string]: of }, n);
     },
   });
+  ours.add(shown);
 }
