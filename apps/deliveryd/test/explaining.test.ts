@@ -57,7 +57,7 @@ function explained(others: object) {
   const stored = {
     subject: 'cotal.main.chat.local.alice.lobby',
     body: new TextEncoder().encode(JSON.stringify(message)),
-    header: () => undefined,
+    headerNames: () => [],
     time: new Date(0).toISOString(),
   };
   const parts = {

@@ -15,6 +15,7 @@ function receiptsOf(senders: readonly string[]) {
   const post = (actor: string) => ({
     subject: `${names.prefix}.chat.local.${actor}.team`,
     time: new Date().toISOString(),
+    headerNames: () => [],
     body: Buffer.from(
       JSON.stringify({
         id: 'x',
