@@ -211,7 +211,7 @@ export const PROFILES: { readonly [P in ProfileName]: Profile<P> } = {
     account: 'system',
     lifetimeMs: ONE_SHOT_LIFETIME_MS,
     summary: 'Makes a revocation known to the broker.',
-    lines: (c) => claimsPusherLines(c.userKey),
+    lines: (c) => claimsPusherLines(c.spaceAccountKey, c.userKey),
   },
 };
 

@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
+import { revocationsIn } from './revocations.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
 
 /** `space`: agents live there. `vault`: what decides; no agent ever. `system`: the broker's own. */
@@ -363,14 +364,7 @@ export class Trust {
   /** What an own broker knows already: the keys, and with them older revocations, may be of a backup. */
   #toldBroker(account: Account): Record<string, number> {
     const file = join(this.#paths.resolverFolder, `${this.accountKey(account)}.jwt`);
-    const told = readFileIfPresent(file) ?? '';
-    try {
-      const { revocations = {} } = decode<JwtAccount>(told).nats;
-      const all = Object.entries(revocations);
-      return Object.fromEntries(all.filter(([, untilS]) => untilS >= Date.now() / 1000));
-    } catch {
-      return {}; // none, or cut off by a power cut: the records of this root stand by themselves
-    }
+    return revocationsIn(readFileIfPresent(file) ?? '');
   }
 
   #revokedNames(): string[] {

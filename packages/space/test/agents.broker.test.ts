@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { Bucket, JetStreamApi, type Link, Publisher } from '@plane3/link';
 import {
   bucketStream,
@@ -9,7 +9,7 @@ import {
   type Lifecycle,
   type Principal,
 } from '@plane3/protocol';
-import { type Minted, userKeyOf } from '@plane3/space';
+import { type Minted, spacePaths, TrustStore, userKeyOf } from '@plane3/space';
 import { AdminLinks, type Agent, Agents, listChannels, setChannel } from '@plane3/space/nats';
 import {
   afterAll,
@@ -21,7 +21,7 @@ import {
   test,
   vi,
 } from 'vitest';
-import { PLAIN, SpaceBroker } from './support/broker.ts';
+import { newRoot, PLAIN, SpaceBroker } from './support/broker.ts';
 
 let broker: SpaceBroker;
 let links: AdminLinks;
@@ -186,6 +186,24 @@ test('who is kept out stays so when the folder of the revocations is lost', asyn
   value(await agents.add(ask('other')));
   value(await agents.retire(local('other'))); // tells the broker anew who is
   expect(await connects(eve.minted)).toBe(false);
+});
+
+test('who is kept out stays so when keys of an earlier time tell a broker that runs elsewhere', async () => {
+  const root = newRoot();
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  cpSync(broker.paths.trustFile, spacePaths(root, 'main').trustFile);
+  const gone = value(await agents.add(ask('gone_since')));
+  value(await agents.add(ask('gone_next')));
+  value(await agents.retire(gone.lifecycle));
+  const restored = new AdminLinks({
+    trust: new TrustStore(root).open('main'),
+    names: broker.names,
+    servers: [broker.nats.url],
+    transport: PLAIN,
+  });
+  onTestFinished(() => restored.close());
+  value(await new Agents(restored).retire(local('gone_next')));
+  expect(await connects(gone.minted)).toBe(false);
 });
 
 test('one that was added twice at once is narrowed and revoked as a whole, or the one that is named', async () => {

@@ -15,7 +15,8 @@ export const connectionEvictorLines = (userKey: string): GrantLine[] => [
 ];
 
 /** The broker checks the operator's signature on what is pushed; the right alone forges nothing. */
-export const claimsPusherLines = (userKey: string): GrantLine[] => [
+export const claimsPusherLines = (account: string, userKey: string): GrantLine[] => [
   ownInbox(userKey),
+  pub(`$SYS.REQ.ACCOUNT.${account}.CLAIMS.LOOKUP`, 'reads which agents are revoked already'),
   pub('$SYS.REQ.CLAIMS.UPDATE', 'makes a revocation known'),
 ];

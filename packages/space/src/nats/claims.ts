@@ -1,5 +1,6 @@
 import type { Link } from '@plane3/link';
 import { done, type Outcome, refused, unknown } from '@plane3/protocol';
+import { revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
 
 const UPDATE_SUBJECT = '$SYS.REQ.CLAIMS.UPDATE';
@@ -19,6 +20,10 @@ export async function pushAccount(
   trust: Trust,
   account: Account,
 ): Promise<Outcome<void, PushRefusal>> {
+  if (account === 'space') {
+    const learnt = await learnRevocations(systemLink, trust);
+    if (learnt.kind !== 'done') return learnt;
+  }
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
     const pushed = await pushOnce(systemLink, await trust.accountJwt(account));
@@ -31,17 +36,40 @@ export async function pushAccount(
 const fingerprint = (trust: Trust, account: Account): string =>
   JSON.stringify(Object.entries(trust.revocations(account)).sort());
 
+/** A token replaces the one before, and a root that came from a backup lacks who was revoked since. */
+async function learnRevocations(
+  systemLink: Link,
+  trust: Trust,
+): Promise<Outcome<void, PushRefusal>> {
+  const subject = `$SYS.REQ.ACCOUNT.${trust.accountKey('space')}.CLAIMS.LOOKUP`;
+  const token = await ask(systemLink, subject, '');
+  if (token.kind !== 'done') return token;
+  const known = trust.revocations('space');
+  for (const [key, untilS] of Object.entries(revocationsIn(token.value)))
+    if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
+  return done(undefined);
+}
+
 async function pushOnce(systemLink: Link, jwt: string): Promise<Outcome<void, PushRefusal>> {
+  const answer = await ask(systemLink, UPDATE_SUBJECT, jwt);
+  return answer.kind === 'done' ? judge(answer.value) : answer;
+}
+
+async function ask(
+  systemLink: Link,
+  subject: string,
+  body: string,
+): Promise<Outcome<string, PushRefusal>> {
   if (!systemLink.connected) return unknown('disconnected');
   let denied = false;
   const stop = systemLink.onDenied((d) => {
-    denied ||= d.operation === 'publish' && d.subject === UPDATE_SUBJECT;
+    denied ||= d.operation === 'publish' && d.subject === subject;
   });
   try {
-    const answer = await systemLink.nc.request(UPDATE_SUBJECT, jwt, { timeout: PUSH_TIMEOUT_MS });
-    return judge(answer.string());
+    const answer = await systemLink.nc.request(subject, body, { timeout: PUSH_TIMEOUT_MS });
+    return done(answer.string());
   } catch (e) {
-    if (denied) return refused('permission-denied', UPDATE_SUBJECT);
+    if (denied) return refused('permission-denied', subject);
     return unknown(e instanceof Error ? e.message : String(e));
   } finally {
     stop();
