@@ -7,13 +7,14 @@ const UPDATE_SUBJECT = '$SYS.REQ.CLAIMS.UPDATE';
 const PUSH_TIMEOUT_MS = 5_000;
 /** Another revocation may come while one is pushed; beyond this somebody revokes in a loop. */
 const PUSH_ROUNDS_MAX = 10;
+/** By the wall clock. */
+const TIMER_EARLY_MS_MAX = 10;
 
 export type PushRefusal = 'permission-denied' | 'rejected';
 
 /**
  * Makes the account's token of now known to the broker, which ends the connections of every
- * revoked user at once and refuses them from then on. Repeated while other revocations were
- * recorded meanwhile, so that of two pushes at once the last one names them all.
+ * revoked user at once and refuses them from then on.
  */
 export async function pushAccount(
   systemLink: Link,
@@ -24,6 +25,22 @@ export async function pushAccount(
     const learnt = await learnRevocations(systemLink, trust);
     if (learnt.kind !== 'done') return learnt;
   }
+  const nextSecondMs = (Math.floor(Date.now() / 1000) + 1) * 1000;
+  const pushed = await pushLatest(systemLink, trust, account);
+  if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
+  // Brokers take from each other any token that is not older, by whole seconds: one that has missed
+  // this push could give them all an earlier token of the same second.
+  const restMs = Math.min(1000, Math.max(0, nextSecondMs - Date.now()));
+  await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
+  return pushLatest(systemLink, trust, account);
+}
+
+/** Repeated while other revocations were recorded meanwhile: of two pushes at once the last names them all. */
+async function pushLatest(
+  systemLink: Link,
+  trust: Trust,
+  account: Account,
+): Promise<Outcome<void, PushRefusal>> {
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
     const pushed = await pushOnce(systemLink, await trust.accountJwt(account));

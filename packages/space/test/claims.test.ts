@@ -1,0 +1,44 @@
+import { rmSync } from 'node:fs';
+import { type Account, decode } from '@nats-io/jwt';
+import type { Link } from '@plane3/link';
+import { newUserKey, TrustStore } from '@plane3/space';
+import { pushAccount } from '@plane3/space/nats';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { newRoot } from './support/broker.ts';
+
+/** Seconds after an earlier token at which those were signed that name a new revocation. */
+async function pushedAfterS(isClustered: boolean): Promise<number[]> {
+  const root = newRoot();
+  const trust = await new TrustStore(root).create('main');
+  vi.useFakeTimers({ now: 1_800_000_000_400, toFake: ['Date', 'setTimeout'] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(root, { recursive: true });
+  });
+  const earlier = await trust.accountJwt('space');
+  const { publicKey } = newUserKey();
+  trust.revoke('space', publicKey, Date.now() + 60_000);
+  const afterS: number[] = [];
+  const request = async (subject: string, token: string) => {
+    if (subject.endsWith('LOOKUP')) return { string: () => earlier };
+    const { iat, nats } = decode<Account>(token);
+    expect(nats.revocations).toHaveProperty(publicKey);
+    afterS.push(iat - decode(earlier).iat);
+    setImmediate(() => vi.runAllTimers());
+    return { string: () => '{"data":{"code":200}}' };
+  };
+  const link = { isClustered, connected: true, onDenied: () => () => {}, nc: { request } };
+  expect(await pushAccount(link as unknown as Link, trust, 'space')).toMatchObject({
+    kind: 'done',
+  });
+  await new Promise(setImmediate);
+  return afterS;
+}
+
+test('a cluster is told at once, and by a token that is newer than any without the change', async () => {
+  expect(await pushedAfterS(true)).toEqual([0, 1]);
+});
+
+test('a single broker is told once', async () => {
+  expect(await pushedAfterS(false)).toEqual([0]);
+});
