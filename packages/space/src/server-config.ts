@@ -77,7 +77,9 @@ export async function serverConfig(
     '}',
     ...(settings.node === undefined ? [] : clusterLines(settings.node, paths.key)),
     ...(settings.tls === undefined ? [] : tlsLines(settings.tls)),
-    ...(trust === undefined ? [] : await trustLines(trust, paths.resolverFolder, ofAgents)),
+    ...(trust === undefined
+      ? []
+      : await trustLines(trust, paths.resolverFolder, ofAgents, settings.node)),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -105,11 +107,14 @@ function tlsLines(tls: ServerTls): string[] {
 
 /** The default of two seconds refuses clients of a machine that is merely busy. */
 const CREDENTIAL_WAIT_S = 10;
+/** So long a broker that was away lets in who was revoked meanwhile; by default a minute. */
+const TOKENS_COMPARED_EVERY_S = 1;
 
 async function trustLines(
   trust: Trust,
   resolverFolder: string,
   ofAgents: number | undefined,
+  node: ClusterNode | undefined,
 ): Promise<string[]> {
   const preload: string[] = [];
   for (const account of ACCOUNTS) {
@@ -125,6 +130,7 @@ async function trustLines(
     `  dir: ${quoted(resolverFolder)}`,
     // Nobody may take an account away over the wire; stopping the broker does.
     '  allow_delete: false',
+    ...(node === undefined ? [] : [`  interval: "${TOKENS_COMPARED_EVERY_S}s"`]),
     '}',
     'resolver_preload {',
     ...preload,
