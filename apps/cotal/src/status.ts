@@ -7,7 +7,7 @@ import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext } from './context.ts';
 import { credentialState, STANDING } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
-import { lookAtSeats } from './holder.ts';
+import { lookAtSeats, type SeatLook } from './holder.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
 import { ago, isoOf } from './output.ts';
 import { peerStatus, soleAgent } from './peer-status.ts';
@@ -50,7 +50,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     if (manager.state !== 'unknown') states.push(manager.state);
   }
   const parts = { ...partsOf(mesh, answer.data), credentials };
-  const { statuses = [] } = answer;
+  const statuses = answer.looks?.map((l) => l.status) ?? [];
   const value = {
     space: mesh.space,
     state: overall(states),
@@ -100,7 +100,7 @@ interface Answer {
   readonly account: string | null;
   /** Of every shard of the space; none where it cannot be asked. */
   readonly shards: readonly ShardReport[];
-  readonly statuses?: readonly (StatusData | undefined)[];
+  readonly looks?: readonly SeatLook[];
 }
 
 export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
@@ -114,7 +114,7 @@ export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
       seat,
       account,
       shards: looks.map(shardReport),
-      statuses: looks.map((l) => l.status),
+      looks,
     };
   } catch (e) {
     const why = isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e);

@@ -50,6 +50,7 @@ const WELL: Facts = {
   leaseTtlMs: 30_000,
   daemonPid: 12,
   status: statusOf({ fan_out: part(), reader: part(), schedule_writer: part() }),
+  further: [],
   ended: undefined,
   managerRuns: true,
   renewal: { state: 'owner', reason: null, asOf: NOW_MS },
@@ -290,6 +291,41 @@ test.each(CASES)('%s is found as that alone, with a command that exists', (_, id
     expect(note ?? repair).toBeTruthy();
     expect(unknownCommands(`${repair}\n${note}`)).toEqual([]);
   }
+});
+
+test.each<Seat>([
+  { kind: 'nobody' },
+  { kind: 'unreadable', why: 'timeout' },
+  { kind: 'dead', ...held },
+  { kind: 'refuses', why: 'no', ...held },
+  mute,
+])(
+  'a further shard whose seat is $kind is a fault, and none more where the first is alike',
+  (seat) => {
+    const found = findingsOf({
+      ...WELL,
+      further: [{ seat: serves, status: WELL.status }, { seat }],
+    });
+    expect(found).toMatchObject([
+      { id: 'shard-down', level: 'fault', what: expect.stringContaining('shard 2') },
+    ]);
+    expect(unknownCommands(`${found[0]?.note}`)).toEqual([]);
+    const first = { ...WELL, ...silent, seat };
+    expect(findingsOf({ ...first, further: [{ seat }] })).toEqual(findingsOf(first));
+  },
+);
+
+test.each<[string, string, Partial<StatusPart>]>([
+  ['fan-out', 'fan_out', { state: 'degraded' }],
+  ['posts-lost', 'fan_out', { counters: { loss_notices: 1 } }],
+  ['part-degraded', 'credentials', { state: 'degraded' }],
+])('%s is found in a further shard, and once where the first says the same', (id, name, p) => {
+  const further = [{ seat: { ...serves, incarnation: 'other' }, ...ofPart(name, p) }];
+  // To start the daemon of the first shard anew would not help.
+  expect(findingsOf({ ...WELL, further })).toMatchObject([
+    { id, what: expect.stringMatching(/^shard 1: /), repair: null },
+  ]);
+  expect(findingsOf({ ...WELL, ...ofPart(name, p), further })).toHaveLength(1);
 });
 
 test('an old broker is replaced by whoever started it', () => {

@@ -17,6 +17,8 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   const half = await mesh.run('up', '--timeout', '3s');
   expect([half.code, half.stderr]).toEqual([3, expect.stringContaining('shard 1')]);
   expect(half.stdout).not.toContain('all of it runs');
+  const checked = await mesh.run('check', 'delivery');
+  expect([checked.code, checked.stdout]).toEqual([3, expect.stringContaining('shard 1')]);
   daemons.push(mesh.start('deliver', '--shard', '1'));
   await daemons[1]?.waitFor(/daemon\.ready/);
   await mesh.ok('up');

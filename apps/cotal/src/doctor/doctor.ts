@@ -58,9 +58,13 @@ function paragraph({ level, id, what, repair, note }: Finding): string {
   ].join('\n');
 }
 
-function measuresOf({ status, seat, credentials, nowMs }: Facts): Measures {
-  const counter = (part: string, name: string): number | undefined =>
-    status?.parts[part]?.counters?.[name];
+function measuresOf({ status, further, seat, credentials, nowMs }: Facts): Measures {
+  const statuses = [status, ...further.map((s) => s.status)];
+  /** Of the worst shard that answers: each counts for the whole space. */
+  const counter = (part: string, name: string): number | undefined => {
+    const told = statuses.flatMap((s) => s?.parts[part]?.counters?.[name] ?? []);
+    return told.length === 0 ? undefined : Math.max(...told);
+  };
   const ends = credentials.flatMap((c) => (c.expiresAtMs === undefined ? [] : [c.expiresAtMs]));
   const all = {
     dead_letters: counter('reader', 'dead_letters_kept'),

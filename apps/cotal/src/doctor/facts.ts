@@ -52,6 +52,8 @@ export interface Facts {
   /** A daemon of this root, as its process record says, unless it serves other shards than the first. */
   readonly daemonPid: number | undefined;
   readonly status: StatusData | undefined;
+  /** The same of the shards behind the first, in their order. */
+  readonly further: readonly { readonly seat: Seat; readonly status?: StatusData | undefined }[];
   /** Why the last daemon of this root ended by itself. */
   readonly ended: { readonly code: ErrorCode; readonly text: string } | undefined;
   readonly managerRuns: boolean;

@@ -6,6 +6,7 @@ import type { StoreRoom } from '../store-room.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 import { partFindings } from './part-findings.ts';
+import { shardFindings } from './shard-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
@@ -51,6 +52,7 @@ export function findingsOf(f: Facts): Finding[] {
     // Without a broker nobody can hold a lease: one cause, one finding.
     ...(isFull || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
+    ...shardFindings(f),
     ...supervisionFindings(f),
   ];
   const order = { fault: 0, warning: 1 };

@@ -57,6 +57,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       leaseTtlMs: mesh.record.leaseTtlMs,
       daemonPid: process.kind === 'running' && isOfSeat(process, answer) ? process.pid : undefined,
       status: answer?.data,
+      further: answer?.looks?.slice(1) ?? [],
       ended: ended?.code === undefined ? undefined : { code: ended.code, text: ended.reason },
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),
