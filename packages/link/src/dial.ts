@@ -5,6 +5,7 @@ import {
   ConnectionError,
   InvalidArgumentError,
   type NatsConnection,
+  type ReconnectToServerHandler,
   UserAuthenticationExpiredError,
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
@@ -21,6 +22,19 @@ const PING_INTERVAL_MS = 5_000;
 const RECONNECT_DELAY_MS = 100;
 /** Ceiling of the back-off while no credential is accepted: half as much again by chance. */
 const CREDENTIAL_DELAY_MAX_MS = 3_000;
+const DETOUR_MS = 60_000;
+
+/** The broker that answered behind a silent one: a process opens many links, and each would wait again. */
+let detour: { readonly server: string; readonly untilMs: number } | undefined;
+
+/** Chooses the first dial of a link only; `null` leaves it to the client. */
+function firstByDetour(): ReconnectToServerHandler {
+  const first = detour !== undefined && performance.now() < detour.untilMs ? [detour.server] : [];
+  return (pool) => {
+    const server = first.pop();
+    return pool.find((s) => s.listen === server) ?? null;
+  };
+}
 
 export interface Dialled {
   readonly nc: NatsConnection;
@@ -40,10 +54,11 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   const inboxPrefix = `_INBOX_${userKey === '' ? randomBytes(16).toString('hex') : userKey}`;
   const dialler = new Dialler(credentials, userKey);
   const beganMs = performance.now();
-  const connecting = bounded(dialler, connectTimeoutMs, () =>
+  const connecting = bounded(dialler, connectTimeoutMs * Math.max(1, options.servers.length), () =>
     connect({
       name: options.name,
       servers: [...options.servers],
+      reconnectToServer: firstByDetour(),
       tls: tlsOptions(transport),
       authenticator: (nonce) => dialler.authenticate(nonce),
       reconnectDelayHandler: () => dialler.delayMs(),
@@ -60,6 +75,8 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   const nc = await connecting.catch((e: unknown) => {
     throw asPlane3Error(e, { ...options, transport }, performance.now() - beganMs);
   });
+  if (performance.now() - beganMs >= connectTimeoutMs)
+    detour = { server: nc.getServer(), untilMs: performance.now() + DETOUR_MS };
   dialler.adopt(nc);
   const privateHead = credential?.privateHead ?? API_HEAD;
   const payloadBytesMax = credential?.payloadBytesMax ?? Infinity;

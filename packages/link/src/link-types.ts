@@ -41,7 +41,7 @@ export interface LinkOptions {
   readonly credentials?: CredentialSource | undefined;
   /** False: what it publishes does not reach its own subscriptions. Default true. */
   readonly echo?: boolean;
-  /** Bounds the first connect as a whole and each later dial. Default 5 s. */
+  /** Bounds each dial; the first connect as a whole has it once for each of `servers`. Default 5 s. */
   readonly connectTimeoutMs?: number;
   /** Two unanswered pings make a connection stale. Default 5 s. */
   readonly pingIntervalMs?: number;

@@ -341,3 +341,27 @@ test('a certificate that is refused at a reconnect is named, once', async () => 
   await eventually(() => relay.accepted > accepted + 2);
   expect(told).toEqual(['CERT_HAS_EXPIRED']);
 });
+
+test('a silent broker among several keeps nobody from the others, and is not waited for again', async () => {
+  let dials = 0;
+  const silent = createServer((socket) => {
+    dials++;
+    socket.on('error', () => {}).resume();
+  });
+  later(silent, (s) => s.close());
+  await new Promise<void>((ok) => silent.listen(0, '127.0.0.1', ok));
+  const m = await mesh();
+  const { creds } = await m.mint();
+  const ports = [(silent.address() as { port: number }).port, m.nats.port];
+  const open = () =>
+    openLink({
+      name: 't',
+      servers: ports.map((port) => `127.0.0.1:${port}`),
+      transport: { kind: 'plain' },
+      credentials: () => creds,
+      connectTimeoutMs: 2_000,
+    }).then((l) => l.close());
+  while (dials === 0) await open(); // their order is by chance
+  for (let i = 0; i < 10; i++) await open();
+  expect(dials).toBe(1);
+});
