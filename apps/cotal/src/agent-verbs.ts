@@ -20,6 +20,7 @@ import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
+import { revoking } from './revoking.ts';
 import { table } from './table.ts';
 
 export interface AgentFlags {
@@ -119,15 +120,13 @@ const CREDENTIAL_HELD_MS_MAX = 1_500;
 /** Rights recorded, hand-overs taken back, old key revoked; then the daemon must have settled it. */
 export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
-  const issued = await withAdmin(mesh, async (links) =>
-    proved(
-      await new Agents(links).set(who(actor), {
-        ...(f.read === undefined ? {} : { read: f.read }),
-        ...(f.write === undefined ? {} : { write: f.write }),
-        ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
-        ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
-      }),
-    ),
+  const issued = await revoking(mesh, (agents) =>
+    agents.set(who(actor), {
+      ...(f.read === undefined ? {} : { read: f.read }),
+      ...(f.write === undefined ? {} : { write: f.write }),
+      ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
+      ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
+    }),
   );
   const { keys } = issued.row;
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
@@ -150,7 +149,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
 
 export async function retireAgent(mesh: MeshContext, actor: string): Promise<void> {
   const nowMs = Date.now();
-  const gone = await withAdmin(mesh, async (l) => proved(await new Agents(l).retire(who(actor))));
+  const gone = await revoking(mesh, (agents) => agents.retire(who(actor)));
   if (gone.length === 0) throw new Plane3Error('agent-unknown', { detail: actor });
   const isNew = gone.some((a) => (a.row.retiredAt ?? 0) >= nowMs);
   for (const { file, lifecycle } of agentFiles(mesh))

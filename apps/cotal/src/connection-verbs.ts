@@ -14,6 +14,7 @@ import { Holder } from './holder.ts';
 import { printable } from './output.ts';
 import { proved } from './proved.ts';
 import { refusalOf } from './refusal.ts';
+import { revoking } from './revoking.ts';
 
 /** Several sweeps of a large mesh, and a kick for each connection. */
 const ASK_DEADLINE_MS = 20_000;
@@ -75,9 +76,7 @@ export async function evict(
   const principal = principalOf(name);
   const who = parseLifecycle(principal) ?? parsePrincipal(principal);
   const revoked =
-    o.revoke && who !== undefined
-      ? await withAdmin(mesh, async (links) => proved(await new Agents(links).revoke(who)))
-      : [];
+    o.revoke && who !== undefined ? await revoking(mesh, (agents) => agents.revoke(who)) : [];
   const a = await disconnect(mesh, principal, revoked).catch((e: unknown) => {
     if (revoked.length > 0)
       mesh.out.warn(`the credentials of ${principal} are revoked all the same`);

@@ -1,5 +1,7 @@
+import { Plane3Error } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { retireAgent } from '../src/agent-verbs.ts';
+import { retireAgent, setAgent } from '../src/agent-verbs.ts';
+import { evict } from '../src/connection-verbs.ts';
 import * as context from '../src/context.ts';
 import { answering } from './answering.ts';
 
@@ -20,4 +22,19 @@ test.each([
     message: expect.stringContaining('rights recorded'),
     help: expect.stringContaining(hint),
   });
+});
+
+test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
+  ['set', (mesh) => setAgent(mesh, 'bob', { read: ['team'] })],
+  ['retire', (mesh) => retireAgent(mesh, 'bob')],
+  ['evict', (mesh) => evict(mesh, 'bob', { revoke: true })],
+])('%s says that it may be half done where the broker fails it', async (_, verb) => {
+  for (const code of ['broker-unreachable', 'credential-refused', 'agent-unknown'] as const) {
+    vi.mocked(context.withAdmin).mockRejectedValue(new Plane3Error(code));
+    const { mesh, out } = answering(() => undefined);
+    await expect(verb(mesh)).rejects.toMatchObject({ code });
+    expect(out.warn.mock.calls.flat()).toEqual(
+      code === 'agent-unknown' ? [] : [expect.stringContaining('half done')],
+    );
+  }
 });
