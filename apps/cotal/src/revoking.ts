@@ -3,10 +3,12 @@ import { Agents } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { proved } from './proved.ts';
 
-/** These can come between any two steps: each has a connection of its own. */
+/** These can come between two steps: each has a connection of its own, and the row may be refused. */
 const OF_ANY_STEP: readonly ErrorCode[] = [
   'broker-unreachable',
+  'conflict',
   'credential-refused',
+  'failed-precondition',
   'transport-refused',
 ];
 

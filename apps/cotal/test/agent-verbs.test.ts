@@ -29,7 +29,13 @@ test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
   ['retire', (mesh) => retireAgent(mesh, 'bob')],
   ['evict', (mesh) => evict(mesh, 'bob', { revoke: true })],
 ])('%s says that it may be half done where the broker fails it', async (_, verb) => {
-  for (const code of ['broker-unreachable', 'credential-refused', 'agent-unknown'] as const) {
+  for (const code of [
+    'broker-unreachable',
+    'credential-refused',
+    'conflict',
+    'failed-precondition',
+    'agent-unknown',
+  ] as const) {
     vi.mocked(context.withAdmin).mockRejectedValue(new Plane3Error(code));
     const { mesh, out } = answering(() => undefined);
     await expect(verb(mesh)).rejects.toMatchObject({ code });
