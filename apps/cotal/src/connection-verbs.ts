@@ -37,7 +37,7 @@ async function ask<C extends DeliveryCommand>(
 ): Promise<DeliveryCalls[C]['data']> {
   const holder = await Holder.open(mesh, 'manager');
   try {
-    const answer = await holder.call(command, args, ASK_DEADLINE_MS);
+    const answer = await holder.callAny(command, args, ASK_DEADLINE_MS);
     if (answer === undefined) throw new Plane3Error('not-serving');
     if (answer.ok) return answer.data;
     if (answer.code === 'permission-denied') throw refusalOf(answer);

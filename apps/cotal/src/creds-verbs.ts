@@ -55,7 +55,7 @@ export async function listCreds(mesh: MeshContext): Promise<number> {
 async function adopt(mesh: MeshContext): Promise<true | null> {
   const holder = await Holder.open(mesh, 'manager');
   try {
-    const answer = await holder.call('reload-creds', {}, ADOPT_DEADLINE_MS);
+    const answer = await holder.callAny('reload-creds', {}, ADOPT_DEADLINE_MS);
     if (answer === undefined) return null;
     if (!answer.ok) throw refusalOf(answer);
     const written = writtenForDaemon(mesh);

@@ -1,5 +1,5 @@
 import { stillRunning } from '@plane3/broker';
-import { readShardCount } from '@plane3/deliveryd';
+import { readShardCount, SHARDS_MAX } from '@plane3/deliveryd';
 import type { DeliveryCalls, DeliveryCommand, StatusData } from '@plane3/endpoint';
 import { Caller, type CallResult } from '@plane3/endpoint/nats';
 import { Bucket, type Link } from '@plane3/link';
@@ -144,6 +144,19 @@ export class Holder {
       };
     const { incarnation: instanceId } = read.row;
     return this.#caller.call(command, args, { deadlineMs, instanceId });
+  }
+
+  /** The same of the first shard that is held, for what any daemon can do. A manager may not read their count. */
+  async callAny<C extends DeliveryCommand>(
+    command: C,
+    args: DeliveryCalls[C]['args'],
+    deadlineMs: number,
+  ): Promise<CallResult<DeliveryCalls[C]['data']> | undefined> {
+    const first = await this.call(command, args, deadlineMs);
+    if (first !== undefined) return first;
+    const rows = await Promise.all(Array.from({ length: SHARDS_MAX }, (_, i) => this.#readRow(i)));
+    const shard = rows.findIndex((read) => read.kind !== 'none');
+    return shard < 0 ? undefined : this.call(command, args, deadlineMs, shard);
   }
 
   async close(): Promise<void> {

@@ -30,6 +30,12 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   }
   expect(records()).toEqual([]);
 
+  const second = mesh.start('deliver', '--shard', '1');
+  await second.waitFor(/daemon\.ready/);
+  expect.soft((await mesh.run('liveness', 'nobody')).stdout).toContain('gone');
+  expect.soft(await mesh.ok('creds', 'renew')).toMatchObject({ adopted: true });
+  await mesh.ok('down', '--keep-broker');
+
   // The first of several machines: the daemons of the others come afterwards.
   expect(await mesh.type(`DELIVERYD_SHARD=0 cotal up --root ${mesh.root}`)).toBe(0);
   expect((await mesh.run('up')).code).toBe(3);

@@ -14,7 +14,7 @@ export { RenewalLease } from './renewal-lease.ts';
 export type { DeliveryReport } from './report.ts';
 export { runDeliveryd } from './run.ts';
 export { resolveSettings, type Settings, type SettingsInput } from './settings.ts';
-export { shardAskedAbout } from './shard.ts';
+export { SHARDS_MAX, shardAskedAbout } from './shard.ts';
 export { asWanted, readShardCount } from './shard-count.ts';
 export { LODGERS } from './status-parts.ts';
 export { proveSystemPair } from './system-pair.ts';
