@@ -16,6 +16,7 @@ import {
   refused,
   type SpaceNames,
 } from '@plane3/protocol';
+import { TOMBSTONE_MS } from '@plane3/space';
 import * as z from 'zod';
 import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
 import { hollowEnd } from './hollow-end.ts';
@@ -263,7 +264,7 @@ function lossOf(seen: Seen, rights: BucketView<RightsRow>): string | undefined {
   if (rights.revision < seen.revision)
     return `acl ends at ${rights.revision}, and ${seen.revision} was seen`;
   for (const [, { revision, value }] of rights.entries())
-    if (revision <= seen.revision && value.updatedAt > seen.updatedAt)
+    if (revision <= seen.revision && value.updatedAt > seen.updatedAt && !isLongRetired(value))
       return `acl has another row at ${revision} than was seen`;
   return isLastRowLost(seen, rights) ? lacksRow(seen.revision) : undefined;
 }
@@ -274,7 +275,13 @@ const lacksRow = (revision: number): string => `acl has lost its row at ${revisi
 function isLastRowLost({ last, revision }: Seen, rights: BucketView<RightsRow>): boolean {
   if (last === undefined) return false;
   const now = rights.get(last.key);
-  if (now !== undefined) return now.revision < revision;
-  const mayHaveExpired = last.goesAt !== undefined && Date.now() + CLOCKS_APART_MS > last.goesAt;
+  if (now !== undefined) return now.revision < revision && !isLongRetired(now.value);
+  const mayHaveExpired = last.goesAt !== undefined && mayBePast(last.goesAt);
   return rights.revision === revision && !mayHaveExpired;
 }
+
+/** A killed broker brings back the row that an expired one was written over. Such a one grants nothing. */
+const isLongRetired = ({ retiredAt }: RightsRow): boolean =>
+  retiredAt !== undefined && mayBePast(retiredAt + TOMBSTONE_MS);
+
+const mayBePast = (atMs: number): boolean => Date.now() + CLOCKS_APART_MS > atMs;

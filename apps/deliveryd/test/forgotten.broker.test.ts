@@ -176,6 +176,25 @@ test('the last row of the rights may go when its time has come', async () => {
   expect((await world.daemon()).delivery.status().state).toBe('serving');
 });
 
+test.each(['before', 'after'])(
+  'and a killed broker may bring back the retirement under it; last noted %s it went',
+  async (when) => {
+    const daemon = await world.daemon();
+    const [acl, key] = [await world.links.bucket('acl'), lifecycleKey(mia.lifecycle)];
+    const nora = await world.agent('nora'); // keeps the broker's file
+    const retired = { ...mia.row, retiredAt: 1, updatedAt: nora.row.updatedAt + 1 };
+    must(await acl.put(key, Buffer.from(JSON.stringify(retired))));
+    const row = JSON.stringify({ ...retired, goesAt: Date.now() + 2_000 });
+    await world.settled(must(await acl.put(key, Buffer.from(row), undefined, { ttlSeconds: 2 })));
+    await daemon.stop();
+    await expect.poll(async () => must(await acl.get(key))).toBeUndefined();
+    if (when === 'after') await (await world.daemon()).stop();
+    await world.nats.kill();
+    await world.restartBroker();
+    expect((await world.daemon()).delivery.status().state).toBe('serving');
+  },
+);
+
 test('memberships that a newer index still counts are missed', async () => {
   const first = await world.daemon();
   await world.joinAs(await world.agent('nora'), 'team');

@@ -3,6 +3,7 @@ export {
   type AgentRow,
   fixedDifferences,
   type RightsChange,
+  TOMBSTONE_MS,
 } from './agents.ts';
 export {
   type BackupFile,
