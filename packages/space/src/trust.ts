@@ -342,7 +342,10 @@ export class Trust {
     if (!/^U[A-Z2-7]{55}$/.test(userKey))
       throw new Plane3Error('defect', { detail: 'not a user key', context: { userKey } });
     const entry: Revocation = { account, expiresAtS: Math.ceil(expiresAtMs / 1000) };
-    writeSecretFile(join(this.#paths.revokedFolder, userKey), JSON.stringify(entry));
+    const path = join(this.#paths.revokedFolder, userKey);
+    // Whoever read the key's end before a renewal must not shorten it.
+    if ((readRevocation(path)?.expiresAtS ?? 0) > entry.expiresAtS) return;
+    writeSecretFile(path, JSON.stringify(entry));
   }
 
   /**

@@ -343,6 +343,25 @@ test.each(['set', 'retire'] as const)(
   },
 );
 
+test('a key that was renewed beside a change of rights is refused for as long as that lasts', async () => {
+  const who = local('overtaken');
+  const { minted } = value(await new Agents(links, { lifetimeMs: 60_000 }).add(ask(who.actor)));
+  const before = await agents.list();
+  const renewer = new Agents(links, { keyOf: () => userKeyOf(minted.creds) });
+  const { row } = value(await renewer.renew(who));
+  const overtaken = async () => {
+    vi.spyOn(agents, 'list').mockResolvedValueOnce(before);
+    expect(await agents.retire(who)).toMatchObject({ reason: 'conflict' });
+  };
+  const refusedUntilS = () => links.trust.revocations('space')[minted.userKey];
+  const endS = Math.ceil(Number(row.keys[0]?.expiresAt) / 1_000);
+  await overtaken();
+  value(await agents.set(who, { read: [] }));
+  expect(refusedUntilS()).toBe(endS);
+  await overtaken();
+  expect(refusedUntilS()).toBe(endS);
+});
+
 test('rights that fit into no credential change nothing', async () => {
   const many = Array.from({ length: 400 }, (_, i) => `a-channel-of-many-${i}`);
   const dora = value(await agents.add(ask('dora')));

@@ -252,7 +252,9 @@ export class Agents {
     const nowMs = Date.now();
     const expiresAtMs = nowMs + this.#lifetimeMs;
     const revoked = this.#links.trust.revocations('space');
-    const known = { ...agent.row, keys: agent.row.keys.filter((k) => !(k.key in revoked)) };
+    // One that was renewed beside its revocation outlasts that.
+    const keys = agent.row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
+    const known = { ...agent.row, keys };
     const row = changedRow(known, change ?? {}, { publicKey: key.publicKey, expiresAtMs }, nowMs);
     const { lifecycle } = agent;
     const minted = await this.#sign(lifecycle, row, key);
