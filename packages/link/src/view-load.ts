@@ -117,7 +117,8 @@ async function untilReached(
     const silentMs = performance.now() - Math.max(beganMs, p.feed.lastEventMs);
     if (silentMs > LOAD_SILENCE_MAX_MS) return failure('incomplete');
     if (at.end || silentMs > LOAD_ASK_AFTER_MS) {
-      const unread = await p.api.hasUnread(p.stream, p.subjects, filling.revision, end);
+      // Also beyond the end: what lay before it may have been written anew since.
+      const unread = await p.api.hasUnread(p.stream, p.subjects, filling.revision, Infinity);
       if (unread.kind === 'refused') return failed(unread);
       missing = unread.kind !== 'done' || unread.value;
     }

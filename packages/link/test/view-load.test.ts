@@ -98,3 +98,11 @@ test('what the end of the stream was and is gone is not waited for', async () =>
   ] as const;
   expect(await load({ ends: [7, 7], first: 2, brings })).toMatchObject({ rows: { a: 1, b: 2 } });
 });
+
+test('a row that is written anew behind both ends is waited for, not left as it was', async () => {
+  const brings = [
+    ['a', 1, 0], // on a broker that is behind; 2 and 3 were of the same row
+    ['a', 4, 0],
+  ] as const;
+  expect(await load({ ends: [2, 3], first: 1, brings })).toMatchObject({ rows: { a: 4 } });
+});
