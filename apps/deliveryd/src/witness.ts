@@ -197,7 +197,9 @@ export class Witness {
     const { rights, recollection } = this.#p;
     const { seen } = recollection;
     if (!this.#isWatching || seen === undefined) return;
-    const lost = lossOf(seen, rights);
+    // Once noted, such an end would not be looked at by a start.
+    const isUnseen = rights.revision > seen.revision && rights.isEndEmpty;
+    const lost = lossOf(seen, rights) ?? (isUnseen ? lacksRow(rights.revision) : undefined);
     if (lost === undefined) recollection.seen = { ...seen, ...this.#now() };
     else {
       this.#isWatching = false;

@@ -166,6 +166,17 @@ test.each([
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
 });
 
+test('and to a daemon that outlives the power cut without having heard of the revocation', async () => {
+  const { relay, delivery } = await world.daemon();
+  const cutPower = world.synced(ACL);
+  relay.refuse(true);
+  relay.cut();
+  must(await world.agents.set(mia.lifecycle, { read: ['team'] }));
+  await cutPower('newer');
+  relay.refuse(false);
+  expect(await delivery.ended).toMatchObject(RIGHTS_LOST);
+});
+
 test('the last row of the rights may go when its time has come', async () => {
   const daemon = await world.daemon();
   const [acl, key] = [await world.links.bucket('acl'), lifecycleKey(mia.lifecycle)];

@@ -174,6 +174,10 @@ export class BucketView<T> {
   get revision(): number {
     return this.#rows.revision;
   }
+  /** Nothing came at {@link revision}, not even a marker: it was gone by then, or is not followed. */
+  get isEndEmpty(): boolean {
+    return this.#rows.isEndEmpty;
+  }
   /** `performance.now()` of the moment that the contents are proved for. */
   get currentAsOfMs(): number {
     return this.#standing.asOfMs;

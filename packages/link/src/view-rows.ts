@@ -15,6 +15,8 @@ class Contents<T> {
   /** The blanks that are not deleted. */
   readonly foreign = new Set<string>();
   revision = 0;
+  /** Of the last row or marker that came. */
+  delivered = 0;
 
   get known(): number {
     return this.rows.size + this.blanks.size;
@@ -69,6 +71,9 @@ export class ViewRows<T> {
   }
   get revision(): number {
     return this.#current.revision;
+  }
+  get isEndEmpty(): boolean {
+    return this.#current.delivered < this.#current.revision;
   }
   /** Keys that the stream has something for. */
   get known(): number {
@@ -131,6 +136,7 @@ export class ViewRows<T> {
       contents.blanks.delete(row.key);
       contents.rows.set(row.key, { value, revision: row.revision });
     }
+    contents.delivered = row.revision;
     contents.revision = Math.max(contents.revision, row.revision);
   }
 
