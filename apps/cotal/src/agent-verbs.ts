@@ -10,7 +10,7 @@ import {
   Plane3Error,
   principalId,
 } from '@plane3/protocol';
-import { ensureSecretFolder, writeSecretFile } from '@plane3/space';
+import { ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
@@ -239,6 +239,12 @@ async function confirmSettled(mesh: MeshContext, revision: number): Promise<void
 }
 
 function writeCredential(mesh: MeshContext, issued: IssuedAgent): string {
+  // It must not take the place of one that came after it.
+  if (issued.minted.userKey in new TrustStore(mesh.root).open(mesh.space).revocations('space'))
+    throw new Plane3Error('conflict', {
+      detail: `another command has revoked the new credential of ${issued.lifecycle.actor} meanwhile`,
+      help: 'look which rights it has now: cotal agent list',
+    });
   ensureSecretFolder(mesh.paths.credentialsFolder);
   const file = mesh.paths.agentCredential(issued.lifecycle);
   writeSecretFile(file, issued.minted.creds);

@@ -1,9 +1,13 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { retireAgent, setAgent } from '../src/agent-verbs.ts';
+import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { renewAgent, retireAgent, setAgent } from '../src/agent-verbs.ts';
 import { evict } from '../src/connection-verbs.ts';
 import * as context from '../src/context.ts';
-import { answering } from './answering.ts';
+import { answering, yes } from './answering.ts';
 
 // No `vi.mock`: unit tests share their modules, and another file may have loaded this one.
 beforeEach(() => {
@@ -43,4 +47,20 @@ test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
       code === 'agent-unknown' ? [] : [expect.stringContaining('half done')],
     );
   }
+});
+
+test.each([
+  ['set', setAgent],
+  ['renew', renewAgent],
+])('a %s that another has overtaken does not write its dead credential', async (_, verb) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'overtaken-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const paths = spacePaths(root, 'main');
+  const lifecycle = { owner: 'local', actor: 'bob', uid: 'b'.repeat(26) };
+  const minted = { userKey: newUserKey().publicKey, creds: 'dead' };
+  vi.spyOn(context, 'withAdmin').mockResolvedValue({ lifecycle, row: { keys: [] }, minted });
+  (await new TrustStore(root).create('main')).revoke('space', minted.userKey, Date.now() + 60_000);
+  const mesh = { ...answering(() => yes({})).mesh, root, space: 'main', paths };
+  await expect(verb(mesh, 'bob', {})).rejects.toMatchObject({ code: 'conflict' });
+  expect(existsSync(paths.agentCredential(lifecycle))).toBe(false);
 });
