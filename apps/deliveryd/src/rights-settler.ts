@@ -3,6 +3,7 @@ import { OpenWindow, within } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome, parseLifecycle } from '@plane3/protocol';
 import type { EntryStore, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
+import type { NatsMembershipStore } from '@plane3/registry/nats';
 import type { DeadLetterBook } from './dead-letters.ts';
 import type { HoldList } from './holds.ts';
 import type { Logger } from './log.ts';
@@ -33,6 +34,7 @@ export interface SettlerParts {
   readonly gaps: GapLedger;
   readonly holds: Pick<HoldList, 'has' | 'forget'>;
   readonly markers: Pick<StateMarkers, 'members' | 'expire'>;
+  readonly memberships: Pick<NatsMembershipStore, 'expireMarkers'>;
   readonly fanOut: Pick<FanOut, 'settle' | 'forget'>;
   readonly entries: Pick<EntryStore, 'members'>;
   /** Of all others the daemon of their shard takes care. */
@@ -82,6 +84,9 @@ export class RightsSettler {
     for (const [member, { value, revision }] of rights.view.entries())
       if (revision > judgedBy || (value.retiredAt !== undefined && isLeft(member)))
         this.#changed(member);
+    void this.#p.memberships.expireMarkers(
+      (m) => rights.rowOf(m)?.retiredAt !== undefined && this.#p.serves(m),
+    );
     return done(undefined);
   }
 
@@ -169,6 +174,7 @@ export class RightsSettler {
         return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;
     }
     await this.#p.markers.expire(member);
+    void this.#p.memberships.expireMarkers((m) => m === member);
     const count = before + retired.data.disposed + since;
     if (count > 0)
       this.#p.log.info(

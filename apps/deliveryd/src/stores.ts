@@ -55,13 +55,14 @@ export function storesOf(p: EngineParts): Stores {
       else p.log.info({ event: 'store.present', ...facts }, 'there is a member store again');
     },
   });
+  const rights = new RightsDirectory(connections.vault, names, freshnessMs);
   return {
     chat,
     inbox,
     stream: new ChannelStream(chat, names.streams.chat, p.onFenceLost),
     watch,
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
-    rights: new RightsDirectory(connections.vault, names, freshnessMs),
+    rights,
     channels: new ChannelDirectory(connections.vault, names, freshnessMs),
     presence: presenceOf(p),
     gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
@@ -69,6 +70,7 @@ export function storesOf(p: EngineParts): Stores {
       link: connections.vault,
       publisher: p.termWrites,
       bucket: names.buckets.members,
+      isLive: (member) => rights.isLive(member),
       freshnessMs,
     }),
     markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),

@@ -1,5 +1,5 @@
-import { Bucket } from '@plane3/link';
-import { lifecycleKey } from '@plane3/protocol';
+import { Bucket, JetStreamApi } from '@plane3/link';
+import { bucketStream, bucketSubject, HEADER, lifecycleKey } from '@plane3/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { retireWhile } from './retiring.ts';
 import { must, NAMES, World } from './world.ts';
@@ -25,9 +25,22 @@ test.each(['serves', 'is away'])(
     const revisions = () =>
       Promise.all(keys.map(async (key) => must(await state.lastRevision(key))));
     const before = await revisions();
+    const vault = new JetStreamApi(await world.links.get('delivery-vault'));
+    const { members } = NAMES.buckets;
+    const areLeavesEnding = () =>
+      Promise.all(
+        [bob, eve].map(async (a) => {
+          const subject = bucketSubject(members, `team/${lifecycleKey(a.lifecycle)}`);
+          const marker = must(await vault.lastOf(bucketStream(members), subject));
+          return marker?.headerNames().includes(HEADER.ttl);
+        }),
+      );
+    for (const agent of [bob, eve]) await world.callAs(agent, 'leave', { channel: 'team' });
+    expect(await areLeavesEnding()).toEqual([false, false]);
 
     await retireWhile(world, bob, daemon, when);
     await expect.poll(revisions).toEqual([0, 0, 0, ...before.slice(3)]);
+    await expect.poll(areLeavesEnding).toEqual([true, false]);
     const stale = await state.put(keys[0] ?? '', new Uint8Array(1), before[0]);
     expect(stale).toMatchObject({ reason: 'wrong-sequence' });
   },

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
+const memberships = { expireMarkers: async () => {} };
 const markers = { members: async () => new Set(), expire: async () => {} };
 const nobody = async () => done(new Map());
 
@@ -36,6 +37,7 @@ test('of ten thousand rights that change at once some are applied at a time, and
     entries: { members: nobody },
     letters: { members: nobody },
     markers,
+    memberships,
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -68,6 +70,7 @@ test('rights that changed while the reader started are applied before they are c
     entries: { members: nobody },
     letters: { members: nobody },
     markers,
+    memberships,
     serves: () => true,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -119,6 +122,7 @@ test('what waits for a member that is retired goes before its memberships end, a
     holds: { forget: async () => done(false) },
     entries: { members: nobody },
     markers,
+    memberships,
     serves: () => true,
     log: { info: (line: object) => told.push(line) },
   };
@@ -155,6 +159,7 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
     holds: { forget: async () => done(false) },
     entries: { members: async () => done(new Map([[mia, 1]])) },
     markers,
+    memberships,
     serves: () => true,
     log: { info: () => {} },
   };

@@ -163,6 +163,10 @@ export class BucketView<T> {
   entries(): IterableIterator<[string, ViewRow<T>]> {
     return this.#rows.entries();
   }
+  /** Revisions of the delete markers without a time to live of their own, by key. */
+  get stayingMarkers(): ReadonlyMap<string, number> {
+    return this.#rows.stayingMarkers;
+  }
   get size(): number {
     return this.#rows.size;
   }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type Msg, nanos } from '@nats-io/nats-core';
-import { done, type Outcome, parseAck, refused } from '@plane3/protocol';
+import { done, HEADER, type Outcome, parseAck, refused } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 import { isBrokerMade, isMarker } from './bucket.ts';
 import { headerOf } from './header-of.ts';
@@ -19,6 +19,8 @@ export interface Row {
   readonly value: Uint8Array | undefined;
   /** It bears headers that only the broker may set: made by trickery, its value decides nothing. */
   readonly forged: boolean;
+  /** It has a time to live of its own. */
+  readonly expires: boolean;
 }
 
 /** One message of the consumer. */
@@ -198,6 +200,7 @@ export class ViewFeed {
       revision,
       value: isMarker(message) ? undefined : m.data,
       forged: isBrokerMade(message),
+      expires: message.header(HEADER.ttl) !== undefined,
     };
   }
 }

@@ -14,6 +14,8 @@ class Contents<T> {
   readonly blanks = new Map<string, number>();
   /** The blanks that are not deleted. */
   readonly foreign = new Set<string>();
+  /** Those that are, and do not expire. */
+  readonly stayingMarkers = new Map<string, number>();
   revision = 0;
   /** Of the last row or marker that came. */
   delivered = 0;
@@ -62,6 +64,9 @@ export class ViewRows<T> {
   }
   entries(): IterableIterator<[string, ViewRow<T>]> {
     return this.#current.rows.entries();
+  }
+  get stayingMarkers(): ReadonlyMap<string, number> {
+    return this.#current.stayingMarkers;
   }
   get size(): number {
     return this.#current.rows.size;
@@ -128,8 +133,10 @@ export class ViewRows<T> {
     const usable = row.value !== undefined && !row.forged;
     const value = usable ? this.#read(row.value as Uint8Array, row.key) : undefined;
     contents.foreign.delete(row.key);
+    contents.stayingMarkers.delete(row.key);
     if (value === undefined) {
       if (row.value !== undefined) contents.foreign.add(row.key);
+      else if (!row.expires) contents.stayingMarkers.set(row.key, row.revision);
       contents.rows.delete(row.key);
       contents.blanks.set(row.key, row.revision);
     } else {

@@ -15,7 +15,7 @@ async function load(o: {
 }): Promise<{ readonly rows: Record<string, number>; readonly asked: number }> {
   const coming = o.brings.map(
     ([key, revision, pending]): Delivery => ({
-      row: { key, revision, value: new Uint8Array(0), forged: false },
+      row: { key, revision, value: new Uint8Array(0), forged: false, expires: false },
       pending,
     }),
   );

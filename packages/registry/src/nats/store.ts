@@ -10,16 +10,27 @@ import {
   type StreamInfo,
   type ViewFacts,
 } from '@plane3/link';
-import { bucketStream, done, type NotDone, type Outcome, refused, unknown } from '@plane3/protocol';
+import {
+  bucketStream,
+  done,
+  type LifecycleKey,
+  type NotDone,
+  type Outcome,
+  refused,
+  unknown,
+} from '@plane3/protocol';
 import type { MembershipRow, StoredRow, StoreRefusal, WriteRefusal } from '../membership.ts';
 import type { MembershipStore, StoreSink } from '../ports.ts';
-import { decodeRow, encodeRow } from '../row.ts';
+import { decodeRow, encodeRow, parseMembershipKey } from '../row.ts';
+import { hasRoomToStay, markerSeconds } from './markers.ts';
 
 export interface NatsMembershipStoreOptions {
   readonly link: Link;
   readonly publisher: Publisher;
   /** `cotal_members_<s>`, in the vault. */
   readonly bucket: string;
+  /** Whose markers stay until `expireMarkers`, so that no leave is undone (ADR 65). Default: nobody's. */
+  readonly isLive?: (member: LifecycleKey) => boolean;
   readonly checkEveryMs?: number;
   readonly freshnessMs?: number;
 }
@@ -27,13 +38,6 @@ export interface NatsMembershipStoreOptions {
 /** Between two questions whether the bucket is still the same, after an unanswered one. */
 const VERIFY_AGAIN_MS = 250;
 const RECREATED = 'the bucket was recreated';
-const DAY_S = 86_400;
-
-/**
- * What is left of a removed row goes after a day, and for all rows of a day at once: each view has to
- * load anew then.
- */
-const markerSeconds = (nowMs: number): number => 2 * DAY_S - (Math.floor(nowMs / 1_000) % DAY_S);
 
 /**
  * Rows in the members bucket. A view that had to load anew proves nothing by itself: its bucket
@@ -45,6 +49,7 @@ export class NatsMembershipStore implements MembershipStore {
   readonly #bucket: Bucket;
   readonly #stream: string;
   readonly #view: BucketView<MembershipRow>;
+  readonly #isLive: (member: LifecycleKey) => boolean;
   #sink: StoreSink | undefined;
   #incarnation: string | undefined;
   /** Every write that is sent from now on is stored above it. */
@@ -62,6 +67,7 @@ export class NatsMembershipStore implements MembershipStore {
     this.#api = new JetStreamApi(o.link);
     this.#bucket = new Bucket(o.link, o.publisher, o.bucket);
     this.#stream = bucketStream(o.bucket);
+    this.#isLive = o.isLive ?? (() => false);
     this.#view = new BucketView(o.link, o.bucket, {
       parse: (bytes, key) => decodeRow(key, bytes),
       ...(o.checkEveryMs === undefined ? {} : { checkEveryMs: o.checkEveryMs }),
@@ -120,8 +126,23 @@ export class NatsMembershipStore implements MembershipStore {
   }
 
   async remove(key: string, expected: number): Promise<Outcome<number, WriteRefusal>> {
-    const ttlSeconds = this.#markersEnd ? markerSeconds(Date.now()) : undefined;
+    const member = parseMembershipKey(key)?.member;
+    const stays =
+      member !== undefined &&
+      this.#isLive(member) &&
+      hasRoomToStay(key, member, this.#view.stayingMarkers);
+    const ttlSeconds = this.#markersEnd && !stays ? markerSeconds(Date.now()) : undefined;
     return this.#written(() => this.#bucket.remove(key, expected, { ttlSeconds }));
+  }
+
+  /** Lets the markers of retired members go. Nothing depends on it: what fails goes with a later call. */
+  async expireMarkers(isMeant: (member: LifecycleKey) => boolean): Promise<void> {
+    if (!this.#markersEnd) return;
+    const meant = [...this.#view.stayingMarkers].filter(([k]) =>
+      isMeant(k.slice(k.indexOf('/') + 1)),
+    );
+    for (const [key, revision] of meant)
+      if (this.#closed || (await this.remove(key, revision)).kind === 'unknown') return;
   }
 
   /** A sequence that was given out before belongs to another bucket of that name. */
