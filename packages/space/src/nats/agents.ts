@@ -160,13 +160,15 @@ export class Agents {
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
     const own = await this.#lives(who);
     if (own.kind !== 'done') return own;
-    const cut = await this.#cutOff(own.value, keysOf(own.value));
+    await this.#cutOff(own.value, keysOf(own.value));
     const retired: Agent[] = [];
     for (const agent of own.value) {
       const gone = await this.#bury(agent);
       if (gone.kind !== 'done') return gone;
       retired.push(gone.value);
     }
+    // Once more, in case that failed. Meanwhile a daemon sees the row: until then it repairs durables.
+    const cut = await this.#cutOff(retired, keysOf(retired));
     if (cut.kind !== 'done') return cut;
     for (const { lifecycle } of retired) {
       const removed = await insisting(() => removeDurables(this.#links, lifecycle));
