@@ -117,7 +117,7 @@ export async function renewAgent(mesh: MeshContext, actor: string): Promise<void
 /** Its old key is revoked by then: a daemon that is silent must not keep the agent out. */
 const CREDENTIAL_HELD_MS_MAX = 1_500;
 
-/** Rights recorded, hand-overs taken back, old key revoked; then the daemon must have settled it. */
+/** Old key revoked, rights recorded, hand-overs taken back; then the daemon must have settled it. */
 export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
   const issued = await revoking(mesh, (agents) =>

@@ -1,4 +1,4 @@
-import type { EntryKind, Fifo, LifecycleKey } from '@plane3/protocol';
+import type { Anomaly, EntryKind, Fifo, LifecycleKey } from '@plane3/protocol';
 import type { Loss } from './losses.ts';
 
 /** One post as the channel stream keeps it. */
@@ -19,10 +19,7 @@ export interface Post {
 
 /** Why a post goes to the dead posts: it can never be copied, however often it is tried. */
 export type BurialReason =
-  | 'malformed-subject'
-  | 'sender-mismatch'
-  | 'malformed-json'
-  | 'broker-headers'
+  | Anomaly
   | 'too-large'
   /** Daemons ended at it, one after the other. */
   | 'crashed';
