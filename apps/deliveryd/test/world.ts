@@ -22,6 +22,7 @@ import {
 import {
   AdminLinks,
   Agents,
+  expireTombstones,
   type IssuedAgent,
   provisionStreams,
   requireWhole,
@@ -302,7 +303,9 @@ export class World {
     // Its connections never come back.
     for (const [link, name] of this.#linksOpen)
       if (name === agent.lifecycle.actor) this.#linksOpen.delete(link);
-    await this.settled(Math.max(0, ...gone.map((a) => a.revision)));
+    const revision = Math.max(0, ...gone.map((a) => a.revision));
+    await this.settled(revision);
+    must(await expireTombstones(this.links, revision));
   }
 
   /** What the broker itself holds: nothing of it is asked of the daemon. */

@@ -67,11 +67,13 @@ export class DurableKeeper {
   /** Makes or repairs the durable of one member. */
   async ensure(member: LifecycleKey): Promise<DurableWork> {
     const term = this.#term;
-    // Its last pull may still count when its durable was taken away for good.
-    if (term.ports.rights.rowOf(member)?.retiredAt !== undefined) return 'present';
+    // Its durable is taken away for good, also while this waits for an answer.
+    const isRetired = () => term.ports.rights.rowOf(member)?.retiredAt !== undefined;
+    const beforeMade = async () => (await this.#parts.clear(member)) && !isRetired();
     const deadlineMs = term.nowMs() + term.settings.ackWaitMs;
     const o = await untilAnswered<Answer, string>(term, deadlineMs, async () => {
-      const a = await term.ports.handOver.ensureDurable(member, () => this.#parts.clear(member));
+      if (isRetired()) return done('present');
+      const a = await term.ports.handOver.ensureDurable(member, beforeMade);
       // A refusal of this one durable is an answer: to ask again would hold up the look at all others.
       return a.kind === 'refused' && a.reason !== 'missing' ? done(a) : a;
     });

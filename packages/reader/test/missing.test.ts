@@ -1,4 +1,5 @@
-import { done } from '@plane3/protocol';
+import { done, unknown } from '@plane3/protocol';
+import { MemoryHandOver } from '@plane3/reader/memory';
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { StoredCopy } from '../src/ports.ts';
 import { World } from './world.ts';
@@ -102,3 +103,18 @@ test('the durable of a member that is away is made again within 5 s; nothing is 
   await w.time.advance(5_000);
   expect(await w.handOver.ensureDurable(away)).toEqual(done('present'));
 });
+
+test.each(['answered', 'lost'])(
+  'a durable that went with its member is not made again by a look that began before, and was %s',
+  async (how) => {
+    const { ensureDurable } = MemoryHandOver.prototype;
+    const look = vi.spyOn(w.handOver, 'ensureDurable').mockImplementationOnce(async (...args) => {
+      w.rights.retire(bob);
+      w.handOver.loseDurables();
+      return how === 'lost' ? unknown('lost') : ensureDurable.apply(w.handOver, args);
+    });
+    await w.time.advance(10_000);
+    expect(await w.handOver.durables.count()).toEqual(done(0));
+    expect(look).toHaveBeenCalledOnce();
+  },
+);

@@ -1,5 +1,5 @@
-import { Bucket } from '@plane3/link';
-import { lifecycleKey } from '@plane3/protocol';
+import { Bucket, JetStreamApi } from '@plane3/link';
+import { handOverDurableConfig, lifecycleKey } from '@plane3/protocol';
 import { type AdminLinks, type Agent, Agents, expireTombstones } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
@@ -45,4 +45,15 @@ test('the row of a retired agent goes after 30 days, once a daemon has cleaned u
   expect(value(await expireTombstones(links, settled))).toBe(2);
   expect(value(await expireTombstones(links, settled))).toBe(0);
   await expect.poll(known).toEqual(['alive', 'lately', 'unsettled']);
+});
+
+test('S102 a durable that a daemon made anew before it saw the retirement goes then', async () => {
+  const { lifecycle } = await add('repaired');
+  const [gone] = value(await agents.retire(lifecycle)) as [Agent];
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const config = handOverDurableConfig(broker.names, lifecycle);
+  const { dlv } = broker.names.streams;
+  value(await api.consumerCreate(dlv, config));
+  value(await expireTombstones(links, gone.revision));
+  expect(await api.consumerInfo(dlv, config.durable_name)).toMatchObject({ reason: 'not-found' });
 });

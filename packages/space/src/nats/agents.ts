@@ -155,20 +155,19 @@ export class Agents {
 
   /**
    * Retires every lifecycle of the principal that is not retired yet, and finishes the retirement
-   * of those that are. Answers them all; none is no refusal.
+   * of those that are. Answers them all; none is no refusal. Once the daemon has settled their
+   * revisions, `expireTombstones` is the last step.
    */
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
     const own = await this.#lives(who);
     if (own.kind !== 'done') return own;
-    await this.#cutOff(own.value, keysOf(own.value));
+    const cut = await this.#cutOff(own.value, keysOf(own.value));
     const retired: Agent[] = [];
     for (const agent of own.value) {
       const gone = await this.#bury(agent);
       if (gone.kind !== 'done') return gone;
       retired.push(gone.value);
     }
-    // Once more, in case that failed. Meanwhile a daemon sees the row: until then it repairs durables.
-    const cut = await this.#cutOff(retired, keysOf(retired));
     if (cut.kind !== 'done') return cut;
     for (const { lifecycle } of retired) {
       const removed = await insisting(() => removeDurables(this.#links, lifecycle));

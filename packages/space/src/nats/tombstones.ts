@@ -1,4 +1,5 @@
-import { done, lifecycleKey, type Outcome } from '@plane3/protocol';
+import { JetStreamApi } from '@plane3/link';
+import { done, handOverDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
 import { TOMBSTONE_MS } from '../agents.ts';
 import { type AgentRefusal, Agents } from './agents.ts';
 import type { AdminLinks } from './links.ts';
@@ -9,6 +10,7 @@ const ROWS_MAX = 1_000;
 /**
  * Has the broker remove the rows of retired agents 30 days after that. Only those up to a revision
  * that the daemon has settled: it cleans up after them, and without the row nobody would know of whom.
+ * Until it saw such a row it may have made the hand-over durable anew, which it cannot remove: that goes now.
  * Answers how many; where there are more the next call goes on.
  */
 export async function expireTombstones(
@@ -18,6 +20,7 @@ export async function expireTombstones(
   const all = await new Agents(links).list();
   if (all.kind !== 'done') return all;
   const rights = await links.bucket('acl');
+  const api = new JetStreamApi(await links.get('deprovisioner'));
   const nowMs = Date.now();
   const writes: Promise<Outcome<number, AgentRefusal>>[] = [];
   for (const { lifecycle, row, revision } of all.value) {
@@ -27,7 +30,12 @@ export async function expireTombstones(
     const endsAt = Math.max(nowMs, retiredAt + TOMBSTONE_MS);
     const value = new TextEncoder().encode(JSON.stringify({ ...row, goesAt: endsAt }));
     const ttlSeconds = Math.ceil((endsAt - nowMs) / 1_000) + 1;
-    writes.push(rights.put(lifecycleKey(lifecycle), value, revision, { ttlSeconds }));
+    const write = async () => {
+      const gone = await api.consumerDelete(links.names.streams.dlv, handOverDurable(lifecycle));
+      if (gone.kind !== 'done') return gone;
+      return rights.put(lifecycleKey(lifecycle), value, revision, { ttlSeconds });
+    };
+    writes.push(write());
   }
   const written = await Promise.all(writes);
   return written.find((o) => o.kind !== 'done') ?? done(written.length);
