@@ -303,8 +303,9 @@ test('a single broker itself brings back a consumer that had read what a power c
   const { l, api, nats } = await withMessages(['s.old']);
   found(await api.consumerCreate('S', { durable_name: 'c', ack_policy: AckPolicy.Explicit }));
   const ask = (subject: string, body = '') => l.nc.request(subject, body, { timeout: 30_000 });
+  // A pull that does not wait may miss what was stored just before (ADR 50).
   const next = () =>
-    l.nc.request('$JS.API.CONSUMER.MSG.NEXT.S.c', '{"no_wait":true,"batch":1}', {
+    l.nc.request('$JS.API.CONSUMER.MSG.NEXT.S.c', '{"batch":1}', {
       timeout: 30_000,
       noMux: true,
     });
