@@ -74,6 +74,9 @@ const ofPart = (name: string, p: Partial<StatusPart>) => ({
   status: statusOf({ [name]: part(p) }),
 });
 
+const endLost = (atMs: number) =>
+  ofPart('views', { counters: { 'memberships.end_lost_at': atMs } });
+
 const CASES: readonly [string, string, Partial<Facts>][] = [
   [
     'a certificate near its end',
@@ -240,6 +243,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
   ['unreadable rows', 'rows-unreadable', ofPart('views', { reason: 'unreadable rows' })],
+  ['a lost end of memberships', 'changes-lost', endLost(WELL.nowMs)],
   [
     'a full store',
     'store-full',
@@ -264,6 +268,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
   'rows-unreadable',
+  'changes-lost',
   'transport-refused',
   'little-room',
   'no-room',
@@ -277,6 +282,10 @@ test('agents that have filled their account hide no daemon that is down', () => 
     findingsOf({ ...WELL, ...silent, rooms: [room] }).map((f) => f.id);
   expect(ids({ ...full, isOfContent: true })).toEqual(['no-room', 'no-daemon']);
   expect(ids(full)).toEqual(['no-room']);
+});
+
+test('lost changes are warned of for a day', () => {
+  expect(findingsOf({ ...WELL, ...endLost(WELL.nowMs - 86_400_000) })).toEqual([]);
 });
 
 test('nothing is found on a mesh that is well', () => {

@@ -61,6 +61,7 @@ class DeliveryEngine implements Engine {
   readonly #progress: Progress;
   readonly #revisions: SeenRevisions;
   readonly #witness: Witness;
+  readonly #endsLost = new Set<string>();
   readonly #sinceMs = Date.now();
   readonly #writeFanOut: (e: FanOutEvent) => void;
   #server: EndpointServer | undefined;
@@ -221,8 +222,9 @@ class DeliveryEngine implements Engine {
     const { names, shard, log } = this.#p;
     const { rights, channels, memberships, inbox: api } = this.#stores;
     const buckets = { acl: rights.view, channels: channels.view, members: memberships.facts() };
-    void tellHollowEnds({ api, names, log }, buckets);
-    const found = await forgottenByCursor({ api, names, shard: shard.index, log }, buckets);
+    const look = { api, names, shard: shard.index, log, endsLost: this.#endsLost };
+    void tellHollowEnds(look, buckets);
+    const found = await forgottenByCursor(look, buckets);
     return found.kind === 'done' ? this.#witness.judge(found.value) : found;
   }
 
@@ -400,6 +402,7 @@ class DeliveryEngine implements Engine {
         presence: presence.facts(),
         memberships: memberships.facts(),
       },
+      endsLost: this.#endsLost,
       schedules: this.#p.schedules(),
       feed: this.#p.feed(),
       credentials: this.#p.connections.standing.part(),

@@ -23,6 +23,14 @@ export interface ReadBucket {
   readonly created: string;
 }
 
+interface Look {
+  readonly api: JetStreamApi;
+  readonly names: SpaceNames;
+  readonly log: Logger;
+  /** Takes the buckets that are warned of. */
+  readonly endsLost: Set<string>;
+}
+
 /** What shows that rights are lost, and that another bucket was made anew. */
 export interface Forgotten {
   rights?: string;
@@ -36,12 +44,7 @@ export interface Forgotten {
  * taken away may be back.
  */
 export async function forgottenByCursor(
-  o: {
-    readonly api: JetStreamApi;
-    readonly names: SpaceNames;
-    readonly shard: number;
-    readonly log: Logger;
-  },
+  o: Look & { readonly shard: number },
   buckets: Readonly<Record<string, ReadBucket>>,
 ): Promise<Outcome<Forgotten, string>> {
   const subject = inboxCursorSubject(o.names.prefix, o.shard);
@@ -57,29 +60,31 @@ export async function forgottenByCursor(
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
     if (name === 'acl') found.rights = detail;
     else if (Date.parse(now.created) > Date.parse(cursor.value.time)) found.madeAnew = detail;
-    else tellEndLost(o.log, { bucket: name, seen, last: now.revision });
+    else tellEndLost(o, { bucket: name, seen, last: now.revision });
   }
   return done(found);
 }
 
 /** Of memberships and channels whose lost revisions stay used. Only a warning: no start fails for it. */
 export async function tellHollowEnds(
-  o: { readonly api: JetStreamApi; readonly names: SpaceNames; readonly log: Logger },
+  o: Look,
   buckets: Readonly<Record<'members' | 'channels', ReadBucket>>,
 ): Promise<void> {
   for (const bucket of ['members', 'channels'] as const) {
     const last = buckets[bucket].revision;
     const end = await hollowEnd(o.api, o.names.buckets[bucket], last);
     if (end.kind === 'done' && end.value !== undefined && end.value.ageMs < NOTHING_EXPIRES_MS)
-      tellEndLost(o.log, { bucket, last });
+      tellEndLost(o, { bucket, last });
   }
 }
 
-const tellEndLost = (log: Logger, facts: { bucket: string; seen?: number; last: number }): void =>
-  log.warn(
+function tellEndLost(o: Look, facts: { bucket: string; seen?: number; last: number }): void {
+  o.endsLost.add(facts.bucket);
+  o.log.warn(
     { event: 'bucket.end-lost', component: 'daemon', ...facts },
     'its last changes are lost, as by a power cut',
   );
+}
 
 /**
  * The same while a daemon runs: a bucket that ends before what was seen of it has forgotten somebody's

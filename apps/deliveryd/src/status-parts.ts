@@ -20,6 +20,8 @@ export interface StatusFacts {
   readonly fencesLost: number;
   /** What is followed in memory, by name. */
   readonly views: Readonly<Record<string, ViewFacts>>;
+  /** Buckets whose last changes were missed when this term began. */
+  readonly endsLost: ReadonlySet<string>;
   readonly schedules: StatusPart;
   readonly feed: StatusPart;
   readonly credentials: StatusPart;
@@ -33,14 +35,16 @@ export interface StatusFacts {
  * How old each view is: when it was last proved to be complete, and when something changed in it.
  * One that is not current lets nobody decide by it.
  */
-function viewsPart(views: StatusFacts['views'], since: number): StatusPart {
+function viewsPart({ views, endsLost }: StatusFacts, since: number): StatusPart {
   const counters: Record<string, number> = {};
   const facts: Record<string, string> = {};
   for (const [name, v] of Object.entries(views)) {
     if (v.proofAgeMs !== undefined) counters[`${name}.proof_age_ms`] = Math.round(v.proofAgeMs);
     if (v.lastEventAt !== undefined) counters[`${name}.last_event_at`] = v.lastEventAt;
     counters[`${name}.rows`] = v.size;
-    if (v.foreign > 0) counters[`${name}.unreadable`] = v.foreign;
+    if (unreadable(v) > 0) counters[`${name}.unreadable`] = unreadable(v);
+    if (endsLost.has(name === 'memberships' ? 'members' : name))
+      counters[`${name}.end_lost_at`] = since;
     counters[`${name}.rebuilds`] = v.rebuilds;
     facts[name] = v.reason === undefined ? v.state : `${v.state}: ${v.reason}`;
   }
@@ -56,11 +60,13 @@ function viewsPart(views: StatusFacts['views'], since: number): StatusPart {
   };
 }
 
+const unreadable = (v: ViewFacts): number => v.foreign + v.undelivered;
+
 /** Presence is left out: every agent may write there what it likes, and nothing is owed by it. */
 function unreadableIn(views: StatusFacts['views']): string | undefined {
   const counts = Object.entries(views)
-    .filter(([name, v]) => name !== 'presence' && v.foreign > 0)
-    .map(([name, v]) => `${v.foreign} of ${name}`);
+    .filter(([name, v]) => name !== 'presence' && unreadable(v) > 0)
+    .map(([name, v]) => `${unreadable(v)} of ${name}`);
   return counts.length === 0 ? undefined : `unreadable rows count as absent: ${counts.join(', ')}`;
 }
 
@@ -155,7 +161,7 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
       since,
       counters: endpointCounters(f.endpoint),
     },
-    views: viewsPart(f.views, since),
+    views: viewsPart(f, since),
     schedule_writer: f.schedules,
     membership_feed: f.feed,
     credentials: f.credentials,

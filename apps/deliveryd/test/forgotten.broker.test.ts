@@ -213,8 +213,18 @@ test('memberships that a newer index still counts are missed', async () => {
   await world.joinAs(mia, 'team');
   await first.stop();
   await cutPower('newer');
-  const { log } = await world.daemon();
+  const { log, delivery } = await world.daemon();
   await expect
     .poll(() => [...first.log, ...log].filter((l) => l.event === 'bucket.end-lost'))
     .toMatchObject([{ bucket: 'members' }]);
+  expect(delivery.status().parts['views']?.counters).toHaveProperty(['memberships.end_lost_at']);
+});
+
+test('rows that the broker counts and cannot read are warned of', async () => {
+  const first = await world.daemon();
+  for (const agent of [mia, await world.agent('nora')]) await world.joinAs(agent, 'team');
+  await first.stop();
+  await world.damage(mia.lifecycle.uid, ACL, MEMBERS);
+  const { delivery } = await world.daemon();
+  expect(delivery.status().parts['views']?.reason).toContain('1 of rights, 1 of memberships');
 });

@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -406,6 +415,19 @@ export class World {
       }
       await this.restartBroker();
     };
+  }
+
+  /** A bit of each message with that text flips on the disk. The broker goes on counting them. */
+  async damage(text: string, ...streams: string[]): Promise<void> {
+    await this.nats.kill('SIGTERM');
+    for (const stream of streams) {
+      const file = path.join(this.#folderOf(stream), 'msgs', '1.blk');
+      const bytes = readFileSync(file);
+      for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at))
+        bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+      writeFileSync(file, bytes);
+    }
+    await this.restartBroker();
   }
 
   #folderOf(stream: string): string {

@@ -33,6 +33,8 @@ export interface ViewFacts {
   readonly size: number;
   readonly revision: number;
   readonly foreign: number;
+  /** Subjects that the broker counts and gave no row for: damaged ones, or strays where agents write. */
+  readonly undelivered: number;
   /** Full loads begun, the first included. */
   readonly loads: number;
   /** Full loads completed after the first. */
@@ -220,6 +222,7 @@ export class BucketView<T> {
       size: this.size,
       revision: this.revision,
       foreign: this.foreign,
+      undelivered: this.#checks.others,
       loads: this.loads,
       rebuilds: Math.max(this.#rebuilds, 0),
       losses: { ...this.#losses },

@@ -61,6 +61,11 @@ export class ViewChecks {
     this.#p = ports;
   }
 
+  /** As the last load counted them; where that changes, it is loaded anew. */
+  get others(): number {
+    return this.#of?.others ?? 0;
+  }
+
   /** A load is complete. */
   begin(of: Loaded): void {
     this.#of = of;

@@ -4,9 +4,15 @@ import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
 /** Parts that are judged by themselves; the faults of lodgers are none of delivery. */
 const OWN_FINDINGS = ['views', 'fan_out', ...LODGERS];
+/** Nothing tells when all that was lost has been done again. */
+const LOSS_TOLD_MS = 86_400_000;
+const AFTER_LOSS = {
+  memberships: 'who had just joined has to join again, who had just left is back: cotal members CH',
+  channels: 'a channel may have its earlier class: cotal channel list',
+};
 
 /** What the daemon says of its parts. */
-export function partFindings({ status, streams }: Facts): Finding[] {
+export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
   const parts = status?.parts ?? {};
   const count = (part: string, counter: string): number => parts[part]?.counters?.[counter] ?? 0;
   const found: Finding[] = [];
@@ -30,6 +36,13 @@ export function partFindings({ status, streams }: Facts): Finding[] {
         'such a member gets no copies, such a channel has the default class; if a newer version wrote them, go back to it, else restore a backup',
       ),
     );
+  for (const [view, note] of Object.entries(AFTER_LOSS)) {
+    const atMs = views?.counters?.[`${view}.end_lost_at`];
+    if (atMs !== undefined && nowMs - atMs < LOSS_TOLD_MS)
+      found.push(
+        warning('changes-lost', `the broker lost the last changes of ${view}`, null, note),
+      );
+  }
   const isCaused =
     stale.length > 0 || (streams ?? []).some((s) => s.kind === 'missing' || s.kind === 'lost');
   const fanOut = parts['fan_out'];
