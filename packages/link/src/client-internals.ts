@@ -76,8 +76,10 @@ NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
   if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
   const { socket } = this;
   socket.on('data', () => {
-    if (socket.bytesRead > GREETING_BYTES_MAX)
-      socket.destroy(new ConnectionError('the greeting does not end'));
+    if (socket.bytesRead <= GREETING_BYTES_MAX) return;
+    // `destroy` would tell it a tick later: if these bytes end the line, nobody listens by then.
+    socket.emit('error', new ConnectionError('the greeting does not end'));
+    socket.destroy();
   });
   return peekInfo.call(this).then((said) => {
     // Nobody listens while the client reads the authority's file: a reset would end the process.

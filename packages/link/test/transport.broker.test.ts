@@ -229,6 +229,7 @@ test.each([false, true])(
 test.each([
   ['a challenge that is no text', { nonce: { length: 8 } }],
   ['a version that is none', { version: 'x' }],
+  ['an end just behind the limit', { pad: 'x'.repeat(64 << 10) }],
   ['a megabyte of padding', { pad: 'x'.repeat(1 << 20) }],
 ])('a greeting before TLS with %s ends the dial', async (_, lies) => {
   const m = await mesh({ extra: serverTls() });
