@@ -20,7 +20,7 @@ export function leaveCutOff(link: Link, onLeave: () => void, everyMs = ASK_EVERY
     if (unanswered === UNANSWERED_MAX) {
       unanswered = 0; // the client may dial the same one again at first, and it may only be busy
       onLeave();
-      await link.redial();
+      await link.redial(undefined, 'next');
     }
     isAsking = false;
   };

@@ -5,7 +5,6 @@ import {
   ConnectionError,
   InvalidArgumentError,
   type NatsConnection,
-  type ReconnectToServerHandler,
   UserAuthenticationExpiredError,
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
@@ -27,15 +26,6 @@ const DETOUR_MS = 60_000;
 /** The broker that answered behind a silent one: a process opens many links, and each would wait again. */
 let detour: { readonly server: string; readonly untilMs: number } | undefined;
 
-/** Chooses the first dial of a link only; `null` leaves it to the client. */
-function firstByDetour(): ReconnectToServerHandler {
-  const first = detour !== undefined && performance.now() < detour.untilMs ? [detour.server] : [];
-  return (pool) => {
-    const server = first.pop();
-    return pool.find((s) => s.listen === server) ?? null;
-  };
-}
-
 export interface Dialled {
   readonly nc: NatsConnection;
   readonly dialler: Dialler;
@@ -54,11 +44,12 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   const inboxPrefix = `_INBOX_${userKey === '' ? randomBytes(16).toString('hex') : userKey}`;
   const dialler = new Dialler(credentials, userKey);
   const beganMs = performance.now();
+  if (detour !== undefined && beganMs < detour.untilMs) dialler.preferred = detour.server;
   const connecting = bounded(dialler, connectTimeoutMs * Math.max(1, options.servers.length), () =>
     connect({
       name: options.name,
       servers: [...options.servers],
-      reconnectToServer: firstByDetour(),
+      reconnectToServer: (pool) => dialler.choose(pool),
       tls: tlsOptions(transport),
       authenticator: (nonce) => dialler.authenticate(nonce),
       reconnectDelayHandler: () => dialler.delayMs(),
@@ -99,6 +90,8 @@ async function withProvedGreeting(nc: NatsConnection): Promise<NatsConnection> {
 export class Dialler {
   readonly userKey: string;
   closing = false;
+  /** The broker of the next dial, and of that one only. */
+  preferred: string | undefined;
   /** Told when the reason why no credential can be presented appears or changes. */
   onUnavailable: (e: Plane3Error) => void = () => {};
   /** Told each check of TLS that fails at a reconnect, once until it is connected again. */
@@ -125,6 +118,13 @@ export class Dialler {
       this.#tlsFailures.add(code);
       this.onTlsFailed(code);
     });
+  }
+
+  /** `null` leaves it to the client, which takes one after the other. */
+  choose<S extends { readonly listen: string }>(pool: readonly S[]): S | null {
+    const { preferred } = this;
+    this.preferred = undefined;
+    return pool.find((s) => s.listen === preferred) ?? null;
   }
 
   /** The client asks for it after the greeting, and after the TLS handshake where there is one. */

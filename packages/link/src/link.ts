@@ -198,9 +198,13 @@ export class Link {
    * Dials anew at once, with the credential as its source gives it then. A broker looks at a
    * credential when a connection begins, and ends the connection when that credential does: so a
    * renewed one counts only from a new dial on. `done`: the broker accepted it. `unknown`: no
-   * connection in time; the link goes on trying, as after any loss.
+   * connection in time; the link goes on trying, as after any loss. Of several brokers the `same`
+   * has just answered, while the `next` may be silent.
    */
-  async redial(timeoutMs = REDIAL_MAX_MS): Promise<Outcome<void>> {
+  async redial(
+    timeoutMs = REDIAL_MAX_MS,
+    broker: 'same' | 'next' = 'same',
+  ): Promise<Outcome<void>> {
     const flushed = await this.flush(); // what was sent before has arrived
     if (flushed.kind !== 'done') return flushed;
     let undo = (): void => {};
@@ -212,6 +216,7 @@ export class Link {
       });
     });
     this.#planned = true;
+    if (broker === 'same') this.#dialler.preferred = this.nc.getServer();
     await this.nc.reconnect();
     const answered = await endWithin(timeoutMs, next);
     undo();

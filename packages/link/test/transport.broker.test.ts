@@ -366,3 +366,13 @@ test('a silent broker among several keeps nobody from the others, and is not wai
   for (let i = 0; i < 10; i++) await open();
   expect(dials).toBe(1);
 });
+
+test('a redial stays with the broker that answers: the next one may be silent', async () => {
+  const m = await mesh();
+  const { creds } = await m.mint();
+  const servers = [m.nats.url, (await relayTo(m.nats.port)).url];
+  const l = await link(m.nats.url, { servers, credentials: () => creds });
+  const first = l.nc.getServer();
+  for (let i = 0; i < 3; i++)
+    expect([(await l.redial()).kind, l.nc.getServer()]).toEqual(['done', first]);
+});
