@@ -16,6 +16,8 @@ export type Said =
 interface Held {
   readonly holder: string;
   readonly incarnation: string;
+  /** The same for all shards of one daemon, which an incarnation is not. */
+  readonly process: string;
   /** ISO time since which it holds the lease. */
   readonly since: string;
   readonly ready: boolean;
@@ -48,9 +50,16 @@ export function seatOf(
 ): Seat {
   if (read.kind === 'none') return { kind: 'nobody' };
   if (read.kind === 'unreadable') return read;
-  const { holder, incarnation, since, ready } = read.row;
+  const { holder, incarnation, since, ready, host } = read.row;
   const ageMs = Math.max(0, nowMs - read.storedMs);
-  const held = { holder, incarnation, since: new Date(since).toISOString(), ready, ageMs };
+  const held = {
+    holder,
+    incarnation,
+    process: `${host.boot} ${host.pid} ${host.start}`,
+    since: new Date(since).toISOString(),
+    ready,
+    ageMs,
+  };
   if (said?.ok === true) return { kind: 'serves', ...held };
   if (process === 'gone' || process === 'other-process') return { kind: 'dead', ...held };
   if (said !== undefined && !SILENT_CODES.includes(said.code))

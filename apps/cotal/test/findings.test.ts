@@ -12,6 +12,7 @@ const HOUR_MS = 3_600_000;
 const held = {
   holder: 'local.delivery',
   incarnation: 'abc',
+  process: 'b 12 1',
   since: new Date(NOW_MS - HOUR_MS).toISOString(),
   ready: true,
   ageMs: 500,
@@ -329,12 +330,23 @@ test.each<[string, string, Partial<StatusPart>]>([
   ['posts-lost', 'fan_out', { counters: { loss_notices: 1 } }],
   ['part-degraded', 'credentials', { state: 'degraded' }],
 ])('%s is found in a further shard, and once where the first says the same', (id, name, p) => {
-  const further = [{ seat: { ...serves, incarnation: 'other' }, ...ofPart(name, p) }];
+  const further = [
+    { seat: { ...serves, incarnation: 'other', process: 'c 12 1' }, ...ofPart(name, p) },
+  ];
   // To start the daemon of the first shard anew would not help.
   expect(findingsOf({ ...WELL, further })).toMatchObject([
     { id, what: expect.stringMatching(/^shard 1: /), repair: null },
   ]);
   expect(findingsOf({ ...WELL, ...ofPart(name, p), further })).toHaveLength(1);
+});
+
+test('the shards of one process are of one daemon, though each has its own incarnation', () => {
+  const first = { ...WELL, status: undefined, seat: mute };
+  const alike = [{ seat: { ...mute, incarnation: 'other' } }];
+  expect(findingsOf({ ...first, further: alike })).toEqual(findingsOf(first));
+  const seat = { ...serves, incarnation: 'other' };
+  const further = [{ seat, ...ofPart('fan_out', { state: 'degraded' }) }];
+  expect(findingsOf({ ...WELL, further })).toMatchObject([{ repair: 'cotal drain' }]);
 });
 
 test('an old broker is replaced by whoever started it', () => {

@@ -35,6 +35,7 @@ test('S47 a silent holder, no row, an unreadable one, an unready holder and a re
   expect(seats[3]).toMatchObject({
     holder: 'local.delivery',
     since: new Date(NOW_MS - 9_000).toISOString(),
+    process: 'b 7 1',
     ready: true,
     ageMs: 2_000,
   });

@@ -4,7 +4,7 @@ import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 import { partFindings } from './part-findings.ts';
 
 const holderOf = (seat: Seat | undefined): string | undefined =>
-  seat !== undefined && 'incarnation' in seat ? seat.incarnation : undefined;
+  seat !== undefined && 'process' in seat ? seat.process : undefined;
 
 /** What is wrong with the shards behind the first, and not said of an earlier one already. */
 export function shardFindings(f: Facts): Finding[] {
