@@ -34,7 +34,10 @@ export async function ask<C extends DeliveryCommand>(
     const count = await holder.shards();
     const shard = shardAskedAbout(command, args, count);
     if (shard === 'each') return await askEach(holder, count, { command, args, deadlineMs });
-    const answer = await holder.call(command, args, deadlineMs, shard);
+    // Every daemon reads the letters of all shards.
+    const answer = await (command === 'dead-letters' && !('member' in args)
+      ? holder.callAny(command, args, deadlineMs)
+      : holder.call(command, args, deadlineMs, shard));
     if (answer === undefined)
       throw new Plane3Error('not-serving', { detail: 'nobody holds the lease' });
     if (answer.ok) return answer.data;

@@ -33,6 +33,7 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   const second = mesh.start('deliver', '--shard', '1');
   await second.waitFor(/daemon\.ready/);
   expect.soft((await mesh.run('liveness', 'nobody')).stdout).toContain('gone');
+  expect.soft(await mesh.ok('dead-letters')).toEqual([]);
   expect.soft(await mesh.ok('creds', 'renew')).toMatchObject({ adopted: true });
   await mesh.ok('down', '--keep-broker');
 
