@@ -422,3 +422,12 @@ test('a check says the same to each reader, in its own words and with its own ex
     'cotal_check_findings{space="ma\\"in",finding="dead-letters",level="warning"} 1',
   );
 });
+
+test('an expired certificate that the broker shows is named once, whatever lies in its file', () => {
+  const refused = { code: 'transport-refused', detail: '', isExpired: true } as const;
+  const found = (certificate: Facts['certificate']) =>
+    findingsOf({ ...WELL, refused, certificate }).map((f) => [f.id, f.repair]);
+  expect(found(undefined)).toEqual([['certificate-expired', null]]);
+  for (const inFile of [WELL.certificate, { file: 'mesh.pem', fromMs: 0, untilMs: 1 }])
+    expect(found(inFile)).toEqual([['certificate-expired', 'cotal up']]);
+});

@@ -231,6 +231,13 @@ function asPlane3Error(
   if (isRefusal(e)) return failed('credential-refused', text);
   const cause = (e as { cause?: unknown } | undefined)?.cause;
   const code = systemCode(e) ?? systemCode(cause);
+  if (code === 'CERT_HAS_EXPIRED')
+    return new Plane3Error('transport-refused', {
+      detail: `${servers.join(', ')}: its certificate, or that of its authority, has expired (${code})`,
+      help: 'renew it, and have the broker read it anew',
+      context: { certificateExpired: true },
+      cause: e,
+    });
   if (code !== undefined)
     return failed(TLS_CODE.test(code) ? 'transport-refused' : 'broker-unreachable', code);
   // What is left is the client's comparison of greeting and options, or a listener that closed

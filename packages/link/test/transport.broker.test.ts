@@ -341,6 +341,8 @@ test('a certificate that is refused at a reconnect is named, once', async () => 
   const { accepted } = relay;
   await eventually(() => relay.accepted > accepted + 2);
   expect(told).toEqual(['CERT_HAS_EXPIRED']);
+  const first = attempt(m.nats.port, { kind: 'tls', caFile: used.caFile }, () => creds);
+  await expect(first).rejects.toMatchObject({ context: { certificateExpired: true } });
 });
 
 test('a silent broker among several keeps nobody from the others, and is not waited for again', async () => {

@@ -41,8 +41,10 @@ export interface WrongDurable {
 export interface Facts {
   readonly nowMs: number;
   readonly broker: BrokerFacts;
-  /** Why the broker could not be asked with credentials that are fresh. */
-  readonly refused: { readonly code: ErrorCode; readonly detail: string } | undefined;
+  /** Why the broker could not be asked with credentials that are fresh. `isExpired`: its certificate. */
+  readonly refused:
+    | { readonly code: ErrorCode; readonly detail: string; readonly isExpired?: boolean }
+    | undefined;
   /** Why streams and durables are unknown. */
   readonly unread: string | undefined;
   /** The agent that sends most; looked for only where answers are missing, since it takes a while. */

@@ -3,6 +3,7 @@ import type { CredentialState } from '../credentials.ts';
 import { quoted } from '../hints.ts';
 import { ago } from '../output.ts';
 import type { StoreRoom } from '../store-room.ts';
+import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 import { partFindings } from './part-findings.ts';
@@ -10,8 +11,6 @@ import { shardFindings } from './shard-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
-/** A certificate ends soon within both: whatever renews one has done so by then. */
-const CERTIFICATE_LEFT = { share: 0.1, ms: 14 * 86_400_000 };
 const FULL_SHARE = 0.98;
 const NEARLY_FULL_SHARE = 0.9;
 /** The broker ends a row within its tick; more than this over the time to live is no delay. */
@@ -62,24 +61,6 @@ export function findingsOf(f: Facts): Finding[] {
     .sort((a, b) => order[a.level] - order[b.level]);
 }
 
-function certificateFindings({ certificate, nowMs }: Facts): Finding[] {
-  if (certificate === undefined) return [];
-  const { file, fromMs, untilMs } = certificate;
-  const leftMs = untilMs - nowMs;
-  if (leftMs > Math.min((untilMs - fromMs) * CERTIFICATE_LEFT.share, CERTIFICATE_LEFT.ms))
-    return [];
-  const repair = ['cotal up', `first put a renewed one into ${file}`] as const;
-  return [
-    leftMs < 0
-      ? fault('certificate-expired', 'the certificate of the broker has expired', ...repair)
-      : warning(
-          'certificate-ends',
-          `the certificate of the broker ends in ${ago(leftMs)}`,
-          ...repair,
-        ),
-  ];
-}
-
 function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
   const names = streams.filter((s) => s.kind === 'unfinished').map((s) => s.name);
   if (!restoring && names.length === 0) return [];
@@ -105,7 +86,7 @@ function floodFindings({ loudest }: Facts): Finding[] {
   ];
 }
 
-function brokerFindings({ broker, refused, unread, streams }: Facts): Finding[] {
+function brokerFindings({ broker, refused, unread, streams, certificate }: Facts): Finding[] {
   const { address } = broker;
   if (broker.kind === 'down' && broker.reads === true)
     return [
@@ -132,10 +113,8 @@ function brokerFindings({ broker, refused, unread, streams }: Facts): Finding[] 
         broker.pid === null ? 'look whose it is, and end it' : 'unless somebody needs it',
       ),
     ];
-  if (refused !== undefined) {
-    const what = `${ERRORS[refused.code].message}: ${refused.detail}`;
-    return [ofCatalogue(refused.code, what)];
-  }
+  if (refused?.isExpired === true) return [shownExpired(certificate?.file)];
+  if (refused !== undefined) return [ofCatalogue(refused.code, refused.detail)];
   const found: Finding[] = [];
   const anew = brokerAnew(broker);
   if (broker.kind === 'not-ours')

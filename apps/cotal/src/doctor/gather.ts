@@ -146,7 +146,8 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
     };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
-    return { refused: { code: e.code, detail: e.message } };
+    const isExpired = e.context['certificateExpired'] === true;
+    return { refused: { code: e.code, detail: e.message, isExpired } };
   }
 }
 
