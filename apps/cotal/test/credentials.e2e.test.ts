@@ -245,8 +245,16 @@ test('S153 a manager that was without a credential for a moment keeps its lease'
 test('the $SYS pair is rotated on the running mesh, and half a pair is named and repaired', async () => {
   const evictor = paths().credential('connection-evictor');
   copyFileSync(evictor, `${evictor}.old`);
+  const { trustFile } = paths();
+  const older = readFileSync(trustFile, 'utf8');
   await mesh.ok('creds', 'rotate-sys');
   expect(await mesh.ok('liveness', 'nobody')).toMatchObject({ verdict: 'gone' });
+
+  // As the restore of an older backup leaves it, beside a broker that has run on.
+  const newer = readFileSync(trustFile, 'utf8');
+  writeSecretFile(trustFile, older);
+  expect.soft((await mesh.run('doctor')).stdout).toContain('[system-key-refused]');
+  writeSecretFile(trustFile, newer);
 
   // As a kill between the two writes leaves it.
   renameSync(`${evictor}.old`, evictor);

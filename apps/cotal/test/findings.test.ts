@@ -58,6 +58,7 @@ const WELL: Facts = {
   credentials: [credential()],
   certificate: { file: 'mesh.pem', fromMs: NOW_MS - HOUR_MS, untilMs: NOW_MS + HOUR_MS },
   observer: undefined,
+  systemKeyRefused: false,
   evictor: 'present',
   rotating: false,
   restoring: false,
@@ -263,6 +264,12 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { rooms: [{ name: 'the disk', usedBytes: 95, maxBytes: 100 }] },
   ],
   ['a full disk', 'no-room', { rooms: [{ name: 'the disk', usedBytes: 99, maxBytes: 100 }] }],
+  ['a revoked observer', 'observer-refused', ofPart('observer', { reason: 'refused' })],
+  [
+    'keys from before a rotation',
+    'system-key-refused',
+    { systemKeyRefused: true, rotating: true, ...ofPart('observer', { reason: 'refused' }) },
+  ],
   ['an unsupervised mesh', 'unsupervised', { supervised: false, atBoot: false }],
 ];
 

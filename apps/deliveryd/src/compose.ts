@@ -406,6 +406,7 @@ class DeliveryEngine implements Engine {
       schedules: this.#p.schedules(),
       feed: this.#p.feed(),
       credentials: this.#p.connections.standing.part(),
+      observerTrouble: this.#p.observerTrouble(),
       evictor: this.#p.observer.evictor,
       roster: this.#p.mesh.roster,
       sinceMs: this.#sinceMs,

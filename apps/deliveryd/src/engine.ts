@@ -36,6 +36,7 @@ export interface EngineParts {
   readonly fencesLost: number;
   readonly recollection: Recollection;
   readonly observer: { readonly evictor: 'present' | 'absent' };
+  readonly observerTrouble: () => string | undefined;
   readonly schedules: () => StatusPart;
   readonly feed: () => StatusPart;
   /** Commands that are the same in every term. */

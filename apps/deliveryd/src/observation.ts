@@ -48,11 +48,17 @@ export class Observation {
   readonly #account: string;
   /** This daemon's own user. */
   readonly #witness: string;
+  #trouble: string | undefined;
 
   constructor(mesh: Mesh, { account, userKey }: Pick<Admitted, 'account' | 'userKey'>) {
     this.#mesh = mesh;
     this.#account = account;
     this.#witness = userKey;
+  }
+
+  /** What no look at the files shows: the broker has refused the last watch. */
+  get trouble(): string | undefined {
+    return this.#trouble;
   }
 
   liveness(target: Target): Promise<Outcome<Verdict, ObservationRefusal>> {
@@ -83,9 +89,10 @@ export class Observation {
       'observer',
       read ?? refused('observer-unreadable', `no answer in ${SECRET_READ_MS_MAX} ms`),
     );
-    if (before !== undefined && found !== undefined && fingerprintOf(found) === before.fingerprint)
-      return before;
-    return must('observer', await this.#newWatch());
+    const isSame = found !== undefined && fingerprintOf(found) === before?.fingerprint;
+    const watch = isSame ? before : must('observer', await this.#newWatch());
+    this.#trouble = undefined;
+    return watch;
   }
 
   async #newWatch(): Promise<Outcome<ObserverWatch, ObservationRefusal>> {
@@ -95,7 +102,11 @@ export class Observation {
     const bytes = await secrets.read('membership-observer');
     if (bytes.kind !== 'done' || bytes.value === undefined)
       return refused('observer-missing', secrets.where('membership-observer'));
-    const link = await this.#connect('membership-observer', bytes.value);
+    const link = await this.#connect('membership-observer', bytes.value).catch((e: unknown) => {
+      if (isPlane3Error(e) && e.code === 'credential-refused')
+        this.#trouble = `no liveness and no eviction: the broker refuses ${secrets.where('membership-observer')}`;
+      throw e;
+    });
     const { roster } = this.#mesh;
     const listing = new NatsSubscriptionListing({ link, account: this.#account, roster });
     return done({ link, listing, fingerprint: fingerprintOf(bytes.value) });

@@ -93,6 +93,7 @@ export class ShardDaemon {
   readonly #sinceMs = Date.now();
   readonly #display: LeaseDisplay;
   readonly #lodger: ScheduleLodger;
+  readonly #observation: Observation;
   readonly #feed: MembershipFeed;
   readonly #host: DeliveryHandlers;
   readonly #recollection: Recollection = {};
@@ -123,6 +124,7 @@ export class ShardDaemon {
     const compareMs = settings.timersCompareMs;
     this.#lodger = new ScheduleLodger({ links: standing, names, log, compareMs, time });
     const observation = new Observation(mesh, p.observer);
+    this.#observation = observation;
     this.#feed = new MembershipFeed({
       mesh,
       names,
@@ -304,6 +306,7 @@ export class ShardDaemon {
       fencesLost: this.#fencesLost,
       recollection: this.#recollection,
       observer: this.#p.observer,
+      observerTrouble: () => this.#observation.trouble,
       schedules: () => this.#ofSpace(() => this.#lodger.part()),
       feed: () => this.#ofSpace(() => this.#feed.part()),
       host: this.#host,

@@ -25,6 +25,8 @@ export interface StatusFacts {
   readonly schedules: StatusPart;
   readonly feed: StatusPart;
   readonly credentials: StatusPart;
+  /** Delivery does without the observer, so nothing looks degraded for it. */
+  readonly observerTrouble: string | undefined;
   readonly evictor: 'present' | 'absent';
   readonly roster: readonly string[] | undefined;
   /** Wall clock ms at which this term began to serve. */
@@ -168,6 +170,7 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
     observer: {
       state: 'serving',
       since,
+      ...(f.observerTrouble === undefined ? {} : { reason: f.observerTrouble.slice(0, 1_024) }),
       facts: {
         eviction:
           f.evictor === 'present' ? 'provisioned' : 'deny-new only, eviction not provisioned',

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Bucket } from '@plane3/link';
 import { chatFilter } from '@plane3/protocol';
 import { mint, spacePaths, userKeyOf, writeSecretFile } from '@plane3/space';
+import { pushAccount } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
@@ -89,6 +90,21 @@ test('S55 a feed whose observer is over says so, with its file and its end', asy
   });
   writeSecretFile(file, before);
   await expect.poll(part).toMatchObject({ state: 'serving' });
+});
+
+test('an observer that the broker refuses is named until it is replaced, and delivery goes on', async () => {
+  const { trust } = world;
+  const file = spacePaths(world.root, 'main').credential('membership-observer');
+  const good = readFileSync(file);
+  const revoked = await mint({ trust, names: NAMES, profile: 'membership-observer', args: {} });
+  trust.revoke('system', revoked.userKey, Date.now() + 60_000);
+  must(await pushAccount(await world.links.get('claims-pusher'), trust, 'system'));
+  const reason = async () => (await world.ask('status', {})).parts['observer']?.reason;
+  writeSecretFile(file, revoked.creds);
+  await expect.poll(reason).toContain(file);
+  expect((await world.ask('status', {})).state).toBe('serving');
+  writeSecretFile(file, good);
+  await expect.poll(reason).toBeUndefined();
 });
 
 test('S66 a renewed observer is taken up at once, however far away the next look is', async () => {

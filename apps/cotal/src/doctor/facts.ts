@@ -65,6 +65,8 @@ export interface Facts {
   readonly certificate: CertificateTerm | undefined;
   /** What speaks against the `$SYS` pair. */
   readonly observer: { readonly code: ErrorCode; readonly detail: string } | undefined;
+  /** The broker takes the other keys of this root, and not the one that signs for `$SYS`. */
+  readonly systemKeyRefused: boolean;
   readonly evictor: 'present' | 'absent';
   /** Two keys may sign the pair: their change is under way, or was cut off. */
   readonly rotating: boolean;

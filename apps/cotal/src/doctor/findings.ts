@@ -172,13 +172,33 @@ function wrongRoot(broker: Exclude<BrokerFacts, { kind: 'down' }>): Finding {
     : fault('wrong-root', what, `kill ${pid} && sleep 1 && cotal up`, 'unless somebody needs it');
 }
 
-function observerFindings({ observer, evictor, rotating }: Facts): Finding[] {
+function observerFindings(f: Facts): Finding[] {
+  const { broker, observer, evictor, rotating } = f;
+  if (f.systemKeyRefused && broker.kind !== 'down')
+    return [
+      fault(
+        'system-key-refused',
+        'nobody can be revoked: the broker refuses the $SYS key of this root',
+        brokerAnew(broker),
+        'as after the restore of a backup from before a rotation; for a broker elsewhere see “Backups” in docs/operating.md; afterwards: cotal creds rotate-sys',
+      ),
+    ];
   if (observer !== undefined)
     // Whatever is wrong with the files, `up` signs them anew under the keys of this root.
     return [
       fault(observer.code, `${ERRORS[observer.code].message}: ${observer.detail}`, 'cotal up'),
     ];
   const found: Finding[] = [];
+  const refused = f.status?.parts['observer']?.reason;
+  if (refused !== undefined)
+    found.push(
+      fault(
+        'observer-refused',
+        refused,
+        'cotal creds rotate-sys',
+        'a daemon that reads copies needs the new files; it takes them up within half a minute',
+      ),
+    );
   if (rotating)
     found.push(
       warning(

@@ -38,13 +38,14 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     const asked = broker.kind === 'down' ? {} : await askBroker(mesh, links);
     const version = asked.version ?? null;
     const isDown = broker.kind === 'down' || asked.refused !== undefined;
-    const [answer, process, manager, credentials, pair, supervised] = await Promise.all([
+    const [answer, process, manager, credentials, pair, supervised, isRefused] = await Promise.all([
       isDown ? undefined : daemonAnswer(mesh),
       daemonProcess(mesh),
       managerPart(mesh),
       Promise.all(STANDING.map((n) => provedState(paths, trust, n, nowMs))),
       judgePair(paths.credentialsFolder, trust.accountKey('space'), nowMs),
       supervision(mesh),
+      !isDown && isSystemKeyRefused(links),
     ]);
     const ended = process.kind === 'none' ? lastWords(paths.deliveryLog) : undefined;
     return {
@@ -64,6 +65,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       credentials,
       certificate: mesh.record.tls && certificateTerm(mesh.record.tls.certFile),
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
+      systemKeyRefused: isRefused,
       evictor: pair.ok ? pair.evictor : 'present',
       rotating: trust.isRotating('system'),
       restoring: isRootMarked(paths),
@@ -88,6 +90,12 @@ const isOfSeat = (
 
 const getsAnswers = ({ unread }: Asked, status: Facts['status']): boolean =>
   unread === undefined && status !== undefined && staleViews(status).length === 0;
+
+const isSystemKeyRefused = (links: AdminLinks): Promise<boolean> =>
+  links.get('membership-observer').then(
+    () => false,
+    (e: unknown) => isPlane3Error(e) && e.code === 'credential-refused',
+  );
 
 async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
   try {
