@@ -254,6 +254,7 @@ test('the $SYS pair is rotated on the running mesh, and half a pair is named and
   const newer = readFileSync(trustFile, 'utf8');
   writeSecretFile(trustFile, older);
   expect.soft((await mesh.run('doctor')).stdout).toContain('[system-key-refused]');
+  expect.soft((await mesh.run('creds', 'rotate-sys')).stderr).toMatch(/repair: .*cotal doctor/);
   writeSecretFile(trustFile, newer);
 
   // As a kill between the two writes leaves it.

@@ -1,5 +1,5 @@
 import { Bucket, type Link, openLink, type Transport } from '@plane3/link';
-import type { SpaceNames } from '@plane3/protocol';
+import { isPlane3Error, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import type { ProfileArguments, ProfileName } from '../grants.ts';
 import { mint } from '../mint.ts';
 import type { Trust } from '../trust.ts';
@@ -57,6 +57,12 @@ export class AdminLinks {
     const { trust, names, servers, transport } = this.#options;
     const minted = await mint({ trust, names, profile, args: {} });
     const bytes = new TextEncoder().encode(minted.creds);
-    return openLink({ name: `cotal ${profile}`, servers, transport, credentials: () => bytes });
+    const name = `cotal ${profile}`;
+    return openLink({ name, servers, transport, credentials: () => bytes }).catch((e: unknown) => {
+      if (profile !== 'claims-pusher' || !isPlane3Error(e) || e.code !== 'credential-refused')
+        throw e;
+      const detail = 'one that the $SYS key of this root has just signed';
+      throw new Plane3Error(e.code, { detail, help: 'see why: cotal doctor', cause: e });
+    });
   }
 }
