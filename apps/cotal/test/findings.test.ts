@@ -1,5 +1,6 @@
 import type { StatusPart } from '@plane3/endpoint';
 import { expect, test } from 'vitest';
+import { damagedIn } from '../src/doctor/broker-log.ts';
 import { renderCheck } from '../src/doctor/check.ts';
 import type { Facts } from '../src/doctor/facts.ts';
 import { findingsOf } from '../src/doctor/findings.ts';
@@ -290,6 +291,29 @@ test('agents that have filled their account hide no daemon that is down', () => 
     findingsOf({ ...WELL, ...silent, rooms: [room] }).map((f) => f.id);
   expect(ids({ ...full, isOfContent: true })).toEqual(['no-room', 'no-daemon']);
   expect(ids(full)).toEqual(['no-room']);
+});
+
+test('a durable that the daemon makes is missed only while one serves', () => {
+  const durables = [{ agent: 'bob', detail: 'it is missing', comesWithDaemon: true }] as const;
+  expect(findingsOf({ ...WELL, durables })).toMatchObject([{ id: 'durable-changed' }]);
+  expect(findingsOf({ ...WELL, ...silent, durables })).toMatchObject([{ id: 'no-daemon' }]);
+});
+
+test('damage is what the broker that runs has logged, not an earlier one, nor what it quotes', () => {
+  const warned = (pid: number, text: string) => `[${pid}] 2026/01/02 03:04:05.678901 [WRN] ${text}`;
+  const met = (pid: number, stream: string) =>
+    warned(
+      pid,
+      `Filestore [${stream}] Ignoring non-write error: malformed or corrupt message in 1.blk`,
+    );
+  const quotes = ['', '\r', '\u2028'].map((c) => warned(7, `client ${c}${met(7, 'SAID')}`));
+  const damaged = damagedIn(
+    [met(6, 'OLD'), met(7, 'KV_a'), ...quotes, met(7, 'KV_a')].join('\n'),
+    7,
+  );
+  expect(damaged).toEqual(['KV_a']);
+  const broker = { ...WELL.broker, damaged };
+  expect(findingsOf({ ...WELL, broker })).toMatchObject([{ id: 'store-damaged', repair: null }]);
 });
 
 test('lost changes are warned of for a day', () => {

@@ -13,6 +13,8 @@ export type BrokerFacts =
       readonly address: string;
       readonly version: string | null;
       readonly external: boolean;
+      /** Streams, as the end of its log names them; not known of one elsewhere. */
+      readonly damaged?: readonly string[];
     }
   /** Somebody listens at the recorded address, and no record of this root names its process. */
   | {
@@ -31,10 +33,12 @@ export type BrokerFacts =
       readonly reads?: boolean;
     };
 
-/** A durable that is not as its member needs it; the daemon cannot change that. */
+/** A durable that is not as its member needs it. */
 export interface WrongDurable {
   readonly agent: string;
   readonly detail: string;
+  /** Gone with each start of a single broker, and made again by the daemon. */
+  readonly comesWithDaemon?: true;
 }
 
 /** What was asked and not answered is `undefined`, which is no finding by itself. */

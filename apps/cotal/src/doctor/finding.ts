@@ -12,6 +12,7 @@ export interface Finding {
 
 /** Members reconnect by themselves. */
 export const NEW_DAEMON = 'cotal down --keep-broker && cotal up';
+export const RESTORE = 'cotal down && cotal restore DIR && cotal up';
 
 export const fault = (id: string, what: string, repair: string | null, note?: string): Finding => ({
   id,

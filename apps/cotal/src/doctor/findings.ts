@@ -5,9 +5,10 @@ import { ago } from '../output.ts';
 import type { StoreRoom } from '../store-room.ts';
 import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
-import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
+import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts';
 import { partFindings } from './part-findings.ts';
 import { shardFindings } from './shard-findings.ts';
+import { streamFindings } from './stream-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
@@ -17,10 +18,8 @@ const NEARLY_FULL_SHARE = 0.9;
 const EXPIRY_SLACK_MS = 5_000;
 /** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
 const FLOOD_MESSAGES_PER_S = 1_000;
-const NAMED_MAX = 5;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
 const DRAINED = 'cotal drain';
-const RESTORE = 'cotal down && cotal restore DIR && cotal up';
 
 /** The catalogue's advice is a sentence; the command in it is the repair. */
 function ofCatalogue(code: ErrorCode, what: string): Finding {
@@ -256,56 +255,6 @@ function credentialFindings(f: Facts): Finding[] {
         `credentials are not renewed: ${f.renewal.reason ?? ''}`,
         f.renewal.kept === true ? NEW_DAEMON : 'cotal creds renew',
         ...(f.renewal.kept === true ? ['members reconnect by themselves'] : []),
-      ),
-    );
-  return found;
-}
-
-function streamFindings({ streams, durables }: Facts): Finding[] {
-  const found: Finding[] = [];
-  for (const s of streams ?? []) {
-    if (s.kind === 'lost')
-      found.push(
-        fault(
-          'store-lost',
-          `${s.name} is gone, and ${s.beside.join(', ')} still name what was in it`,
-          RESTORE,
-          'DIR: the folder of the last backup; without one: cotal up --accept-recreated (members get again what the channel stream still has)',
-        ),
-      );
-    else if (s.kind === 'missing' && s.role === 'chat')
-      found.push(
-        fault(
-          'stream-missing',
-          `${s.name} is missing, with every post in it`,
-          'cotal up --accept-recreated',
-          `begins a new one; with a backup instead: ${RESTORE}`,
-        ),
-      );
-    else if (s.kind === 'missing')
-      found.push(fault('stream-missing', `${s.name} is missing`, 'cotal up'));
-    else if (s.kind === 'mismatch') {
-      const age = s.role === 'lease' && s.differences.some((d) => d.field === 'max_age');
-      const text = s.differences.map(
-        (d) => `${d.field} is ${JSON.stringify(d.have)}, not ${JSON.stringify(d.want)}`,
-      );
-      found.push(
-        fault(
-          age ? 'lease-never-ends' : 'stream-changed',
-          age
-            ? `rows of the lease bucket do not end in time: ${text.join('; ')}`
-            : `${s.name}: ${text.join('; ')}`,
-          'cotal up',
-        ),
-      );
-    }
-  }
-  for (const d of (durables ?? []).slice(0, NAMED_MAX))
-    found.push(
-      fault(
-        'durable-changed',
-        `the durable of ${d.agent} is not as it needs it: ${d.detail}`,
-        `cotal agent renew ${d.agent}`,
       ),
     );
   return found;

@@ -14,11 +14,12 @@ import { certificateTerm } from '../certificate.ts';
 import { type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { lastWords } from '../last-words.ts';
+import { lastWords, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
 import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
+import { damagedIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 
@@ -115,10 +116,13 @@ async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
 
 async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
   const external = mesh.record.broker === 'external';
-  const { state, url: address } = await brokerPart(mesh);
+  const { state, url: address, pid } = await brokerPart(mesh);
   if (state === 'down' || state === 'starting')
     return { kind: 'down', address, external, reads: state === 'starting' };
-  if (state === 'serving') return { kind: 'serves', address, version: null, external };
+  if (state === 'serving') {
+    const damaged = damagedIn(tailOf(mesh.paths.brokerLog), pid);
+    return { kind: 'serves', address, version: null, external, damaged };
+  }
   return { kind: 'not-ours', address, version: null, ...(await strangerOf(mesh)) };
 }
 
@@ -176,7 +180,7 @@ async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Aske
     const found = await api.consumerInfo(mesh.names.streams.dlv, handOverDurable(lifecycle));
     if (found.kind === 'unknown') return { durables: wrong, unread: found.cause };
     if (found.kind === 'refused') {
-      wrong.push({ agent, detail: 'it is missing' });
+      wrong.push({ agent, detail: 'it is missing', comesWithDaemon: true });
       continue;
     }
     const wanted = handOverDurableConfig(mesh.names, lifecycle);

@@ -1,0 +1,70 @@
+import type { Facts } from './facts.ts';
+import { type Finding, fault, RESTORE } from './finding.ts';
+
+const NAMED_MAX = 5;
+
+/** What is wrong with the streams, and with the durables on them. */
+export function streamFindings({
+  broker,
+  streams,
+  durables = [],
+  status,
+  further,
+}: Facts): Finding[] {
+  const damaged = broker.kind === 'serves' ? (broker.damaged ?? []) : [];
+  const found = damaged.map((name) =>
+    fault(
+      'store-damaged',
+      `a file of ${name} is damaged: the broker leaves writes to it unanswered`,
+      null,
+      'stop the mesh, move the folder of that name out of the store, and restore it: see “damaged files” in docs/guarantees.md',
+    ),
+  );
+  for (const s of streams ?? []) {
+    if (s.kind === 'lost')
+      found.push(
+        fault(
+          'store-lost',
+          `${s.name} is gone, and ${s.beside.join(', ')} still name what was in it`,
+          RESTORE,
+          'DIR: the folder of the last backup; without one: cotal up --accept-recreated (members get again what the channel stream still has)',
+        ),
+      );
+    else if (s.kind === 'missing' && s.role === 'chat')
+      found.push(
+        fault(
+          'stream-missing',
+          `${s.name} is missing, with every post in it`,
+          'cotal up --accept-recreated',
+          `begins a new one; with a backup instead: ${RESTORE}`,
+        ),
+      );
+    else if (s.kind === 'missing')
+      found.push(fault('stream-missing', `${s.name} is missing`, 'cotal up'));
+    else if (s.kind === 'mismatch') {
+      const age = s.role === 'lease' && s.differences.some((d) => d.field === 'max_age');
+      const text = s.differences.map(
+        (d) => `${d.field} is ${JSON.stringify(d.have)}, not ${JSON.stringify(d.want)}`,
+      );
+      found.push(
+        fault(
+          age ? 'lease-never-ends' : 'stream-changed',
+          age
+            ? `rows of the lease bucket do not end in time: ${text.join('; ')}`
+            : `${s.name}: ${text.join('; ')}`,
+          'cotal up',
+        ),
+      );
+    }
+  }
+  const isServed = status !== undefined && further.every((s) => s.status !== undefined);
+  for (const d of durables.filter((x) => isServed || !x.comesWithDaemon).slice(0, NAMED_MAX))
+    found.push(
+      fault(
+        'durable-changed',
+        `the durable of ${d.agent} is not as it needs it: ${d.detail}`,
+        `cotal agent renew ${d.agent}`,
+      ),
+    );
+  return found;
+}
