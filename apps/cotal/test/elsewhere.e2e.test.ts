@@ -50,7 +50,7 @@ describe('a mesh on a broker elsewhere', () => {
     expect(await mesh.ok('down')).toMatchObject({ broker: 'not-ours' });
     const other = new Mesh();
     const back = await other.run('restore', folder);
-    expect([back.code, back.stderr]).toEqual([1, expect.not.stringContaining('error')]);
+    expect([back.code, back.stderr]).toEqual([0, expect.not.stringContaining('error')]);
     await other.ok('up');
     await other.end();
   });

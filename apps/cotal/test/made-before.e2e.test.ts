@@ -98,7 +98,8 @@ describe('an up on a mesh that was made before', () => {
     expect((await mesh.run('restore', folder)).code).toBe(9);
     expect(existsSync(paths.trustFile)).toBe(false);
     rmSync(paths.revokedFolder);
-    expect((await mesh.run('restore', folder)).code).toBe(1); // of the store nothing is needed
+    const back = await mesh.run('restore', folder); // of the store nothing is needed
+    expect([back.code, back.stdout]).toEqual([0, expect.stringContaining('back the keys as of')]);
     expect(readdirSync(paths.revokedFolder)).toHaveLength(1);
     await mesh.ok('up');
     // Her credential came back with the rest, and is refused as before.

@@ -94,7 +94,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     });
     try {
       const mesh = openMeshContext(ctx);
-      return report(ctx, set, await withAdmin(mesh, (l) => bringBack(mesh, l, set, from, f)));
+      const streams = await withAdmin(mesh, (l) => bringBack(mesh, l, set, from, f));
+      return report(ctx, set, streams, isNew);
     } catch (e) {
       if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
       throw e;
@@ -170,22 +171,27 @@ async function bringBack(
   return [...keep, ...done];
 }
 
-function report(ctx: Context, set: BackupSet, streams: readonly Restored[]): number {
+function report(
+  ctx: Context,
+  set: BackupSet,
+  streams: readonly Restored[],
+  withKeys = false,
+): number {
   const value = { taken_at: new Date(set.takenAt).toISOString(), streams };
   const changed = streams.filter((s) => s.result !== 'kept');
-  const isDone = changed.some((s) => s.result === 'restored');
-  const what =
-    changed.length === streams.length ? 'everything' : changed.map((s) => s.name).join(', ');
+  const names = [...(withKeys ? ['the keys'] : []), ...changed.map((s) => s.name)];
+  const isDone = withKeys || changed.some((s) => s.result === 'restored');
+  const what = changed.length === streams.length ? 'everything' : names.join(', ');
   const when = `${value.taken_at}, ${ago(Date.now() - set.takenAt)} old`;
   ctx.out.data(value, () =>
     ctx.out.runnable(
-      changed.length === 0
+      names.length === 0
         ? 'nothing to do: the mesh has all of it, as new or newer. To go back all the same: cotal restore DIR --older'
         : `${isDone ? 'brought back' : 'would bring back'} ${what} as of ${when}` +
             (isDone ? '\neach was read back; now: cotal up' : ''),
     ),
   );
-  return changed.length === 0 ? NOTHING_DONE : 0;
+  return names.length === 0 ? NOTHING_DONE : 0;
 }
 
 const told = (s: StreamCopy, result: Restored['result']): Restored => ({
