@@ -151,6 +151,7 @@ class Session {
     this.#links.push(vault);
     this.#members = new BucketView(vault, names.buckets.members, {
       parse: (bytes, key) => decodeRow(key, bytes),
+      flowControl: true,
       checkEveryMs: PROOF_EVERY_MS,
       freshnessMs: 3 * PROOF_EVERY_MS,
     });

@@ -19,6 +19,8 @@ export interface ViewOptions<T> {
   readonly freshnessMs?: number;
   /** Ceiling between the beginnings of two loads. Default 4 s. */
   readonly backOffMaxMs?: number;
+  /** For a bucket that may outgrow what a broker keeps for a slow reader. Needs `$JS.FC.<stream>.>`. */
+  readonly flowControl?: boolean;
 }
 
 /** For status and metrics; taking them costs nothing and asks nobody. */
@@ -109,7 +111,13 @@ export class BucketView<T> {
     const prefix = bucketSubject(bucket, '');
     const filter = o.keyFilter ?? '>';
     this.#subjects = `${prefix}${filter}`;
-    this.#feed = new ViewFeed(link, this.#api, { stream: this.#stream, prefix, filter });
+    const { flowControl = false } = o;
+    this.#feed = new ViewFeed(link, this.#api, {
+      stream: this.#stream,
+      prefix,
+      filter,
+      flowControl,
+    });
     const call = <A>(fn: (x: A) => void, x: A): void => link.guard(`view of ${bucket}`, fn, x);
     this.#rows = new ViewRows(o.parse, call);
     const freshnessMs = o.freshnessMs ?? FRESHNESS_MS;

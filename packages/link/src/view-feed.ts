@@ -11,6 +11,8 @@ import type { LinkSubscription } from './link-types.ts';
 const ABANDONED_AFTER_MS = 30_000;
 /** Deletions in a row without an answer after which the consumer is left to the broker. */
 const DELETIONS_MAX = 3;
+/** The broker has no flow control without heartbeats. None is needed: the checks find a consumer that stalls. */
+const FLOW_CONTROL = { flow_control: true, idle_heartbeat: nanos(3_600_000) };
 
 export interface Row {
   readonly key: string;
@@ -62,6 +64,7 @@ export class ViewFeed {
   readonly #stream: string;
   readonly #filter: string;
   readonly #keyAt: number;
+  readonly #flowControl: boolean;
   #subscription: LinkSubscription | undefined;
   #opened = 0;
   #received = 0;
@@ -71,13 +74,14 @@ export class ViewFeed {
   constructor(
     link: Link,
     api: JetStreamApi,
-    bucket: { stream: string; prefix: string; filter: string },
+    bucket: { stream: string; prefix: string; filter: string; flowControl: boolean },
   ) {
     this.#link = link;
     this.#api = api;
     this.#stream = bucket.stream;
     this.#filter = `${bucket.prefix}${bucket.filter}`;
     this.#keyAt = bucket.prefix.length;
+    this.#flowControl = bucket.flowControl;
   }
 
   get name(): string {
@@ -127,6 +131,7 @@ export class ViewFeed {
       mem_storage: true,
       num_replicas: replicas,
       inactive_threshold: nanos(ABANDONED_AFTER_MS),
+      ...(this.#flowControl && FLOW_CONTROL),
     });
     this.#isCreationUnanswered = created.kind === 'unknown' && created.cause === 'timeout';
     // Some may have been delivered before the answer; together they are the first part.
@@ -180,6 +185,7 @@ export class ViewFeed {
   }
 
   #onMessage(m: Msg, onDelivery: (d: Delivery) => void, onGap: () => void): void {
+    if (this.#flowControl && m.reply?.startsWith('$JS.FC.')) m.respond();
     const at = parseAck(m.reply ?? '');
     if (at === undefined) return; // not of the consumer: nothing else may count here
     if (at.consumerSeq !== this.#received + 1) {

@@ -160,6 +160,7 @@ export function deliveryVaultLines(names: SpaceNames, userKey: string): GrantLin
     pub(`${P}.dead._post`, 'quarantined posts'),
     ...store(streams.dead, 'dead letters'),
     ...owned(buckets.members, '>', 'memberships'),
+    flowControl(bucketStream(buckets.members), 'memberships'),
     ...owned(buckets.lease, 'lease.*', 'the lease'),
     ...owned(buckets.state, '>', 'its own state'),
     pub(bucketSubject(buckets.records, 'svc.delivery.*.*'), 'record of this endpoint'),
