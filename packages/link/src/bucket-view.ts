@@ -173,7 +173,7 @@ export class BucketView<T> {
   entries(): IterableIterator<[string, ViewRow<T>]> {
     return this.#rows.entries();
   }
-  /** Revisions of the delete markers without a time to live of their own, by key. */
+  /** Revisions of the delete markers without a time to live of their own, by key; another map after each load. */
   get stayingMarkers(): ReadonlyMap<string, number> {
     return this.#rows.stayingMarkers;
   }

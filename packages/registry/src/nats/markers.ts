@@ -13,16 +13,31 @@ const STAYING_MAX = { inAll: 50_000, ofMember: 256, keyCharacters: 256 };
 export const markerSeconds = (nowMs: number): number =>
   2 * DAY_S - (Math.floor(nowMs / 1_000) % DAY_S);
 
-/** Whether one more may stay. `markers`: those that do, by key. */
-export function hasRoomToStay(
-  key: string,
-  member: LifecycleKey,
-  markers: ReadonlyMap<string, unknown>,
-): boolean {
-  if (key.length > STAYING_MAX.keyCharacters || markers.size >= STAYING_MAX.inAll) return false;
-  const tail = `/${member}`;
-  let own = 0;
-  for (const other of markers.keys())
-    if (other !== key && other.endsWith(tail) && ++own === STAYING_MAX.ofMember) return false;
-  return true;
+/** Counts a marker when it is decided: a sweep removes a thousand rows before the view has heard of one. */
+export class MarkerRoom {
+  readonly #keysOf = new Map<LifecycleKey, Set<string>>();
+  #loaded: ReadonlyMap<string, unknown> | undefined;
+
+  /** Whether it may stay. `markers`: those that do, by key; another map after each load. */
+  take(key: string, markers: ReadonlyMap<string, unknown>): boolean {
+    if (markers.has(key)) return true;
+    if (key.length > STAYING_MAX.keyCharacters || markers.size >= STAYING_MAX.inAll) return false;
+    if (markers !== this.#loaded) {
+      this.#loaded = markers;
+      this.#keysOf.clear();
+      for (const other of markers.keys()) this.#beside(other).add(other);
+    }
+    const own = this.#beside(key);
+    if (own.size < STAYING_MAX.ofMember) own.add(key);
+    return own.has(key);
+  }
+
+  #beside(key: string): Set<string> {
+    const member = memberIn(key);
+    const keys = this.#keysOf.get(member) ?? new Set();
+    this.#keysOf.set(member, keys);
+    return keys;
+  }
 }
+
+export const memberIn = (key: string): LifecycleKey => key.slice(key.indexOf('/') + 1);

@@ -21,8 +21,8 @@ import {
 } from '@plane3/protocol';
 import type { MembershipRow, StoredRow, StoreRefusal, WriteRefusal } from '../membership.ts';
 import type { MembershipStore, StoreSink } from '../ports.ts';
-import { decodeRow, encodeRow, parseMembershipKey } from '../row.ts';
-import { hasRoomToStay, markerSeconds } from './markers.ts';
+import { decodeRow, encodeRow } from '../row.ts';
+import { MarkerRoom, markerSeconds, memberIn } from './markers.ts';
 
 export interface NatsMembershipStoreOptions {
   readonly link: Link;
@@ -50,6 +50,7 @@ export class NatsMembershipStore implements MembershipStore {
   readonly #stream: string;
   readonly #view: BucketView<MembershipRow>;
   readonly #isLive: (member: LifecycleKey) => boolean;
+  readonly #room = new MarkerRoom();
   #sink: StoreSink | undefined;
   #incarnation: string | undefined;
   /** Every write that is sent from now on is stored above it. */
@@ -127,11 +128,7 @@ export class NatsMembershipStore implements MembershipStore {
   }
 
   async remove(key: string, expected: number): Promise<Outcome<number, WriteRefusal>> {
-    const member = parseMembershipKey(key)?.member;
-    const stays =
-      member !== undefined &&
-      this.#isLive(member) &&
-      hasRoomToStay(key, member, this.#view.stayingMarkers);
+    const stays = this.#isLive(memberIn(key)) && this.#room.take(key, this.#view.stayingMarkers);
     const ttlSeconds = this.#markersEnd && !stays ? markerSeconds(Date.now()) : undefined;
     return this.#written(() => this.#bucket.remove(key, expected, { ttlSeconds }));
   }
@@ -139,9 +136,7 @@ export class NatsMembershipStore implements MembershipStore {
   /** Lets the markers of retired members go. Nothing depends on it: what fails goes with a later call. */
   async expireMarkers(isMeant: (member: LifecycleKey) => boolean): Promise<void> {
     if (!this.#markersEnd) return;
-    const meant = [...this.#view.stayingMarkers].filter(([k]) =>
-      isMeant(k.slice(k.indexOf('/') + 1)),
-    );
+    const meant = [...this.#view.stayingMarkers].filter(([k]) => isMeant(memberIn(k)));
     for (const [key, revision] of meant)
       if (this.#closed || (await this.remove(key, revision)).kind === 'unknown') return;
   }
