@@ -177,6 +177,10 @@ export class BucketView<T> {
   get stayingMarkers(): ReadonlyMap<string, number> {
     return this.#rows.stayingMarkers;
   }
+  /** How many others there are. */
+  get expiringMarkers(): number {
+    return this.#rows.known - this.size - this.foreign - this.stayingMarkers.size;
+  }
   get size(): number {
     return this.#rows.size;
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MarkerRoom } from '../src/nats/markers.ts';
+import { MarkerRoom, markerSeconds } from '../src/nats/markers.ts';
 
 const [BOB, EVE] = [`local.bob.${'b'.repeat(26)}`, `local.eve.${'e'.repeat(26)}`];
 
@@ -23,4 +23,10 @@ test('of a thousand at once 256 stay, and a new load counts anew', () => {
   expect(room.take(`c0/${BOB}`, none)).toBe(true);
   expect(room.take(`team/${EVE}`, none)).toBe(true);
   expect(room.take(`team/${BOB}`, new Map())).toBe(true);
+});
+
+test('beside 10,000 that expire a marker goes within the hour, with the others of its half', () => {
+  expect(markerSeconds(0, 9_999)).toBe(2 * 86_400);
+  expect(markerSeconds(0, 10_000)).toBe(3_600);
+  expect(markerSeconds(1_799_000, 10_000)).toBe(3_600 - 1_799);
 });

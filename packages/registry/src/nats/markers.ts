@@ -6,12 +6,17 @@ const DAY_S = 86_400;
 /** Whoever may read a pattern can leave any number of names, and every daemon loads all markers. */
 const STAYING_MAX = { inAll: 50_000, ofMember: 256, keyCharacters: 256 };
 
+/** One agent can leave half a million names a day: beside so many that expire, its markers go sooner. */
+const CROWDED = { markers: 10_000, periodS: 1_800 };
+
 /**
  * Of one that does not stay. It goes after a day, and with all others of its day at once: each view has to
- * load anew then.
+ * load anew then. `expiring`: how many there are, where that is to shorten its time (ADR 67).
  */
-export const markerSeconds = (nowMs: number): number =>
-  2 * DAY_S - (Math.floor(nowMs / 1_000) % DAY_S);
+export function markerSeconds(nowMs: number, expiring: number): number {
+  const periodS = expiring < CROWDED.markers ? DAY_S : CROWDED.periodS;
+  return 2 * periodS - (Math.floor(nowMs / 1_000) % periodS);
+}
 
 /** Counts a marker when it is decided: a sweep removes a thousand rows before the view has heard of one. */
 export class MarkerRoom {

@@ -128,8 +128,10 @@ export class NatsMembershipStore implements MembershipStore {
   }
 
   async remove(key: string, expected: number): Promise<Outcome<number, WriteRefusal>> {
-    const stays = this.#isLive(memberIn(key)) && this.#room.take(key, this.#view.stayingMarkers);
-    const ttlSeconds = this.#markersEnd && !stays ? markerSeconds(Date.now()) : undefined;
+    const isLive = this.#isLive(memberIn(key));
+    const stays = isLive && this.#room.take(key, this.#view.stayingMarkers);
+    const seconds = markerSeconds(Date.now(), isLive ? this.#view.expiringMarkers : 0);
+    const ttlSeconds = this.#markersEnd && !stays ? seconds : undefined;
     return this.#written(() => this.#bucket.remove(key, expected, { ttlSeconds }));
   }
 
