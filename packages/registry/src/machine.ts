@@ -241,6 +241,13 @@ function rowRead(
   o: Outcome<StoredRow | undefined, StoreRefusal>,
   out: Out,
 ): void {
+  if (o.kind === 'refused' && o.reason === 'malformed') {
+    // No write of ours gets past it, and whatever waits for this task would wait for good.
+    t.write = undefined;
+    t.positions = undefined;
+    fail(s, t, 'unavailable', `unreadable row ${t.key}`, out);
+    return;
+  }
   if (o.kind !== 'done') {
     backOff(s, t, `read back: ${causeOf(o)}`, out);
     return;

@@ -64,6 +64,7 @@ export function decodeRow(key: string, bytes: Uint8Array): MembershipRow | undef
   if (at === undefined || !json.ok || !isRecord(json.value)) return undefined;
   const v = json.value;
   if (v['v'] !== ROW_VERSION || v['channel'] !== at.channel) return undefined;
+  if (typeof v['principal'] !== 'string' || typeof v['uid'] !== 'string') return undefined;
   if (`${v['principal']}.${v['uid']}` !== at.member) return undefined;
   const state = v['state'];
   const writer = v['writer'];

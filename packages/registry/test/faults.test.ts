@@ -320,3 +320,16 @@ describe('writes', () => {
     expect(ok(await left)).toMatchObject({ leaveCursor: 1 });
   });
 });
+
+it.each(['garbage', '{"v":1,"channel":"team","principal":{"toString":1}}'])(
+  'a row that cannot be read fails its requests, stays as it is, and holds up no retirement: %s',
+  async (text) => {
+    const space = new Space();
+    const revision = space.members.set(`team/${member}`, Buffer.from(text), 0);
+    const { registry } = await started(space);
+    expect(codeOf(await registry.join(team))).toBe('unavailable not-executed');
+    expect(codeOf(await registry.leave(team))).toBe('unavailable unknown');
+    ok(await registry.retire(alice));
+    expect(space.members.get(`team/${member}`)?.revision).toBe(revision);
+  },
+);
