@@ -112,7 +112,8 @@ export class Witness {
       recollection.lost ??
       byCursor.rights ??
       before.map((s) => lossOf(s, rights)).find(Boolean) ??
-      unseen.value;
+      unseen.value ??
+      (row.value && !this.#noted ? `the note of them is unreadable: ${KEY}` : undefined);
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);

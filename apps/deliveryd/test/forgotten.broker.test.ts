@@ -228,3 +228,10 @@ test('rows that the broker counts and cannot read are warned of', async () => {
   const { delivery } = await world.daemon();
   expect(delivery.status().parts['views']?.reason).toContain('1 of rights, 1 of memberships');
 });
+
+test('a note that cannot be read may have told of a loss', async () => {
+  const state = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.state);
+  must(await state.put('seen', Buffer.from('{"v":2,"lost":"acl ends at 1"}')));
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  await world.daemon({ onRecreated: 'restart' });
+});
