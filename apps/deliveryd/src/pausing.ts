@@ -27,12 +27,11 @@ export function pausing(p: PausingParts): DeliveryHandlers {
     a: { readonly member: string; readonly channel?: string },
     onHold: boolean,
   ) => {
-    const isLive = (m: LifecycleKey): boolean => p.rights.isLive(m);
-    const members = p.lifecyclesOf(a.member).filter(isLive);
+    const members = p.lifecyclesOf(a.member).filter((m) => p.rights.isLive(m));
     if (members.length === 0) return no('not-found', `no lifecycle of ${a.member}`);
     const results: { member: string; uid: string; result: 'changed' | 'unchanged' }[] = [];
     for (const member of members) {
-      const o = await p.holds.set(member, a.channel, onHold, isLive);
+      const o = await p.holds.set(member, a.channel, onHold, (m) => p.rights.mayBeLive(m));
       if (o.kind === 'unknown') return no('unavailable', o.cause, 'unknown');
       if (o.kind === 'refused') return no('failed-precondition', `${o.reason}: ${o.detail}`);
       // Answered once nothing that is paused lies within the member's reach. An earlier try may have

@@ -55,6 +55,11 @@ export class RightsDirectory {
     return row !== undefined && row.retiredAt === undefined;
   }
 
+  /** Or its row cannot be read: what protects it has to be there when that is mended. */
+  mayBeLive(member: LifecycleKey): boolean {
+    return this.isLive(member) || this.view.isForeign(member);
+  }
+
   /** Covered by the row and by the ceiling that its credential was issued for. */
   mayRead(member: LifecycleKey, channel: string): boolean {
     const row = this.rowOf(member);

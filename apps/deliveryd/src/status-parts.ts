@@ -62,13 +62,17 @@ function viewsPart({ views, endsLost }: StatusFacts, since: number): StatusPart 
   };
 }
 
+/** Three of them fit into a reason. */
+const KEY_SHOWN_MAX = 256;
+const keyOf = (v: ViewFacts): string =>
+  v.foreignKey === undefined ? '' : ` (${v.foreignKey.slice(0, KEY_SHOWN_MAX)})`;
 const unreadable = (v: ViewFacts): number => v.foreign + v.undelivered;
 
 /** Presence is left out: every agent may write there what it likes, and nothing is owed by it. */
 function unreadableIn(views: StatusFacts['views']): string | undefined {
   const counts = Object.entries(views)
     .filter(([name, v]) => name !== 'presence' && unreadable(v) > 0)
-    .map(([name, v]) => `${unreadable(v)} of ${name}`);
+    .map(([name, v]) => `${unreadable(v)} of ${name}${keyOf(v)}`);
   return counts.length === 0 ? undefined : `unreadable rows count as absent: ${counts.join(', ')}`;
 }
 

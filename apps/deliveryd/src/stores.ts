@@ -70,7 +70,7 @@ export function storesOf(p: EngineParts): Stores {
       link: connections.vault,
       publisher: p.termWrites,
       bucket: names.buckets.members,
-      isLive: (member) => rights.isLive(member),
+      isLive: (member) => rights.mayBeLive(member),
       freshnessMs,
     }),
     markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),

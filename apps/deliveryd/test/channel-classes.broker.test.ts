@@ -288,9 +288,10 @@ test('status warns of a row that cannot be read, and no longer once it is set an
   const views = async () => (await world.ask('status', {})).parts['views'];
   const channels = await world.links.bucket('channels');
   must(await channels.put('garbled', new TextEncoder().encode('{"deliveryClass":')));
-  await expect
-    .poll(views)
-    .toMatchObject({ state: 'serving', reason: 'unreadable rows count as absent: 1 of channels' });
+  await expect.poll(views).toMatchObject({
+    state: 'serving',
+    reason: 'unreadable rows count as absent: 1 of channels (garbled)',
+  });
   await world.channel('garbled', 'durable');
   await expect.poll(views).not.toHaveProperty('reason');
 });

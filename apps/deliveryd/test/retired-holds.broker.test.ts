@@ -25,3 +25,20 @@ test.each(['serves', 'is away'])(
     expect(JSON.parse(row).holds).toEqual([[lifecycleKey(eve.lifecycle), 'team']]);
   },
 );
+
+test('an agent whose rights are unreadable is not retired: its pause stays', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  await world.agent('bob');
+  const eve = await world.agent('eve');
+  await world.daemon();
+  const rights = await world.links.bucket('acl');
+  const write = async (text: string) =>
+    world.settled(must(await rights.put(lifecycleKey(eve.lifecycle), Buffer.from(text))));
+  await world.ask('hold', { member: 'local.eve' });
+  await write('garbage');
+  await world.ask('hold', { member: 'local.bob' });
+  await write(JSON.stringify(eve.row));
+  const { results } = await world.ask('hold', { member: 'local.eve' });
+  expect(results).toMatchObject([{ result: 'unchanged' }]);
+});

@@ -35,6 +35,8 @@ export interface ViewFacts {
   readonly size: number;
   readonly revision: number;
   readonly foreign: number;
+  /** Of one of those. */
+  readonly foreignKey: string | undefined;
   /** Subjects that the broker counts and gave no row for: damaged ones, or strays where agents write. */
   readonly undelivered: number;
   /** Full loads begun, the first included. */
@@ -186,7 +188,10 @@ export class BucketView<T> {
   }
   /** Rows that are none: unreadable, or made by the broker. They count as absent. */
   get foreign(): number {
-    return this.#rows.foreign;
+    return this.#rows.foreign.size;
+  }
+  isForeign(key: string): boolean {
+    return this.#rows.foreign.has(key);
   }
   /** Every change up to this sequence of the bucket's stream is applied. */
   get revision(): number {
@@ -234,6 +239,7 @@ export class BucketView<T> {
       size: this.size,
       revision: this.revision,
       foreign: this.foreign,
+      foreignKey: this.#rows.foreign.values().next().value,
       undelivered: this.#checks.others,
       loads: this.loads,
       rebuilds: Math.max(this.#rebuilds, 0),

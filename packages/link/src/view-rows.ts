@@ -71,8 +71,8 @@ export class ViewRows<T> {
   get size(): number {
     return this.#current.rows.size;
   }
-  get foreign(): number {
-    return this.#current.foreign.size;
+  get foreign(): ReadonlySet<string> {
+    return this.#current.foreign;
   }
   get revision(): number {
     return this.#current.revision;
