@@ -10,7 +10,7 @@ import {
 import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
 
-/** The marker of a removed membership stays for a day at least, but for ADR 67. */
+/** The marker of a removed membership stays for a day at least, but for ADR 66. */
 const NOTHING_EXPIRES_MS = 86_400_000;
 
 /** Last sequences of the buckets that say who is owed what. */

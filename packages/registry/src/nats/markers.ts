@@ -11,7 +11,7 @@ const CROWDED = { markers: 10_000, periodS: 1_800 };
 
 /**
  * Of one that does not stay. It goes after a day, and with all others of its day at once: each view has to
- * load anew then. `expiring`: how many there are, where that is to shorten its time (ADR 67).
+ * load anew then. `expiring`: how many there are, where that is to shorten its time (ADR 66).
  */
 export function markerSeconds(nowMs: number, expiring: number): number {
   const periodS = expiring < CROWDED.markers ? DAY_S : CROWDED.periodS;
