@@ -82,7 +82,8 @@ export async function evict(
       mesh.out.warn(`the credentials of ${principal} are revoked all the same`);
     throw e;
   });
-  if (a.verdict === 'gone' && a.disconnected === 0) await requireKnown(mesh, principal);
+  if (a.verdict === 'gone' && a.disconnected === 0 && revoked.length === 0)
+    await requireKnown(mesh, principal);
   const state = {
     live: 'still connected',
     gone: a.revoked

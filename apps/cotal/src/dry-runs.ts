@@ -1,18 +1,18 @@
-import { Plane3Error, principalId } from '@plane3/protocol';
-import { Agents } from '@plane3/space/nats';
+import { Plane3Error } from '@plane3/protocol';
 import { localAgent, type MeshContext, requireAuth, withAdmin } from './context.ts';
 import { lettersOf } from './entry-verbs.ts';
 import { lookAtSeats } from './holder.ts';
 import { ask } from './operator-verbs.ts';
 import { proved } from './proved.ts';
+import { revokerOf } from './revoking.ts';
 import { seatText } from './seat.ts';
 
 /** What a verb that destroys would do, from the same lists that it works on; nothing is changed. */
 
 export async function wouldRetire(mesh: MeshContext, actor: string): Promise<void> {
   const member = localAgent(actor);
-  const all = await withAdmin(mesh, async (links) => proved(await new Agents(links).list()));
-  const own = all.filter((a) => principalId(a.lifecycle) === member);
+  const who = { owner: 'local', actor };
+  const own = await withAdmin(mesh, async (l) => proved(await revokerOf(mesh, l).lives(who)));
   if (own.length === 0) throw new Plane3Error('agent-unknown', { detail: member });
   const living = own.filter((a) => a.row.retiredAt === undefined);
   const { members } = await ask(mesh, 'pending', { member });

@@ -1,6 +1,7 @@
-import { type ErrorCode, isPlane3Error, type Outcome } from '@plane3/protocol';
-import { Agents } from '@plane3/space/nats';
-import { type MeshContext, withAdmin } from './context.ts';
+import { type ErrorCode, isPlane3Error, type Outcome, samePrincipal } from '@plane3/protocol';
+import { type AdminLinks, Agents } from '@plane3/space/nats';
+import { agentFiles, type MeshContext, withAdmin } from './context.ts';
+import { issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
 
 /** These can come between two steps: each has a connection of its own, and the row may be refused. */
@@ -12,13 +13,19 @@ const OF_ANY_STEP: readonly ErrorCode[] = [
   'transport-refused',
 ];
 
+/** It knows the keys in the files of this root, too. */
+export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
+  new Agents(links, {
+    issuedTo: (who) => issuedKeys(agentFiles(mesh).filter((f) => samePrincipal(f.lifecycle, who))),
+  });
+
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */
 export async function revoking<T>(
   mesh: MeshContext,
   act: (agents: Agents) => Promise<Outcome<T>>,
 ): Promise<T> {
   try {
-    return await withAdmin(mesh, async (links) => proved(await act(new Agents(links))));
+    return await withAdmin(mesh, async (links) => proved(await act(revokerOf(mesh, links))));
   } catch (e) {
     if (isPlane3Error(e) && OF_ANY_STEP.includes(e.code))
       mesh.out.warn(

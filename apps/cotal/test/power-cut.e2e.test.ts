@@ -133,4 +133,9 @@ it('who is to repair lost rights is told to look at them first, by a restore too
   const tried = await mesh.run('restore', backup, '--older', '--dry-run');
   expect(tried.stderr).toContain('later changes of rights are lost');
   await mesh.ok('up', '--accept-recreated');
+  // His key is of the change that was lost.
+  expect((await mesh.run('doctor')).stdout).toContain('[key-unrecorded]');
+  await mesh.ok('evict', 'bob', '--revoke');
+  expect((await mesh.run('history', 'other', '--as', 'bob')).code).toBe(7);
+  expect((await mesh.run('doctor')).stdout).not.toContain('[key-unrecorded]');
 });

@@ -87,10 +87,16 @@ export function firstRow(r: AgentRequest, key: CredentialKey, nowMs: number): Ag
   };
 }
 
-/**
- * The key joins the older ones, which stay known until they are revoked or expired. One key can have
- * several credentials: it is known until the last of them ends.
- */
+/** One key can have several credentials: it is known until the last of them ends. */
+export function keysWith(keys: AgentRow['keys'], key: CredentialKey): AgentRow['keys'] {
+  const ends = keys.filter((k) => k.key === key.publicKey).map((k) => k.expiresAt);
+  return [
+    ...keys.filter((k) => k.key !== key.publicKey),
+    { key: key.publicKey, expiresAt: Math.max(key.expiresAtMs, ...ends) },
+  ];
+}
+
+/** The key joins the older ones, which stay known until they are revoked or expired. */
 export function changedRow(
   row: AgentRow,
   change: RightsChange,
@@ -98,7 +104,6 @@ export function changedRow(
   nowMs: number,
 ): AgentRow {
   const read = change.read ?? row.issuedAllowSubscribe;
-  const same = row.keys.filter((k) => k.key === key.publicKey);
   return {
     ...row,
     allowSubscribe: [...read],
@@ -108,10 +113,10 @@ export function changedRow(
     streamInfo: change.streamInfo ?? row.streamInfo,
     revision: row.revision + 1,
     updatedAt: nowMs,
-    keys: [
-      ...row.keys.filter((k) => k.expiresAt > nowMs && k.key !== key.publicKey),
-      { key: key.publicKey, expiresAt: Math.max(key.expiresAtMs, ...same.map((k) => k.expiresAt)) },
-    ],
+    keys: keysWith(
+      row.keys.filter((k) => k.expiresAt > nowMs),
+      key,
+    ),
   };
 }
 

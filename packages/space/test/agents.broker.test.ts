@@ -7,6 +7,7 @@ import {
   handOverSubject,
   historyDurable,
   type Lifecycle,
+  lifecycleKey,
   type Principal,
 } from '@plane3/protocol';
 import { type Minted, spacePaths, TrustStore, userKeyOf } from '@plane3/space';
@@ -360,6 +361,30 @@ test('a key that was renewed beside a change of rights is refused for as long as
   expect(refusedUntilS()).toBe(endS);
   await overtaken();
   expect(refusedUntilS()).toBe(endS);
+});
+
+test.each(
+  (['set', 'retire', 'revoke'] as const).flatMap((act) =>
+    (['older', 'gone', 'unreadable'] as const).map((row) => [act, row] as const),
+  ),
+)('%s ends a credential whose row is %s', async (act, how) => {
+  const who = local(`${how}_${act}`);
+  const { lifecycle, row } = value(await agents.add(ask(who.actor)));
+  const { minted, revision } = value(await agents.set(who, { read: ['team', 'ops'] }));
+  const [rights, key] = [await links.bucket('acl'), lifecycleKey(lifecycle)];
+  const body = Buffer.from(how === 'older' ? JSON.stringify(row) : '{');
+  value(await (how === 'gone' ? rights.remove(key, revision) : rights.put(key, body)));
+  if (act === 'set' && how !== 'older') value(await agents.add(ask(who.actor)));
+  const host = new Agents(links, {
+    issuedTo: async () => [{ ...minted, publicKey: minted.userKey }],
+  });
+  expect(await connects(minted)).toBe(true);
+  value<unknown>(await host[act](who, {}));
+  expect(await connects(minted)).toBe(false);
+  if (act === 'retire')
+    expect(value(await agents.lives(who))).toMatchObject([
+      { lifecycle, row: { retiredAt: expect.any(Number) } },
+    ]);
 });
 
 test('rights that fit into no credential change nothing', async () => {

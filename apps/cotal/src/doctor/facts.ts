@@ -78,6 +78,8 @@ export interface Facts {
   readonly restoring: boolean;
   readonly streams: readonly StreamReport[] | undefined;
   readonly durables: readonly WrongDurable[] | undefined;
+  /** Agents with a valid credential whose key no row names; `lives`: the name has a living row. */
+  readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
   readonly rooms: readonly StoreRoom[];
   readonly supervised: boolean;
   readonly atBoot: boolean;

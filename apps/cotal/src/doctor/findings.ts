@@ -47,6 +47,7 @@ export function findingsOf(f: Facts): Finding[] {
     ...streamFindings(isFull ? { ...f, durables: [] } : f),
     ...observerFindings(f),
     ...credentialFindings(f),
+    ...keyFindings(f),
     // Without a broker nobody can hold a lease: one cause, one finding.
     ...(isFull || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
@@ -72,6 +73,18 @@ const followsFromRestore = ({ id, repair }: Finding): boolean =>
   id === 'store-lost' || repair?.startsWith('cotal up') === true;
 
 /** No repair: only a person knows whether that agent is meant to send so much. */
+const keyFindings = ({ unrecorded = [] }: Facts): Finding[] =>
+  unrecorded.map(({ agent, lives }) =>
+    warning(
+      'key-unrecorded',
+      `${agent} has a valid credential that the rights do not know: it may read more than they say`,
+      `cotal agent ${lives ? 'set' : 'retire'} ${agent}`,
+      lives
+        ? 'with the rights that it is to have'
+        : 'unless its row can be restored; what waits for it goes too',
+    ),
+  );
+
 function floodFindings({ loudest }: Facts): Finding[] {
   if (loudest === undefined || loudest.messagesPerS < FLOOD_MESSAGES_PER_S) return [];
   const { principal, messagesPerS } = loudest;

@@ -5,16 +5,18 @@ import {
   handOverDurable,
   handOverDurableConfig,
   isPlane3Error,
+  samePrincipal,
 } from '@plane3/protocol';
 import { fixedDifferences, streamSpecs } from '@plane3/space';
-import { type AdminLinks, Agents, verifyStreams } from '@plane3/space/nats';
+import { type AdminLinks, type Agent, Agents, verifyStreams } from '@plane3/space/nats';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { certificateTerm } from '../certificate.ts';
-import { type MeshContext, withAdmin } from '../context.ts';
+import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { lastWords, tailOf } from '../last-words.ts';
+import { issuedKeys } from '../issued-keys.ts';
+import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
@@ -23,7 +25,7 @@ import { damagedIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 
-/** Agents whose durables are looked at, two questions each. */
+/** Agents whose durables are looked at, two questions each, and files whose keys are. */
 const AGENTS_MAX = 200;
 
 /**
@@ -72,6 +74,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       restoring: isRootMarked(paths),
       streams: asked.streams,
       durables: asked.durables,
+      unrecorded: asked.unrecorded,
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
       atBoot: supervised.at_boot,
@@ -126,7 +129,9 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
   return { kind: 'not-ours', address, version: null, ...(await strangerOf(mesh)) };
 }
 
-type Asked = Partial<Pick<Facts, 'refused' | 'unread' | 'streams' | 'durables' | 'rooms'>> & {
+type Asked = Partial<
+  Pick<Facts, 'refused' | 'unread' | 'streams' | 'durables' | 'unrecorded' | 'rooms'>
+> & {
   readonly version?: string;
 };
 
@@ -153,7 +158,7 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
     return {
       version: space.serverVersion,
       streams: reports,
-      ...(isWhole ? await wrongDurables(mesh, links) : {}),
+      ...(isWhole ? await askOfAgents(mesh, links) : {}),
       rooms: await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault)),
     };
   } catch (e) {
@@ -163,12 +168,33 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   }
 }
 
-/** Durables of living agents that are missing, or hand over with settings that cannot be changed. */
-async function wrongDurables(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
+async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
+  // Before the rows, which are written first. What those have lost is the newest.
+  const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
+  const issued = await issuedKeys(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done')
     return { unread: agents.kind === 'unknown' ? agents.cause : agents.detail };
-  const living = agents.value.filter((a) => a.row.retiredAt === undefined).slice(0, AGENTS_MAX);
+  const living = agents.value.filter((a) => a.row.retiredAt === undefined);
+  const known = new Set([
+    ...agents.value.flatMap((a) => a.row.keys.map((k) => k.key)),
+    ...Object.keys(links.trust.revocations('space')),
+  ]);
+  const unrecorded = issued
+    .filter((k) => k.expiresAtMs > Date.now() && !known.has(k.publicKey))
+    .map(({ lifecycle }) => ({
+      agent: lifecycle.actor,
+      lives: living.some((a) => samePrincipal(a.lifecycle, lifecycle)),
+    }));
+  return { unrecorded, ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))) };
+}
+
+/** Durables that are missing, or hand over with settings that cannot be changed. */
+async function wrongDurables(
+  mesh: MeshContext,
+  links: AdminLinks,
+  living: readonly Agent[],
+): Promise<Asked> {
   const api = new JetStreamApi(await links.get('deprovisioner'));
   const wrong: WrongDurable[] = [];
   for (const { lifecycle } of living) {

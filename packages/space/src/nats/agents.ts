@@ -24,6 +24,7 @@ import {
   SMALL_MESSAGE_BYTES_MAX,
   sameRights,
 } from '../agents.ts';
+import { type Agent, type IssuedKey, isLiving, isRecorded, withIssued } from '../lives.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
 import {
   endReads,
@@ -36,13 +37,6 @@ import {
 import { pushAccount } from './claims.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
-
-export interface Agent {
-  readonly lifecycle: Lifecycle;
-  readonly row: AgentRow;
-  /** Revision of the row in the rights bucket. */
-  readonly revision: number;
-}
 
 export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
@@ -65,6 +59,8 @@ export interface AgentSettings {
    * lifecycle keeps it: a running client takes up a credential of its own key only.
    */
   readonly keyOf?: (agent: Lifecycle) => Promise<UserKey | undefined>;
+  /** Revoked beside the keys that rows name. Without it one stays valid that a restored row has forgotten. */
+  readonly issuedTo?: (who: Principal) => Promise<readonly IssuedKey[]>;
 }
 
 /** Tries of a step that clears up behind a revocation. */
@@ -80,11 +76,13 @@ export class Agents {
   readonly #links: AdminLinks;
   readonly #lifetimeMs: number;
   readonly #keyOf: NonNullable<AgentSettings['keyOf']>;
+  readonly #issuedTo: NonNullable<AgentSettings['issuedTo']>;
 
   constructor(links: AdminLinks, settings: AgentSettings = {}) {
     this.#links = links;
     this.#lifetimeMs = agentLifetimeMs(settings.lifetimeMs);
     this.#keyOf = settings.keyOf ?? (async () => undefined);
+    this.#issuedTo = settings.issuedTo ?? (async () => []);
   }
 
   /**
@@ -122,14 +120,17 @@ export class Agents {
    * @throws Plane3Error `settings-invalid` before anything is written
    */
   async set(who: Principal, change: RightsChange): Promise<Outcome<IssuedAgent, AgentRefusal>> {
-    const known = await this.#living(who);
+    const known = await this.lives(who);
     if (known.kind !== 'done') return known;
     let issued: Outcome<IssuedAgent, AgentRefusal> = refused('unknown-agent', principalId(who));
-    for (const agent of known.value) {
+    for (const agent of known.value.filter(isLiving)) {
       issued = await this.#setOne(agent, change);
       if (issued.kind !== 'done') return issued;
     }
-    return issued;
+    const lost = known.value.filter((a) => !isRecorded(a));
+    if (issued.kind !== 'done' || lost.length === 0) return issued;
+    const cut = await this.#cutOff(lost, keysOf(lost));
+    return cut.kind === 'done' ? issued : cut;
   }
 
   async #setOne(agent: Agent, change: RightsChange): Promise<Outcome<IssuedAgent, AgentRefusal>> {
@@ -159,7 +160,7 @@ export class Agents {
    * revisions, `expireTombstones` is the last step.
    */
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
-    const own = await this.#lives(who);
+    const own = await this.lives(who);
     if (own.kind !== 'done') return own;
     const cut = await this.#cutOff(own.value, keysOf(own.value));
     const retired: Agent[] = [];
@@ -190,9 +191,11 @@ export class Agents {
   async revoke(
     who: Principal & { readonly uid?: string },
   ): Promise<Outcome<string[], AgentRefusal>> {
-    const known = await (who.uid === undefined ? this.#living(who) : this.#lives(who));
+    const known = await this.lives(who);
     if (known.kind !== 'done') return known;
-    const meant = known.value.filter((a) => [undefined, a.lifecycle.uid].includes(who.uid));
+    const meant = known.value.filter((a) =>
+      who.uid === undefined ? a.row.retiredAt === undefined : a.lifecycle.uid === who.uid,
+    );
     if (meant.length === 0) return refused('unknown-agent', principalId(who));
     const keys = keysOf(meant);
     const cut = await this.#cutOff(meant, keys);
@@ -220,17 +223,17 @@ export class Agents {
     return living.kind === 'done' ? done(living.value.at(-1)) : living;
   }
 
-  /** All lifecycles of the principal, retired ones included. */
-  async #lives(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
+  /** All lifecycles of the principal: retired ones too, and those that only `issuedTo` knows. */
+  async lives(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
+    const issued = await this.#issuedTo(who); // first: each was given out after its row
     const all = await this.list();
-    return all.kind === 'done'
-      ? done(all.value.filter((a) => samePrincipal(a.lifecycle, who)))
-      : all;
+    if (all.kind !== 'done') return all;
+    return done(withIssued(all.value, issued).filter((a) => samePrincipal(a.lifecycle, who)));
   }
 
   async #living(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
-    const all = await this.#lives(who);
-    return all.kind === 'done' ? done(all.value.filter((a) => a.row.retiredAt === undefined)) : all;
+    const all = await this.lives(who);
+    return all.kind === 'done' ? done(all.value.filter(isLiving)) : all;
   }
 
   /** One more credential, for the key that its client has unless that was revoked: it never comes back. */
@@ -308,7 +311,8 @@ export class Agents {
   async #bury(agent: Agent): Promise<Outcome<Agent, AgentRefusal>> {
     if (agent.row.retiredAt !== undefined) return done(agent);
     const row = retiredRow(agent.row, Date.now());
-    const written = await this.#write(agent.lifecycle, row, agent.revision);
+    const expected = isRecorded(agent) ? agent.revision : undefined; // an unreadable one may be there
+    const written = await this.#write(agent.lifecycle, row, expected);
     return written.kind === 'done' ? done({ ...agent, row, revision: written.value }) : written;
   }
 
@@ -333,7 +337,7 @@ export class Agents {
   async #write(
     lifecycle: Lifecycle,
     row: AgentRow,
-    expected: number,
+    expected: number | undefined,
   ): Promise<Outcome<number, AgentRefusal>> {
     const put = await (await this.#links.bucket('acl')).put(
       lifecycleKey(lifecycle),

@@ -1,6 +1,6 @@
+export type { Agent, IssuedKey } from '../lives.ts';
 export { makeMissingDurables } from './agent-durables.ts';
 export {
-  type Agent,
   type AgentRefusal,
   type AgentSettings,
   Agents,

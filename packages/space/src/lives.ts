@@ -1,0 +1,34 @@
+import { type Lifecycle, lifecycleKey } from '@plane3/protocol';
+import { type AgentRow, type CredentialKey, firstRow, keysWith } from './agents.ts';
+
+export interface Agent {
+  readonly lifecycle: Lifecycle;
+  readonly row: AgentRow;
+  /** Revision of the row in the rights bucket; 0 where that is lost or unreadable. */
+  readonly revision: number;
+}
+
+/** A credential that was given out, by its host's own records. */
+export interface IssuedKey extends CredentialKey {
+  readonly lifecycle: Lifecycle;
+}
+
+export const isRecorded = (a: Agent): boolean => a.revision > 0;
+export const isLiving = (a: Agent): boolean => isRecorded(a) && a.row.retiredAt === undefined;
+
+/**
+ * Rows can go back or be lost, and the credentials that they named stay valid (ADR 67). So those join the keys
+ * of their row, or stand for a lifecycle without rights.
+ */
+export function withIssued(recorded: readonly Agent[], issued: readonly IssuedKey[]): Agent[] {
+  const lives = new Map(recorded.map((a) => [lifecycleKey(a.lifecycle), a]));
+  for (const { lifecycle, ...key } of issued) {
+    const { row, revision } = lives.get(lifecycleKey(lifecycle)) ?? {
+      row: firstRow({ ...lifecycle, read: [], write: [] }, key, 0),
+      revision: 0,
+    };
+    const keys = keysWith(row.keys, key);
+    lives.set(lifecycleKey(lifecycle), { lifecycle, row: { ...row, keys }, revision });
+  }
+  return [...lives.values()];
+}
