@@ -111,6 +111,7 @@ export class ShardDaemon {
   /** One change of the engine at a time: start, quiesce, start again. */
   #turn: Promise<void> = Promise.resolve();
   #end: (e: Plane3Error) => void = () => {};
+  #unlisten: () => void = () => {};
   #closing: Promise<Closed> | undefined;
 
   constructor(p: DaemonParts) {
@@ -178,6 +179,8 @@ export class ShardDaemon {
     this.#turn = serving.catch(() => {}); // whoever starts it hears why
     try {
       await orStopped(serving);
+      // Direct copies on it may arrive behind a leave: members drop those of an earlier term.
+      this.#unlisten = connections.space.onEvent((e) => e.silent && this.#lease.writesAstray());
       this.#startLodgers();
     } catch (e) {
       await within(
@@ -238,7 +241,8 @@ export class ShardDaemon {
 
   #notServing(): Pick<DeliveryReport, 'state' | 'reason'> {
     if (this.#closing !== undefined) return { state: 'closing', reason: 'it was told to stop' };
-    const { awaySince } = this.#p.connections.lease;
+    const { lease, space } = this.#p.connections;
+    const awaySince = lease.awaySince ?? space.awaySince;
     const why = awaySince === undefined ? '' : `: the broker is unreachable ${awaySince}`;
     return this.#served
       ? { state: 'in-doubt', reason: `the lease is in doubt${why}` }
@@ -260,6 +264,7 @@ export class ShardDaemon {
   }
 
   async #close(): Promise<Closed> {
+    this.#unlisten();
     const feed = this.#feed.stop();
     await within(
       ENGINE_STOP_MAX_MS,

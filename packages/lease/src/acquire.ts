@@ -52,6 +52,7 @@ export function acquiring(s: Acquiring, e: LeaseEvent): Step {
     case 'acquire':
     case 'renew':
     case 'fence-refused':
+    case 'writes-astray':
     case 'quiesced':
       return stay(s);
   }

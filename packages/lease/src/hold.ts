@@ -28,7 +28,8 @@ export function holding(s: Held, e: LeaseEvent): Step {
     case 'noticed':
       return onNoticed(s, e);
     case 'fence-refused':
-      return doubt(s, 'fence-refused', e.nowMs);
+    case 'writes-astray':
+      return doubt(s, e.kind, e.nowMs);
     case 'tick':
       if (s.ask.kind !== 'none' || e.nowMs < s.ask.atMs) return stay(s);
       return s.unsure ? read(s) : renew(s, e.nowMs);
@@ -140,6 +141,7 @@ export function doubting(s: Doubting, e: LeaseEvent): Step {
     case 'judged':
     case 'renew':
     case 'fence-refused':
+    case 'writes-astray':
       return stay(s);
   }
 }

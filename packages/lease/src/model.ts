@@ -173,7 +173,9 @@ export type DoubtReason =
   | 'row-taken'
   | 'row-gone'
   /** A write of mine was refused for the fence: a successor's mark is there, or mine is gone. */
-  | 'fence-refused';
+  | 'fence-refused'
+  /** Writes of this term may still arrive, behind later ones. */
+  | 'writes-astray';
 export type LossReason = 'taken' | 'unreachable' | 'quiesce-stuck';
 
 /** Why the lease cannot be had (I31). Each is another message and, where it differs, exit code. */
@@ -227,7 +229,7 @@ export type LeaseEvent = { readonly nowMs: number } & (
     }
   /** Renew at once: the host wants a proof that began after this moment, or to become ready. */
   | { readonly kind: 'renew'; readonly ready: boolean }
-  | { readonly kind: 'fence-refused' }
+  | { readonly kind: 'fence-refused' | 'writes-astray' }
   | { readonly kind: 'quiesced' }
   | { readonly kind: 'release' }
 );

@@ -44,6 +44,7 @@ export function releasing(s: Releasing, e: LeaseEvent): Step {
     case 'noticed':
     case 'renew':
     case 'fence-refused':
+    case 'writes-astray':
     case 'quiesced':
     case 'release':
       return stay(s);

@@ -124,6 +124,11 @@ export class LeaseRuntime {
     this.#feed({ kind: 'fence-refused', nowMs: this.#now() });
   }
 
+  /** Ends the term in the same way, so that what it has sent counts no more if it arrives late. */
+  writesAstray(): void {
+    this.#feed({ kind: 'writes-astray', nowMs: this.#now() });
+  }
+
   /** Gives the row back if it is mine; at any moment, bounded, idempotent. Stop all else first. */
   release(): Promise<{ rowLeft: boolean }> {
     this.#closing = true;
