@@ -318,6 +318,15 @@ test('damage is what the broker that runs has logged, not an earlier one, nor wh
   expect(findingsOf({ ...WELL, broker })).toMatchObject([{ id: 'store-damaged', repair: null }]);
 });
 
+test('no agent makes up damage, and none outlasts a start with the same pid', () => {
+  const at = '[7] 2026/01/02 03:04:05.678901';
+  const words = '[WRN] Filestore [CHAT_main] corrupt message';
+  const json = `${at} [WRN] Invalid JetStream request: unknown priority policy: [\n[7] , " ${words}"]`;
+  const cutQuote = `${at} ${words}"\n`;
+  const earlier = `\n${at} ${words}\n${at} [INF] Starting nats-server\n`;
+  expect([json, cutQuote, earlier].map((log) => damagedIn(log, 7))).toEqual([[], [], []]);
+});
+
 test('lost changes are warned of for a day', () => {
   expect(findingsOf({ ...WELL, ...endLost(WELL.nowMs - 86_400_000) })).toEqual([]);
 });

@@ -1,10 +1,18 @@
-const DAMAGE = /(?:^|\n)\[(\d+)\] \S+ \S+ \[WRN\] Filestore \[([\w-]+)\] .*corrupt message/g;
+/**
+ * The broker quotes an agent's JSON with its line breaks, but no line of JSON begins with such a date.
+ * The first line of a tail may begin inside of any quote.
+ */
+const LINE = /\n\[(\d+)\] \d+\/\d+\/\d+ \S+ (.*)/g;
+const DAMAGE = /^\[WRN\] Filestore \[([\w-]+)\] .*corrupt message/;
+/** In a container each start may have the same pid. */
+const START = '[INF] Starting nats-server';
 
 /**
  * Streams in which that process has met a damaged message. By the words of nats-server 2.14, for want
  * of a code: its API says nothing, and a write over such a message gets no answer.
  */
 export function damagedIn(log: string, pid: number | null): string[] {
-  const lines = [...log.matchAll(DAMAGE)].filter((m) => Number(m[1]) === pid);
-  return [...new Set(lines.flatMap((m) => m[2] ?? []))];
+  const lines = [...log.matchAll(LINE)].filter((m) => Number(m[1]) === pid).map((m) => m[2] ?? '');
+  const own = lines.slice(lines.lastIndexOf(START) + 1);
+  return [...new Set(own.flatMap((line) => DAMAGE.exec(line)?.[1] ?? []))];
 }
