@@ -42,6 +42,8 @@ const TERM_AGAIN_MS = 1_000;
 const UNANSWERED_MS_MAX = 60_000;
 /** A daemon that is stopping has given its lease back by then; one that is not keeps it. */
 const PREDECESSOR_MAX_MS = 1_500;
+/** Longer than an election among brokers, and than the tries of a view beside a silent one. */
+const LEASE_START_MAX_MS = 15_000;
 /** For taking back what is unconfirmed; past it the lease is released without. */
 const ENGINE_STOP_MAX_MS = 900;
 /** What older terms have sent has landed long ago. */
@@ -171,7 +173,7 @@ export class ShardDaemon {
         holder: HOLDER,
         incarnation: this.incarnation,
         // For a broker that is there and answers nothing: one that is away is noticed before.
-        timing: { doubtMaxMs: 2 * this.#p.settings.brokerGoneMs },
+        timing: { doubtMaxMs: 2 * this.#p.settings.brokerGoneMs, startMaxMs: LEASE_START_MAX_MS },
       },
     );
     this.#lease.on((n) => this.#notice(n));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { type LinkOptions, openLink } from '@plane3/link';
-import { handSubject } from '@plane3/protocol';
+import { bucketStream, handSubject } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogger, resolveMesh, resolveSettings, startDelivery } from '../src/index.ts';
@@ -66,4 +66,16 @@ test('a direct copy that a connection which was given up brings after its right 
   relay.release();
   await eventually(() => hasCome);
   expect(await next('after')).toEqual(['after']);
+});
+
+test('a first start outlasts six seconds without an answer to its watch of the lease', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const daemon = await world.daemon({}, (relay) =>
+    relay.onceSeen('toServer', `CONSUMER.CREATE.${bucketStream(NAMES.buckets.lease)}`, () => {
+      relay.hold('toClient');
+      setTimeout(() => relay.release(), 6_000);
+    }),
+  );
+  await expect.poll(() => daemon.delivery.status().state).toBe('serving');
 });
