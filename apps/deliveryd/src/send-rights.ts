@@ -1,4 +1,5 @@
 import {
+  bucketStream,
   HEADER,
   handOverSubject,
   handSubject,
@@ -49,6 +50,28 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   off();
   if (subjects.length > 0) throw denied(`the daemon may not publish on ${subjects.join(', ')}`);
   return generation === link.generation ? flushed : unknown('disconnected');
+}
+
+/**
+ * The broker asks for an answer only once it has sent a megabyte of memberships, and without one it just sends no more.
+ * @throws Plane3Error `permission-denied`
+ */
+export async function proveFlowControl({
+  connections,
+  names,
+}: EngineParts): Promise<Outcome<void>> {
+  const { vault: link } = connections;
+  if (!link.connected) return unknown('disconnected');
+  const head = `$JS.FC.${bucketStream(names.buckets.members)}.`;
+  let isDenied = false;
+  const off = link.onDenied(({ subject }) => {
+    isDenied ||= subject.startsWith(head);
+  });
+  link.publish(`${head}_none._none`, NOTHING);
+  const flushed = await link.flush();
+  off();
+  if (isDenied) throw denied(`delivery-vault may not publish on ${head}>`);
+  return flushed;
 }
 
 /** For a step that would try again and again: a right to the member store does not come by waiting. */

@@ -57,5 +57,5 @@ test('memberships are loaded under flow control: a broker cuts off who is 64 MB 
   // More than is sent before the first answer.
   for (let n = 0; n < 5; n++) must(await members.put(`padding${n}`, new Uint8Array(1_000_000)));
   const { relay } = await world.daemon();
-  expect(relay.captured('toServer')).toContain(`PUB $JS.FC.${members.stream}.`);
+  expect(relay.captured('toServer')).toContain(`PUB $JS.FC.${members.stream}.view_`);
 });

@@ -29,6 +29,7 @@ test.each([
   ['space', `${NAMES.prefix}.dlv.local.`],
   ['vault', `${NAMES.prefix}.dinbox._cursor.`],
   ['vault', '$JS.API.DIRECT.GET.'],
+  ['vault', '$JS.FC.'],
   ['vault', `$KV.${NAMES.buckets.records}.`],
 ] as const)(
   'a daemon that may not publish in the %s on %s is never ready, and names the subject',
