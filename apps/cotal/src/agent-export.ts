@@ -12,7 +12,7 @@ import {
   writePrivateFile,
   writeSecretFile,
 } from '@plane3/space';
-import { renewed } from './agent-verbs.ts';
+import { renewed, writeCredential } from './agent-verbs.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
 import { makeFolder } from './mesh-lock.ts';
 import { isHost } from './peer-status.ts';
@@ -57,7 +57,10 @@ export async function exportAgent(
       detail: target,
       help: 'remove it, or name another file: --to FILE',
     });
-  const { minted, lifecycle } = await renewed(mesh, actor);
+  const issued = await renewed(mesh, actor);
+  // Its key may be new, and its end is: the root has to know both where the rights forget them (ADR 67).
+  writeCredential(mesh, issued);
+  const { minted, lifecycle } = issued;
   const { transport } = mesh.record;
   const server = addressOf(mesh, o.server);
   const file: AgentFile = {

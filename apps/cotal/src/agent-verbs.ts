@@ -238,7 +238,7 @@ async function confirmSettled(mesh: MeshContext, revision: number): Promise<void
   }
 }
 
-function writeCredential(mesh: MeshContext, issued: IssuedAgent): string {
+export function writeCredential(mesh: MeshContext, issued: IssuedAgent): string {
   // It must not take the place of one that came after it.
   if (issued.minted.userKey in new TrustStore(mesh.root).open(mesh.space).revocations('space'))
     throw new Plane3Error('conflict', {

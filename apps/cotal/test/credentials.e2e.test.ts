@@ -102,6 +102,8 @@ test('a fresh credential is for the key that a running agent has, except where r
   await mesh.ok('agent', 'export', 'bob', '--to', exported);
   const { creds } = JSON.parse(readFileSync(exported, 'utf8')) as { creds: string };
   expect(await keyIn(creds)).toBe(key);
+  // The root knows its key and its end, should the rights forget them.
+  expect(readFileSync(file, 'utf8') === creds).toBe(true);
   const set = await mesh.run('agent', 'set', 'bob', '--read', 'team');
   expect([set.code, set.stderr]).toEqual([0, expect.stringContaining('started again')]);
   expect(await keyIn(readFileSync(file, 'utf8'))).not.toBe(key);
