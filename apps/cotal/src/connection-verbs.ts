@@ -104,7 +104,7 @@ export async function evict(
   };
   const why = a.reason === undefined ? '' : ` (${printable(a.reason)})`;
   mesh.out.data(value, () => `${principal}: ${state}${why}`);
-  if (a.verdict === 'gone') return 0;
+  if (a.verdict === 'gone') return o.revoke && !a.revoked ? 1 : 0;
   return a.verdict === 'live' ? 1 : ERRORS['not-serving'].exitCode;
 }
 

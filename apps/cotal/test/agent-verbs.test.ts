@@ -64,3 +64,11 @@ test.each([
   await expect(verb(mesh, 'bob', {})).rejects.toMatchObject({ code: 'conflict' });
   expect(existsSync(paths.agentCredential(lifecycle))).toBe(false);
 });
+
+test('evict --revoke fails where a connection had a key that is not refused', async () => {
+  const { mesh } = answering(() =>
+    yes({ verdict: 'gone', disconnected: 1, revoked: false, asOf: 0 }),
+  );
+  expect(await evict(mesh, 'bob', { revoke: true })).toBe(1);
+  expect(await evict(mesh, 'bob', { revoke: false })).toBe(0);
+});
