@@ -1,6 +1,9 @@
 import { readFile } from 'node:fs/promises';
+import { connectedUsers } from '@plane3/deliveryd';
 import { credentialFacts } from '@plane3/link';
-import type { IssuedKey } from '@plane3/space/nats';
+import { isPlane3Error, parseLifecycle } from '@plane3/protocol';
+import { PROFILES } from '@plane3/space';
+import type { AdminLinks, IssuedKey } from '@plane3/space/nats';
 import type { agentFiles } from './context.ts';
 
 /** Of the credentials in these files. One that is damaged or gone tells nothing, and stops no revocation. */
@@ -14,4 +17,23 @@ export async function issuedKeys(files: ReturnType<typeof agentFiles>): Promise<
       keys.push({ lifecycle, publicKey: facts.userKey, expiresAtMs: facts.expiresAtMs });
   }
   return keys;
+}
+
+/**
+ * Of the agents that are seen connected now. Such a key may have a later credential than the one in use, so it
+ * counts as just issued. A broker that refuses the observer, or does not answer it, stops no revocation.
+ */
+export async function connectedKeys(links: AdminLinks): Promise<IssuedKey[]> {
+  const link = await links.get('membership-observer').catch((e: unknown) => {
+    if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+  });
+  if (link === undefined) return [];
+  const users = await connectedUsers({ link, account: links.trust.accountKey('space') });
+  const expiresAtMs = Date.now() + PROFILES.agent.lifetimeMs;
+  return users.flatMap(({ name, principal, uid, userKey }) => {
+    const lifecycle = parseLifecycle(`${principal}.${uid}`);
+    // An agent may be called like the daemon or the manager.
+    const isAgent = lifecycle !== undefined && name.startsWith('agent ');
+    return isAgent ? [{ lifecycle, publicKey: userKey, expiresAtMs }] : [];
+  });
 }

@@ -1,7 +1,13 @@
-import { type ErrorCode, isPlane3Error, type Outcome, samePrincipal } from '@plane3/protocol';
+import {
+  type ErrorCode,
+  isPlane3Error,
+  type Lifecycle,
+  type Outcome,
+  samePrincipal,
+} from '@plane3/protocol';
 import { type AdminLinks, Agents } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
-import { issuedKeys } from './issued-keys.ts';
+import { connectedKeys, issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
 
 /** These can come between two steps: each has a connection of its own, and the row may be refused. */
@@ -13,10 +19,14 @@ const OF_ANY_STEP: readonly ErrorCode[] = [
   'transport-refused',
 ];
 
-/** It knows the keys in the files of this root, too. */
+/** It knows the keys in the files of this root, too, and those that are connected. */
 export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
-    issuedTo: (who) => issuedKeys(agentFiles(mesh).filter((f) => samePrincipal(f.lifecycle, who))),
+    issuedTo: async (who) => {
+      const isOwn = (x: { readonly lifecycle: Lifecycle }) => samePrincipal(x.lifecycle, who);
+      const filed = await issuedKeys(agentFiles(mesh).filter(isOwn));
+      return [...filed, ...(await connectedKeys(links)).filter(isOwn)];
+    },
   });
 
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */

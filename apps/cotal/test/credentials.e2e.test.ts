@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '@plane3/deliveryd';
 import { JetStreamApi, openLink } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
-import { mint, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
+import { mint, newUid, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
 import { startRelay } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
 import { lastReport, Renewal } from '../src/renewal.ts';
@@ -161,6 +161,32 @@ test('S58 evict says whether anything stops a return', async () => {
   expect(await live()).toMatchObject({ verdict: 'gone' });
   inbox.signal('SIGTERM');
   await inbox.exit();
+});
+
+test('a key that only its connection tells of is found and revoked, and no namesake with it', async () => {
+  const { broker } = await mesh.ok<{ broker: { url: string } }>('status');
+  const names = spaceNames('main');
+  const trust = new TrustStore(mesh.root).open('main');
+  const connected = async (actor: string) => {
+    const lifecycle = { owner: 'local', actor, uid: newUid() };
+    const args = { allowSubscribe: ['team'], allowPublish: [] };
+    const { creds, userKey } = await mint({ trust, names, profile: 'agent', lifecycle, args });
+    const link = await openLink({
+      name: actor,
+      servers: [broker.url],
+      transport: { kind: 'plain' },
+      credentials: () => Buffer.from(creds),
+    });
+    onTestFinished(() => link.close());
+    return userKey;
+  };
+  const revoked = () => Object.keys(trust.revocations('space'));
+  const before = revoked();
+  // The daemon is `local.delivery` too.
+  const [key] = await Promise.all([connected('delivery'), connected('Delivery')]);
+  expect((await mesh.run('doctor')).stdout).toContain('agent retire delivery');
+  await mesh.ok('agent', 'retire', 'delivery');
+  expect(revoked().filter((k) => !before.includes(k))).toEqual([key]);
 });
 
 test('S65 S72 a daemon that comes later and reads another store than the one that is renewed is named', async () => {

@@ -1,5 +1,5 @@
 export { newestCursor } from '@plane3/fan-out/nats';
-export { sendingRates } from '@plane3/observer-check/nats';
+export { connectedUsers, sendingRates } from '@plane3/observer-check/nats';
 export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
 export { fingerprintOf, storeProof } from './fingerprint.ts';

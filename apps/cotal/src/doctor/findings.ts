@@ -72,7 +72,6 @@ function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
 const followsFromRestore = ({ id, repair }: Finding): boolean =>
   id === 'store-lost' || repair?.startsWith('cotal up') === true;
 
-/** No repair: only a person knows whether that agent is meant to send so much. */
 const keyFindings = ({ unrecorded = [] }: Facts): Finding[] =>
   unrecorded.map(({ agent, lives }) =>
     warning(
@@ -85,6 +84,7 @@ const keyFindings = ({ unrecorded = [] }: Facts): Finding[] =>
     ),
   );
 
+/** No repair: only a person knows whether that agent is meant to send so much. */
 function floodFindings({ loudest }: Facts): Finding[] {
   if (loudest === undefined || loudest.messagesPerS < FLOOD_MESSAGES_PER_S) return [];
   const { principal, messagesPerS } = loudest;

@@ -15,7 +15,7 @@ import { certificateTerm } from '../certificate.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { issuedKeys } from '../issued-keys.ts';
+import { connectedKeys, issuedKeys } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
@@ -171,7 +171,9 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
 async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   // Before the rows, which are written first. What those have lost is the newest.
   const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
-  const issued = await issuedKeys(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
+  const filed = await issuedKeys(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
+  // The repairs name an agent of this owner.
+  const connected = (await connectedKeys(links)).filter((k) => k.lifecycle.owner === 'local');
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done')
     return { unread: agents.kind === 'unknown' ? agents.cause : agents.detail };
@@ -180,12 +182,13 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     ...agents.value.flatMap((a) => a.row.keys.map((k) => k.key)),
     ...Object.keys(links.trust.revocations('space')),
   ]);
-  const unrecorded = issued
-    .filter((k) => k.expiresAtMs > Date.now() && !known.has(k.publicKey))
-    .map(({ lifecycle }) => ({
-      agent: lifecycle.actor,
-      lives: living.some((a) => samePrincipal(a.lifecycle, lifecycle)),
-    }));
+  const lost = [...filed, ...connected].filter(
+    (k) => k.expiresAtMs > Date.now() && !known.has(k.publicKey),
+  );
+  const unrecorded = [...new Set(lost.map((k) => k.lifecycle.actor))].map((actor) => ({
+    agent: actor,
+    lives: living.some((a) => samePrincipal(a.lifecycle, { owner: 'local', actor })),
+  }));
   return { unrecorded, ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))) };
 }
 

@@ -9,3 +9,4 @@ export {
   NatsSubscriptionListing,
 } from './listing.ts';
 export { sendingRates } from './senders.ts';
+export { connectedUsers } from './users.ts';
