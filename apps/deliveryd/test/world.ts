@@ -377,9 +377,7 @@ export class World {
     await sleep(awayMs);
     await this.nats.restart();
     this.#admin = this.#openAdmin();
-    await eventually(() =>
-      [...this.#linksOpen.keys()].every((l) => l.connected || l.nc.isClosed()),
-    );
+    await this.#linksAreBack();
     const api = new JetStreamApi(await this.links.get('operator'));
     await eventually(async () => (await api.streamInfo(this.names.streams.dlv)).kind === 'done');
   }
@@ -397,6 +395,13 @@ export class World {
       await this.provision();
       return true;
     });
+    await this.#linksAreBack();
+  }
+
+  async #linksAreBack(): Promise<void> {
+    await eventually(() =>
+      [...this.#linksOpen.keys()].every((l) => l.connected || l.nc.isClosed()),
+    );
   }
 
   /** Notes streams as the disk has them now. Answers a power cut after which it has just that. */
