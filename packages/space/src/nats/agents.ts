@@ -219,8 +219,8 @@ export class Agents {
 
   /** The living agent of that principal, the newest if two additions at once have left two. */
   async find(who: Principal): Promise<Outcome<Agent | undefined, AgentRefusal>> {
-    const living = await this.#living(who);
-    return living.kind === 'done' ? done(living.value.at(-1)) : living;
+    const all = await this.lives(who);
+    return all.kind === 'done' ? done(all.value.findLast(isLiving)) : all;
   }
 
   /** All lifecycles of the principal: retired ones too, and those that only `issuedTo` knows. */
@@ -231,9 +231,11 @@ export class Agents {
     return done(withIssued(all.value, issued).filter((a) => samePrincipal(a.lifecycle, who)));
   }
 
+  /** By the rows alone: `issuedTo` adds nobody who lives, and may be slow. */
   async #living(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
-    const all = await this.lives(who);
-    return all.kind === 'done' ? done(all.value.filter(isLiving)) : all;
+    const all = await this.list();
+    if (all.kind !== 'done') return all;
+    return done(all.value.filter((a) => isLiving(a) && samePrincipal(a.lifecycle, who)));
   }
 
   /** One more credential, for the key that its client has unless that was revoked: it never comes back. */
