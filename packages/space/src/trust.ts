@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
-import { revocationsIn } from './revocations.ts';
+import { PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
 
 /** `space`: agents live there. `vault`: what decides; no agent ever. `system`: the broker's own. */
@@ -276,19 +276,21 @@ export class Trust {
    * permissions of its own gets none. Nothing leads into the vault or out of it; the account of the
    * agents gets JetStream's API in the form that `api-imports.ts` describes.
    *
-   * @param o what the agents may store; default: by the broker's configuration
+   * @param preloaded for a broker's configuration, with what the agents may store by it; else that is read from it
    */
   accountJwt(
     account: Account,
-    o: { readonly agentsBytesMax: number | undefined } = {
-      agentsBytesMax: agentsBytesAllowed(this.#paths.brokerConfig),
-    },
+    preloaded?: { readonly agentsBytesMax: number | undefined },
   ): Promise<string> {
+    const agentsBytesMax = preloaded
+      ? preloaded.agentsBytesMax
+      : agentsBytesAllowed(this.#paths.brokerConfig);
     const { publicKey, nextSigningSeed } = this.#file.accounts[account];
     const next = nextSigningSeed === undefined ? [] : [publicOf(nextSigningSeed)];
     const claims: Partial<JwtAccount> = {
       signing_keys: [this.signer(account).getPublicKey(), ...next],
-      ...this.#shared(account, o.agentsBytesMax),
+      ...this.#shared(account, agentsBytesMax),
+      ...(preloaded && { tags: [PRELOADED_TAG] }),
       default_permissions: { pub: { deny: ['>'] }, sub: { deny: ['>'] } },
       revocations: this.revocations(account),
     };

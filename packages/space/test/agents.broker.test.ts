@@ -1,5 +1,4 @@
 import { cpSync, rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, JetStreamApi, type Link, Publisher } from '@plane3/link';
 import {
   bucketStream,
@@ -122,8 +121,6 @@ test('narrowing takes hand-overs back, ends the old connection and keeps it out 
   value(await publisher.publish(subject, new Uint8Array(1), undefined));
   publisher.close();
 
-  // A configuration of the very same second would win at the restart: a limit (docs/guarantees.md).
-  await sleep(1_010 - (Date.now() % 1_000));
   const after = value(await agents.set(local('dave'), { read: ['team'] }));
   expect(after.row).toMatchObject({
     allowSubscribe: ['team'],

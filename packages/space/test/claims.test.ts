@@ -7,7 +7,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { newRoot } from './support/broker.ts';
 
 /** Seconds after an earlier token at which those were signed that name a new revocation. */
-async function pushedAfterS(isClustered: boolean): Promise<number[]> {
+async function pushedAfterS(
+  isClustered: boolean,
+  preloaded?: { agoMs: number },
+): Promise<number[]> {
   const root = newRoot();
   const trust = await new TrustStore(root).create('main');
   vi.useFakeTimers({ now: 1_800_000_000_400, toFake: ['Date', 'setTimeout'] });
@@ -15,16 +18,17 @@ async function pushedAfterS(isClustered: boolean): Promise<number[]> {
     vi.useRealTimers();
     rmSync(root, { recursive: true });
   });
-  const earlier = await trust.accountJwt('space');
+  const earlier = await trust.accountJwt('space', preloaded && { agentsBytesMax: undefined });
+  vi.advanceTimersByTime(preloaded?.agoMs ?? 0);
   const { publicKey } = newUserKey();
   trust.revoke('space', publicKey, Date.now() + 60_000);
   const afterS: number[] = [];
   const request = async (subject: string, token: string) => {
+    setImmediate(() => vi.runAllTimers());
     if (subject.endsWith('LOOKUP')) return { string: () => earlier };
     const { iat, nats } = decode<Account>(token);
     expect(nats.revocations).toHaveProperty(publicKey);
     afterS.push(iat - decode(earlier).iat);
-    setImmediate(() => vi.runAllTimers());
     return { string: () => '{"data":{"code":200}}' };
   };
   const link = { isClustered, connected: true, onDenied: () => () => {}, nc: { request } };
@@ -38,6 +42,13 @@ async function pushedAfterS(isClustered: boolean): Promise<number[]> {
 test('a cluster is told at once, and by a token that is newer than any without the change', async () => {
   expect(await pushedAfterS(true)).toEqual([0, 1]);
 });
+
+test.each([0, 599, 600, 1_500])(
+  'a token is newer than that of a configuration written %i ms before, and waits no longer',
+  async (agoMs) => {
+    expect(await pushedAfterS(false, { agoMs })).toEqual([1]);
+  },
+);
 
 test('a single broker is told once', async () => {
   expect(await pushedAfterS(false)).toEqual([0]);

@@ -1,9 +1,11 @@
 import type { Link } from '@plane3/link';
 import { done, type Outcome, refused, unknown } from '@plane3/protocol';
-import { revocationsIn } from '../revocations.ts';
+import { preloadedAtS, revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
 
 const UPDATE_SUBJECT = '$SYS.REQ.CLAIMS.UPDATE';
+const lookupSubject = (trust: Trust): string =>
+  `$SYS.REQ.ACCOUNT.${trust.accountKey('space')}.CLAIMS.LOOKUP`;
 const PUSH_TIMEOUT_MS = 5_000;
 /** Another revocation may come while one is pushed; beyond this somebody revokes in a loop. */
 const PUSH_ROUNDS_MAX = 10;
@@ -21,18 +23,30 @@ export async function pushAccount(
   trust: Trust,
   account: Account,
 ): Promise<Outcome<void, PushRefusal>> {
+  // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
+  // would, at each restart. That of another account cannot be looked up, and may be of this second.
+  let preloadedS: number | undefined = nowS();
   if (account === 'space') {
-    const learnt = await learnRevocations(systemLink, trust);
-    if (learnt.kind !== 'done') return learnt;
+    const held = await ask(systemLink, lookupSubject(trust), '');
+    if (held.kind !== 'done') return held;
+    learnRevocations(trust, held.value);
+    preloadedS = preloadedAtS(held.value);
   }
-  const nextSecondMs = (Math.floor(Date.now() / 1000) + 1) * 1000;
+  if (preloadedS !== undefined) await endOfSecond(preloadedS);
+  const begunS = nowS();
   const pushed = await pushLatest(systemLink, trust, account);
   if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
-  // Brokers take from each other any token that is not older, by whole seconds: one that has missed
-  // this push could give them all an earlier token of the same second.
-  const restMs = Math.min(1000, Math.max(0, nextSecondMs - Date.now()));
-  await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
+  // A broker that has missed this push could give all others an earlier token of the same second.
+  await endOfSecond(begunS);
   return pushLatest(systemLink, trust, account);
+}
+
+const nowS = (): number => Math.floor(Date.now() / 1000);
+
+/** Waits a second at most, whatever the clock has done. */
+async function endOfSecond(atS: number): Promise<void> {
+  const restMs = Math.min(1000, (atS + 1) * 1000 - Date.now());
+  if (restMs > 0) await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
 }
 
 /** Repeated while other revocations were recorded meanwhile: of two pushes at once the last names them all. */
@@ -54,17 +68,10 @@ const fingerprint = (trust: Trust, account: Account): string =>
   JSON.stringify(Object.entries(trust.revocations(account)).sort());
 
 /** A token replaces the one before, and a root that came from a backup lacks who was revoked since. */
-async function learnRevocations(
-  systemLink: Link,
-  trust: Trust,
-): Promise<Outcome<void, PushRefusal>> {
-  const subject = `$SYS.REQ.ACCOUNT.${trust.accountKey('space')}.CLAIMS.LOOKUP`;
-  const token = await ask(systemLink, subject, '');
-  if (token.kind !== 'done') return token;
+function learnRevocations(trust: Trust, token: string): void {
   const known = trust.revocations('space');
-  for (const [key, untilS] of Object.entries(revocationsIn(token.value)))
+  for (const [key, untilS] of Object.entries(revocationsIn(token)))
     if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
-  return done(undefined);
 }
 
 async function pushOnce(systemLink: Link, jwt: string): Promise<Outcome<void, PushRefusal>> {
