@@ -1,4 +1,4 @@
-import { createConnection } from 'node:net';
+import { createConnection, type Socket } from 'node:net';
 import {
   ConnectionError,
   type ConnectionOptions,
@@ -101,49 +101,56 @@ export function onDialFailed(nc: NatsConnection, tell: (why: unknown) => void): 
   dialWatchers.set((nc as unknown as { protocol: ProtocolHandler }).protocol.options, tell);
 }
 
-/** After a greeting the client names no host for an address, and node:tls then checks for `localhost`. */
+/** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
 const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
   const tls = { ...options.tls, host: to.hostname };
-  const connecting = connect.call(
-    this,
-    to,
-    greetsBeforeTls(options) ? { ...options, tls } : options,
-  );
+  const connecting = connect.call(this, to, options.tls ? { ...options, tls } : options);
   connecting.catch((e: unknown) => dialWatchers.get(options)?.(e));
   return connecting;
 };
 
 /**
- * The client has no socket to discard until the handshake is through: that of TCP, which takes minutes
- * where packets are dropped, or with TLS first that one, which may never end.
+ * The TCP socket of each dial, also under TLS. The client has none to discard until the handshake is
+ * through: that of TCP, which takes minutes where packets are dropped, or with TLS first that one,
+ * which may never end.
  */
-const handshakes = new WeakMap<NodeTransport, AbortController>();
-const { discard, loadClientCerts } = NodeTransport.prototype;
-NodeTransport.prototype.loadClientCerts = async function loadAbortably(this: NodeTransport) {
-  const tls = await loadClientCerts.call(this);
-  // node:tls dials even with a signal that is aborted already.
-  if (this.done) throw new ConnectionError('the dial was given up');
-  if (greetsBeforeTls(this.options)) return tls;
-  const handshake = new AbortController();
-  handshakes.set(this, handshake);
-  return { ...tls, signal: handshake.signal };
-};
-NodeTransport.prototype.dial = function dialAbortably(this: NodeTransport, { hostname, port }) {
-  const handshake = new AbortController();
-  handshakes.set(this, handshake);
+const sockets = new WeakMap<object, Socket>();
+NodeTransport.prototype.dial = function dialKept(this: NodeTransport, { hostname, port }) {
   return new Promise((ok, fail) => {
-    const socket = createConnection(port, hostname, () => {
-      handshakes.delete(this);
-      ok(socket);
-    });
-    socket.setNoDelay(true).on('error', fail);
-    handshake.signal.onabort = () => socket.destroy(new ConnectionError('the dial was given up'));
+    const socket = createConnection(port, hostname, () => ok(socket));
+    sockets.set(this, socket.setNoDelay(true).on('error', fail));
   });
 };
-NodeTransport.prototype.discard = function discardHandshake(this: NodeTransport) {
-  if (this.socket === undefined) handshakes.get(this)?.abort();
+NodeTransport.prototype.tlsFirst = async function tlsOverKept(this: NodeTransport, to) {
+  this.socket = await this.dial(to);
+  return this.startTLS();
+};
+const { discard, loadClientCerts } = NodeTransport.prototype;
+NodeTransport.prototype.loadClientCerts = async function loadUnlessOver(this: NodeTransport) {
+  const tls = await loadClientCerts.call(this);
+  if (this.done || this.socket.destroyed) throw new ConnectionError('the dial has ended');
+  return tls;
+};
+NodeTransport.prototype.discard = function discardKept(this: NodeTransport) {
+  if (this.socket === undefined)
+    sockets.get(this)?.destroy(new ConnectionError('the dial was given up'));
   discard.call(this);
+};
+
+/**
+ * The client gives a connection up only once all that it has written is with the kernel. Where packets
+ * are dropped under load, that is when TCP gives up, a quarter of an hour later. And the kernel goes on
+ * sending what it has, behind what the next connection says. A reset ends both.
+ */
+ProtocolHandler.prototype.disconnect = function disconnectByReset(this: ProtocolHandler) {
+  this.dispatchStatus({ type: 'staleConnection' });
+  const transport = this.transport as NodeTransport;
+  if (!transport.connected) return;
+  const socket = sockets.get(transport);
+  // One that is being shut down refuses a reset, and would stay open.
+  if (transport.socket?.writable && socket?.destroyed === false) socket.resetAndDestroy();
+  void transport.close();
 };
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
