@@ -1,4 +1,5 @@
 import {
+  CongestionWindow,
   causeOf,
   copyMessageId,
   type EntryRef,
@@ -57,6 +58,9 @@ export class Performer {
   private readonly settings: FanOutSettings;
   readonly levels: StoreLevels;
   readonly reserve: MentionReserve;
+  readonly congestion: CongestionWindow;
+  /** Of copies that were put and are not answered. */
+  private openBytes = 0;
   private readonly budget: MentionBudget;
   private run: PostRun | undefined;
   /** Raised by every open and close: a run that opens too late is closed at once. */
@@ -67,7 +71,8 @@ export class Performer {
   private unascribed = 0;
   private headersOf: { readonly work: PostInWork; readonly headers: HeaderLines } | undefined;
 
-  constructor(ports: FanOutPorts, settings: FanOutSettings) {
+  constructor(ports: FanOutPorts, settings: FanOutSettings, bytesOpenMax: number) {
+    this.congestion = new CongestionWindow(bytesOpenMax, () => ports.clock.monotonicMs());
     this.ports = ports;
     this.settings = settings;
     this.budget = mentionBudget(settings.mentionCopiesMax);
@@ -155,7 +160,11 @@ export class Performer {
     const body = copy.work.plan.sound?.frame as Uint8Array;
     const shared = this.sharedHeaders(copy.work);
     const messageId = copyMessageId(copy.entry, copy.attempt);
+    this.openBytes += body.length;
+    const onPassed = this.congestion.time(body.length, this.openBytes);
     this.ports.store.put({ member: copy.member, shared, messageId, body }, (answer) => {
+      this.openBytes -= body.length;
+      if (answer.kind === 'stored') onPassed?.();
       if (!term.over) term.dispatch({ kind: 'answered', copy, answer });
     });
   }

@@ -51,7 +51,7 @@ export class FanOut {
     this.ports = ports;
     this.settings = settings;
     this.limits = { ...DEFAULT_LIMITS, ...settings.limits };
-    this.performer = new Performer(ports, settings);
+    this.performer = new Performer(ports, settings, this.limits.bytesOpenMax);
     this.waiters = new Waiters(ports.timers);
     this.state = initial(this.limits);
     this.since = ports.clock.wallMs();
@@ -339,6 +339,9 @@ export class FanOut {
 
   private handle(event: Event): void {
     const before = this.state.phase;
+    const { limits } = this.state;
+    const bytesOpenMax = this.performer.congestion.bytesMax;
+    if (limits.bytesOpenMax !== bytesOpenMax) this.state.limits = { ...limits, bytesOpenMax };
     const { state, decisions } = step(this.state, event);
     this.state = state;
     if (state.phase !== before) this.notePhase();

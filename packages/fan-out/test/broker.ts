@@ -72,8 +72,8 @@ export class Mesh {
     this.tools = tools;
   }
 
-  static async start(args: readonly string[] = []): Promise<Mesh> {
-    const nats = await startNats({ args });
+  static async start(args: readonly string[] = [], config?: string): Promise<Mesh> {
+    const nats = await startNats({ args, ...(config && { config }) });
     const link = await openLink({ name: 'test', servers: [nats.url], transport: plain });
     const tools = { link, api: new JetStreamApi(link), publisher: new Publisher(link) };
     const mesh = new Mesh(nats, tools);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Post, PostRun } from '@plane3/fan-out';
 import { NatsPostSource } from '@plane3/fan-out/nats';
 import { unknown } from '@plane3/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Access, Mesh, NAMES } from './broker.ts';
 
 const POSTS = 150;
@@ -21,8 +21,8 @@ beforeAll(async () => {
 });
 afterAll(() => mesh.stop());
 
-async function open(onPost: (post: Post) => void): Promise<PostRun> {
-  const run = await source.open(1, { post: onPost, broken: (why) => expect.fail(why) });
+async function open(onPost: (post: Post) => void, from = source): Promise<PostRun> {
+  const run = await from.open(1, { post: onPost, broken: (why) => expect.fail(why) });
   if (run.kind !== 'done') throw new Error(JSON.stringify(run));
   return run.value;
 }
@@ -53,4 +53,27 @@ test('posts of a megabyte come without a look at the consumer in between', async
   askFor(run);
   await expect.poll(() => come).toBe(POSTS);
   run.close();
+});
+
+test('posts above the size of a usual pull come all the same, to a run and to a catch-up', async () => {
+  const wide = await Mesh.start([], 'max_payload: 4MB');
+  onTestFinished(() => wide.stop());
+  const sizes = [3 * BYTES, 10, BYTES, 2 * BYTES, 3 * BYTES, 10];
+  for (const bytes of sizes)
+    await wide.publish(`${NAMES.prefix}.chat.local.alice.team`, new Uint8Array(bytes));
+  const posts = new NatsPostSource({ ...(await wide.access()), names: NAMES });
+  const come: number[] = [];
+  const run = await open((post) => come.push(post.body.length), posts);
+  askFor(run);
+  await expect.poll(() => come).toEqual(sizes);
+  run.close();
+
+  const read: number[] = [];
+  for (let fromSeq: number | undefined = 1; fromSeq !== undefined; ) {
+    const page = await posts.read({ channel: 'team', fromSeq, toSeq: sizes.length, postsMax: 256 });
+    if (page.kind !== 'done') throw new Error(JSON.stringify(page));
+    read.push(...page.value.posts.map((post) => post.body.length));
+    fromSeq = page.value.nextSeq;
+  }
+  expect(read).toEqual(sizes);
 });

@@ -2,8 +2,9 @@ import type { ConsumerConfig, ConsumerInfo, StreamInfo } from '@nats-io/jetstrea
 import type { Msg } from '@nats-io/nats-core';
 import { apiSubject, done, type Outcome, refused, shownSubject, unknown } from '@plane3/protocol';
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
+import { batchRoomOf } from './batch-room.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
-import { leaderBatch, questionsOf } from './leader-batch.ts';
+import { inTurns, leaderBatch } from './leader-batch.ts';
 import type { Link } from './link.ts';
 import {
   type Replies,
@@ -143,35 +144,29 @@ export class JetStreamApi implements ReplySink<Settle> {
    * `allow_direct`). `complete`: the broker said that no further one exists. An answer that is
    * cut short or has a hole is `unknown`, never a shorter list. On a cluster any
    * replica answers, so the end may be an older one. The messages
-   * there are the leader's, which is asked for each (ADR 46).
+   * there are the leader's, which is asked for each (ADR 46). A narrow way gets fewer bytes than wanted (ADR 68).
    */
-  async batchOf(
+  batchOf(
     stream: string,
     subject: string,
     fromSeq: number,
     batchMax: number,
-    bytesMax?: number,
+    wantedBytes = Number.POSITIVE_INFINITY,
   ): Promise<Outcome<BatchRead, ApiRefusal>> {
-    const batch = await new Promise<Outcome<BatchRead, ApiRefusal>>((ok) => {
-      const payload = {
-        seq: Math.max(fromSeq, 1),
-        next_by_subj: subject,
-        batch: batchMax,
-        ...(bytesMax === undefined ? {} : { max_bytes: bytesMax }),
-      };
-      const sink = new DirectBatch(ok);
-      this.#replies.send(this.#request(`DIRECT.GET.${stream}`, payload), undefined, sink, sink);
+    const room = batchRoomOf(this.#link);
+    return room.run(wantedBytes, async (bytesMax, onCome) => {
+      const seq = Math.max(fromSeq, 1);
+      const payload = { seq, next_by_subj: subject, batch: batchMax, max_bytes: bytesMax };
+      const request = { ...this.#request(`DIRECT.GET.${stream}`, payload), order: room.order };
+      const batch = await new Promise<Outcome<BatchRead, ApiRefusal>>((ok) =>
+        this.#replies.send(request, undefined, new DirectBatch(ok), undefined),
+      );
+      if (batch.kind !== 'done') return batch;
+      onCome?.();
+      if (!this.#link.isClustered) return batch;
+      const nextOf = inTurns(this.#link, (from) => this.nextOf(stream, subject, from));
+      return leaderBatch(batch.value, { fromSeq, batchMax, bytesMax }, nextOf);
     });
-    if (batch.kind !== 'done' || !this.#link.isClustered) return batch;
-    let failed: Outcome<never, ApiRefusal> | undefined;
-    // After the first failure no more is asked.
-    const look = async (seq: number) => {
-      const o = failed ?? (await this.nextOf(stream, subject, seq));
-      if (o.kind !== 'done') failed = o;
-      return o;
-    };
-    const asked = { fromSeq, batchMax, bytesMax: bytesMax ?? Number.POSITIVE_INFINITY };
-    return leaderBatch(batch.value, asked, (seq) => questionsOf(this.#link).run(() => look(seq)));
   }
 
   /** False: it was not there. */

@@ -1,4 +1,4 @@
-import { done, type Outcome, type Refused, refused } from '@plane3/protocol';
+import { CongestionWindow, done, type Outcome, type Refused, refused } from '@plane3/protocol';
 import { sendFrame } from './client-internals.ts';
 import { FrameWriter, isPlainSubject } from './frame-writer.ts';
 import { type HeaderList, messageHeaders, type SharedHeaders } from './header-block.ts';
@@ -20,6 +20,7 @@ export class CorePublisher {
   readonly #link: Link;
   readonly #frames = new FrameWriter();
   readonly #unreadBytesMax: number;
+  readonly #congestion: CongestionWindow | undefined;
   readonly #rooms: (() => void)[] = [];
   #sinceFlush = 0;
   #inFlush = 0;
@@ -28,9 +29,12 @@ export class CorePublisher {
   #together = false;
   #togetherBytes = 0;
 
-  constructor(link: Link, o: { readonly unreadBytesMax?: number } = {}) {
+  /** `adapts`: on a narrow way there is less room. For a caller that waits for it, and has no window of its own. */
+  constructor(link: Link, o: { readonly unreadBytesMax?: number; readonly adapts?: boolean } = {}) {
     this.#link = link;
     this.#unreadBytesMax = o.unreadBytesMax ?? UNREAD_BYTES_MAX;
+    if (o.adapts)
+      this.#congestion = new CongestionWindow(this.#unreadBytesMax, () => performance.now());
   }
 
   /** Bytes that the broker may not have read yet. */
@@ -39,7 +43,7 @@ export class CorePublisher {
   }
 
   get hasRoom(): boolean {
-    return this.unreadBytes < this.#unreadBytesMax;
+    return this.unreadBytes < (this.#congestion?.bytesMax ?? this.#unreadBytesMax);
   }
 
   /** Calls `run` once there is room, or the connection was lost; never before this returns. */
@@ -93,7 +97,9 @@ export class CorePublisher {
     this.#flushing = true;
     this.#inFlush = this.#sinceFlush;
     this.#sinceFlush = 0;
+    const onPassed = this.#congestion?.time(this.#inFlush, this.#inFlush);
     void this.#link.flush().then((o) => {
+      if (o.kind === 'done') onPassed?.();
       this.#flushing = false;
       // A late answer proves nothing: what was sent counts on, until a flush or a loss ends it.
       if (o.kind !== 'done' && this.#link.connected) this.#sinceFlush += this.#inFlush;

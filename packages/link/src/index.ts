@@ -9,6 +9,7 @@ export {
   type NamedConsumerConfig,
 } from './api.ts';
 export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './atomic-batches.ts';
+export { type BatchRoom, batchRoomOf } from './batch-room.ts';
 export { Bucket, isMarker, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';
 export { hasUnreadHeaders } from './client-internals.ts';

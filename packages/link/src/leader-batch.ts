@@ -15,7 +15,7 @@ const BASE64_GROWTH = 4 / 3;
 const perLink = new WeakMap<Link, OpenWindow>();
 
 /** The one window for a link's questions to the leader, made at the first use. */
-export function questionsOf(link: Link): OpenWindow {
+function questionsOf(link: Link): OpenWindow {
   const fitting = Math.floor(OPEN_BYTES_MAX / (link.maxPayload * BASE64_GROWTH));
   const window = perLink.get(link) ?? new OpenWindow(Math.max(1, Math.min(fitting, OPEN_MAX)));
   perLink.set(link, window);
@@ -24,6 +24,17 @@ export function questionsOf(link: Link): OpenWindow {
 
 /** The leader's first message at or above `fromSeq`; `undefined` if it has none. */
 type NextOf<R extends string> = (fromSeq: number) => Promise<Outcome<StoredMessage | undefined, R>>;
+
+/** Asks within the link's window. After the first failure no more is asked. */
+export function inTurns<R extends string>(link: Link, nextOf: NextOf<R>): NextOf<R> {
+  let failed: Outcome<never, R> | undefined;
+  return (fromSeq) =>
+    questionsOf(link).run(async () => {
+      const o = failed ?? (await nextOf(fromSeq));
+      if (o.kind !== 'done') failed = o;
+      return o;
+    });
+}
 
 /**
  * The leader's messages from `asked.fromSeq` on, without a hole, whatever the replica that gave `batch` has

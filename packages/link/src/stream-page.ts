@@ -28,6 +28,9 @@ export async function readPage(
   const nextSeq = Math.max(seq, (messages.at(-1)?.seq ?? 0) + 1);
   if (!complete && messages.length > 0) return done({ messages, nextSeq, complete });
   const next = await api.nextOf(stream, subject, nextSeq);
+  // Its answer may wait behind other pages: what has come is not read again for that.
+  if (next.kind === 'unknown' && messages.length > 0)
+    return done({ messages, nextSeq, complete: false });
   if (next.kind !== 'done') return next;
   if (next.value === undefined) return done({ messages, nextSeq, complete: true });
   return done({

@@ -7,6 +7,7 @@ export {
   isChannel,
   isChannelPattern,
 } from './channels.ts';
+export { CongestionWindow } from './congestion-window.ts';
 export {
   type DurableConfig,
   directDurableConfig,

@@ -1,3 +1,4 @@
+import { CongestionWindow } from '@plane3/protocol';
 import type { CrashWatch } from './crashes.ts';
 import { type Desk, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
 import type { StoredEntry } from './model.ts';
@@ -16,6 +17,7 @@ export class Issuer {
   readonly #crashes: CrashWatch;
   /** Called when the window of all members has room again. */
   readonly #onRoom: () => void;
+  readonly #congestion = new CongestionWindow(BYTES_OPEN_MAX, () => this.#term.nowMs());
   #open = 0;
   #bytes = 0;
   /** Of a careful daemon: the hand-over before the next one, and who waits for its end. */
@@ -34,7 +36,9 @@ export class Issuer {
   }
 
   get hasRoom(): boolean {
-    return this.#open < this.#term.settings.publishesOpenMax && this.#bytes < BYTES_OPEN_MAX;
+    return (
+      this.#open < this.#term.settings.publishesOpenMax && this.#bytes < this.#congestion.bytesMax
+    );
   }
 
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {
@@ -64,9 +68,11 @@ export class Issuer {
 
   #attempt(desk: Desk, entry: StoredEntry, handOver: number, attempt: number): void {
     const { ports, incarnation } = this.#term;
+    const onPassed = this.#congestion.time(entry.body.length, this.#bytes);
     ports.handOver.publish(
       { entry, handOver, incarnation, isAllowed: this.#isAllowed },
       (answer) => {
+        if (answer.kind === 'done') onPassed?.();
         if (!this.#term.ended) this.#answered(desk, entry, handOver, attempt, answer);
       },
     );

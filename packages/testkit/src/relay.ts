@@ -34,6 +34,8 @@ export interface Relay {
   pass(direction?: Direction): void;
   /** Delays every chunk from now on; 0 ends it. */
   delay(ms: number, direction?: Direction): void;
+  /** From now on each connection passes so many bytes a second; the rest waits here. */
+  narrow(bytesPerS: number, direction?: Direction): void;
   /** Destroys every connection at once (a reset for both sides). */
   cut(): void;
   /** While refusing, a new connection is destroyed as soon as it is accepted. */
@@ -53,6 +55,8 @@ class Pipe {
   readonly #mode: Mode;
   readonly #queue: Chunk[] = [];
   #queuedBytes = 0;
+  /** When a narrow way is through with what it has. */
+  #freeAtMs = 0;
   /** The end of what went through: a text that is watched for may come in two chunks. */
   #tail = '';
   #timer: NodeJS.Timeout | undefined;
@@ -72,7 +76,9 @@ class Pipe {
 
   #take(bytes: Buffer): void {
     if (this.#mode.dropping) return;
-    this.#queue.push({ bytes, dueMs: performance.now() + this.#mode.delayMs });
+    const passMs = (1_000 * bytes.length) / this.#mode.bytesPerS;
+    this.#freeAtMs = Math.max(this.#freeAtMs, performance.now()) + passMs;
+    this.#queue.push({ bytes, dueMs: this.#freeAtMs + this.#mode.delayMs });
     this.#queuedBytes += bytes.length;
     if (this.#queuedBytes > HELD_BYTES_MAX) this.#from.pause();
     this.drain();
@@ -122,6 +128,7 @@ interface Mode {
   holding: boolean;
   dropping: boolean;
   delayMs: number;
+  bytesPerS: number;
   readonly captured: { readonly pipe: Pipe; readonly bytes: Buffer }[];
   readonly watches: Set<Watch>;
 }
@@ -130,6 +137,7 @@ const newMode = (): Mode => ({
   holding: false,
   dropping: false,
   delayMs: 0,
+  bytesPerS: Number.POSITIVE_INFINITY,
   captured: [],
   watches: new Set(),
 });
@@ -209,6 +217,11 @@ class TcpRelay implements Relay {
   delay(ms: number, direction?: Direction): void {
     this.#set(direction, (m) => {
       m.delayMs = ms;
+    });
+  }
+  narrow(bytesPerS: number, direction?: Direction): void {
+    this.#set(direction, (m) => {
+      m.bytesPerS = bytesPerS;
     });
   }
   cut(): void {

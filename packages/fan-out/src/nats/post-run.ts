@@ -2,7 +2,7 @@ import type { JetStreamApi, Link } from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
-import { type Pulled, PullInbox } from './pull.ts';
+import { PULL_BYTES, type Pulled, PullInbox } from './pull.ts';
 
 /** A pull that brought nothing ends at the broker after this. */
 const PULL_EXPIRES_MS = 30_000;
@@ -18,6 +18,10 @@ const LAG_MS_MAX = 1_500;
 const ENDED_IN_A_ROW_MAX = 8;
 /** While posts of so many bytes wait to be covered by the cursor, no more are asked for. */
 const BYTES_AHEAD_MAX = 16 * 1024 * 1024;
+/** While pulls end by their bytes: one is served, and the next is on its way. */
+const LARGE_PULLS_MAX = 2;
+/** Among other things. */
+const ENDED_BY_BYTES = 409;
 
 interface Pull {
   left: number;
@@ -66,6 +70,8 @@ export class NatsPostRun implements PostRun {
   private bytesAhead = 0;
   /** Pulls that the broker has ended since the last message. */
   private endedInARow = 0;
+  /** The last pull that is over was ended by the broker, and not filled. */
+  private isEndedEarly = false;
   private timer: ReturnType<typeof setInterval> | undefined;
   private again: ReturnType<typeof setTimeout> | undefined;
   private checking = false;
@@ -141,8 +147,11 @@ export class NatsPostRun implements PostRun {
   private pull(): void {
     const count = this.owed - this.pulls.reduce((sum, p) => sum + p.left, 0);
     if (count <= 0 || this.bytesAhead >= BYTES_AHEAD_MAX) return;
+    if (this.isEndedEarly && this.pulls.length >= LARGE_PULLS_MAX) return;
     this.pulls.push({ left: count, atMs: performance.now() });
-    this.inbox?.pull(count, PULL_EXPIRES_MS);
+    // More than were open together have ended since the last message.
+    const isNextTooLarge = this.isEndedEarly && this.endedInARow > ENDED_IN_A_ROW_MAX / 2;
+    this.inbox?.pull(count, PULL_EXPIRES_MS, isNextTooLarge ? undefined : PULL_BYTES);
   }
 
   private take(m: Pulled): void {
@@ -154,7 +163,10 @@ export class NatsPostRun implements PostRun {
     this.consumerSeq = m.consumerSeq;
     this.endedInARow = 0;
     const pull = this.pulls[0];
-    if (pull !== undefined && --pull.left <= 0) this.pulls.shift();
+    if (pull !== undefined && --pull.left <= 0) {
+      this.pulls.shift();
+      this.isEndedEarly = false;
+    }
     if (m.post.seq <= this.seq) return; // handed out again by the broker: a new one is still owed
     this.owed = Math.max(0, this.owed - 1);
     if (m.post.seq <= this.passedSeq) {
@@ -175,6 +187,7 @@ export class NatsPostRun implements PostRun {
   private hint(status: number, unserved: number): void {
     this.o.sink.pullEnded?.(PULL_ENDS.find((s) => s === String(status)) ?? 'other');
     this.handBack(unserved);
+    this.isEndedEarly = status === ENDED_BY_BYTES;
     // Large posts end one pull after the other: the next ones follow at once, as long as any brings some.
     if (unserved > 0 && this.endedInARow++ < ENDED_IN_A_ROW_MAX) this.pull();
     if (performance.now() - this.checkedAtMs >= HINT_EVERY_MS) void this.check();

@@ -1,4 +1,10 @@
-import { earlierLifeOf, incarnationOf, type JetStreamApi, type Link } from '@plane3/link';
+import {
+  batchRoomOf,
+  earlierLifeOf,
+  incarnationOf,
+  type JetStreamApi,
+  type Link,
+} from '@plane3/link';
 import {
   chatFilter,
   done,
@@ -21,7 +27,7 @@ import type {
 import { toRead } from './answers.ts';
 import { SubjectLists, suspectsOf } from './evictions.ts';
 import { NatsPostRun } from './post-run.ts';
-import { PullInbox } from './pull.ts';
+import { PULL_BYTES, PullInbox } from './pull.ts';
 
 const NS_PER_MS = 1_000_000;
 /** Never redelivered within a run: order would be lost, and a new run starts at the cursor anyway. */
@@ -162,7 +168,11 @@ export class NatsPostSource implements PostSource {
     if (made.kind !== 'done') return toRead(made);
     try {
       if (made.value.num_pending === 0) return done({ posts: [], nextSeq: undefined });
-      return await this.pullPage(name, range);
+      return await batchRoomOf(this.link).run(PULL_BYTES, async (_, onCome) => {
+        const page = await this.pullPage(name, range);
+        if (page.kind === 'done') onCome?.();
+        return page;
+      });
     } finally {
       await this.api.consumerDelete(this.stream, name);
     }
@@ -177,6 +187,8 @@ export class NatsPostSource implements PostSource {
     const ended = new Promise<Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>>((ok) => {
       finish = ok;
     });
+    /** The first post did not fit, and is asked for alone. */
+    let isWidened = false;
     const short = (): void => {
       const last = posts.at(-1);
       if (last !== undefined) finish(done({ posts, nextSeq: last.seq + 1 }));
@@ -186,14 +198,19 @@ export class NatsPostSource implements PostSource {
         if (consumerSeq !== posts.length + 1) return finish(unknown('a message is missing'));
         if (post.seq > range.toSeq) return finish(done({ posts, nextSeq: undefined }));
         posts.push(post);
+        timer.refresh();
         if (post.pending === 0) finish(done({ posts, nextSeq: undefined }));
-        else if (posts.length >= range.postsMax) short();
+        else if (isWidened || posts.length >= range.postsMax) short();
       },
       // The broker ended the pull by its byte limit: what came so far is in order and whole.
-      hint: short,
+      hint: () => {
+        if (posts.length > 0 || isWidened || inbox.kind !== 'done') return short();
+        isWidened = true;
+        inbox.value.pull(1, READ_WAIT_MS);
+      },
     });
     if (inbox.kind !== 'done') return inbox;
-    inbox.value.pull(range.postsMax, READ_WAIT_MS);
+    inbox.value.pull(range.postsMax, READ_WAIT_MS, PULL_BYTES);
     const timer = setTimeout(() => finish(unknown('posts did not arrive')), READ_WAIT_MS);
     const stop = this.link.onLost(() => finish(unknown('connection lost')));
     const out = await ended;

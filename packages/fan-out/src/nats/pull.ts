@@ -5,8 +5,10 @@ import type { Post } from '../model.ts';
 const NS_PER_MS = 1_000_000;
 const NS_DIGITS_IN_MS = 6;
 const NONE: readonly string[] = [];
-/** What one pull may bring at most, so that huge posts cannot fill the memory. */
-const PULL_BYTES_MAX = 8 * 1024 * 1024;
+/** What one pull brings as a rule, the largest usual post with its subject: answers wait behind it (ADR 68). */
+export const PULL_BYTES = 1_152 << 10;
+/** For a message that did not fit: those that the broker makes may be above its own limit. */
+const PULL_BYTES_MAX = 8 << 20;
 
 /** One message of a pull consumer with what its acknowledgement subject says about it. */
 export interface Pulled {
@@ -65,13 +67,12 @@ export class PullInbox {
     return this.next;
   }
 
-  /** False while disconnected. */
-  pull(batch: number, expiresMs: number): boolean {
+  /** False while disconnected. A single message above `bytesMax` does not come: without it any does. */
+  pull(batch: number, expiresMs: number, bytesMax?: number): boolean {
     const request = {
       batch,
       expires: expiresMs * NS_PER_MS,
-      // A single message above the limit would never come at all.
-      max_bytes: Math.max(PULL_BYTES_MAX, 2 * this.link.maxPayload),
+      max_bytes: bytesMax ?? Math.max(PULL_BYTES_MAX, 2 * this.link.maxPayload),
     };
     return this.send(this.next, JSON.stringify(request), this.inbox);
   }

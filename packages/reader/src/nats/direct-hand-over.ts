@@ -55,10 +55,10 @@ export class NatsHandWire implements HandWire {
     this.#o = o;
     this.#head = `${o.names.prefix}.hand.`;
     this.#posts = new PostHeaders(o.sign, () => [[HEADER.epoch, o.epoch]]);
-    this.#core = new CorePublisher(
-      o.link,
-      o.unreadBytesMax === undefined ? {} : { unreadBytesMax: o.unreadBytesMax },
-    );
+    this.#core = new CorePublisher(o.link, {
+      adapts: true,
+      ...(o.unreadBytesMax === undefined ? {} : { unreadBytesMax: o.unreadBytesMax }),
+    });
   }
 
   send({ entry, handOver }: CopyToHandOver, token: string): Outcome<void, HandWireRefusal> {
