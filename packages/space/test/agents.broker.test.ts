@@ -363,6 +363,28 @@ test('a key that was renewed beside a change of rights is refused for as long as
   expect(refusedUntilS()).toBe(endS);
 });
 
+test.each(['revocation', 'renewal'])(
+  'no credential outlasts a revocation where the %s is overtaken by the other',
+  async (slow) => {
+    const who = local(`slow_${slow}`);
+    const { minted } = value(await new Agents(links, { lifetimeMs: 60_000 }).add(ask(who.actor)));
+    const renewer = new Agents(links, { keyOf: () => userKeyOf(minted.creds) });
+    if (slow === 'revocation') {
+      const before = await agents.list();
+      const { row } = value(await renewer.renew(who));
+      vi.spyOn(agents, 'list').mockResolvedValueOnce(before);
+      value(await agents.revoke(who));
+      const endS = Math.ceil(Number(row.keys[0]?.expiresAt) / 1_000);
+      expect(links.trust.revocations('space')[minted.userKey]).toBe(endS);
+      return;
+    }
+    const rights = await links.bucket('acl');
+    vi.spyOn(links, 'bucket').mockImplementationOnce(() => agents.revoke(who).then(() => rights));
+    expect(await renewer.renew(who)).toMatchObject({ kind: 'refused', reason: 'conflict' });
+    expect(await connects(value(await renewer.renew(who)).minted)).toBe(true);
+  },
+);
+
 test.each(
   (['set', 'retire', 'revoke'] as const).flatMap((act) =>
     (['older', 'gone', 'unreadable'] as const).map((row) => [act, row] as const),

@@ -199,7 +199,15 @@ export class Agents {
     if (meant.length === 0) return refused('unknown-agent', principalId(who));
     const keys = keysOf(meant);
     const cut = await this.#cutOff(meant, keys);
-    return cut.kind === 'done' ? done(keys.map((k) => k.key)) : cut;
+    if (cut.kind !== 'done') return cut;
+    // No row is written that a renewal would meet. One that has not seen the revocation is in the rows by now.
+    const since = await this.#living(who);
+    if (since.kind !== 'done') return since;
+    const renewed = keysOf(since.value).filter((k) =>
+      keys.some((was) => was.key === k.key && was.expiresAt < k.expiresAt),
+    );
+    const longer = renewed.length === 0 ? cut : await this.#cutOff(meant, renewed);
+    return longer.kind === 'done' ? done(keys.map((k) => k.key)) : longer;
   }
 
   /** All lifecycles, retired ones included, by principal and then by time of minting. */
@@ -241,12 +249,15 @@ export class Agents {
   /** One more credential, for the key that its client has unless that was revoked: it never comes back. */
   async #continue(agent: Agent): Promise<Outcome<IssuedAgent, AgentRefusal>> {
     const key = await this.#keyOf(agent.lifecycle);
-    const isUsable =
-      key !== undefined && !(key.publicKey in this.#links.trust.revocations('space'));
+    const isUsable = key !== undefined && !this.#isRevoked(key.publicKey);
     const begin = await beginOf(this.#links, agent.lifecycle, agent.row.directBegin);
     if (begin.kind !== 'done') return begin;
     const row = { ...agent.row, directBegin: begin.value };
     return this.#reissue({ ...agent, row }, isUsable ? key : newUserKey());
+  }
+
+  #isRevoked(key: string): boolean {
+    return key in this.#links.trust.revocations('space');
   }
 
   /** Row and credential; with a change of rights what was had by those of before ends. */
@@ -304,7 +315,7 @@ export class Agents {
     // the one that came after it.
     const now = await (await this.#links.bucket('acl')).get(lifecycleKey(lifecycle));
     if (now.kind !== 'done') return now;
-    return now.value?.revision === issued.revision
+    return now.value?.revision === issued.revision && !this.#isRevoked(issued.minted.userKey)
       ? done({ ...issued, ...durables.value })
       : refused('conflict', `the rights of ${principalId(lifecycle)} changed meanwhile`);
   }
