@@ -57,7 +57,7 @@ export class RightsDirectory {
 
   /** Or its row cannot be read: what protects it has to be there when that is mended. */
   mayBeLive(member: LifecycleKey): boolean {
-    return this.isLive(member) || this.view.isForeign(member);
+    return this.isLive(member) || this.view.mayBeUnreadable(member);
   }
 
   /** Covered by the row and by the ceiling that its credential was issued for. */

@@ -1,5 +1,5 @@
 import { Bucket } from '@plane3/link';
-import { lifecycleKey } from '@plane3/protocol';
+import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { retireWhile } from './retiring.ts';
 import { must, NAMES, World } from './world.ts';
@@ -41,4 +41,21 @@ test('an agent whose rights are unreadable is not retired: its pause stays', asy
   await write(JSON.stringify(eve.row));
   const { results } = await world.ask('hold', { member: 'local.eve' });
   expect(results).toMatchObject([{ result: 'unchanged' }]);
+});
+
+test('nor is one whose rights a damaged file withholds', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const eve = await world.agent('eve');
+  await world.agent('bob');
+  const first = await world.daemon();
+  await world.ask('hold', { member: 'local.eve' });
+  await first.stop();
+  await world.damage(eve.lifecycle.uid, bucketStream(NAMES.buckets.acl));
+  await world.daemon();
+  await world.ask('hold', { member: 'local.bob' });
+  const state = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.state);
+  expect(new TextDecoder().decode(must(await state.get('holds'))?.value)).toContain(
+    eve.lifecycle.uid,
+  );
 });

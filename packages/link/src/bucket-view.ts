@@ -190,8 +190,11 @@ export class BucketView<T> {
   get foreign(): number {
     return this.#rows.foreign.size;
   }
-  isForeign(key: string): boolean {
-    return this.#rows.foreign.has(key);
+  /** Its row is foreign, or may be among those that the broker counts and does not deliver. */
+  mayBeUnreadable(key: string): boolean {
+    return (
+      this.#rows.foreign.has(key) || (this.#checks.others > 0 && this.#rows.get(key) === undefined)
+    );
   }
   /** Every change up to this sequence of the bucket's stream is applied. */
   get revision(): number {
