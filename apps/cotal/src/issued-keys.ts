@@ -23,12 +23,20 @@ export async function issuedKeys(files: ReturnType<typeof agentFiles>): Promise<
  * Of the agents that are seen connected now. Such a key may have a later credential than the one in use, so it
  * counts as just issued. A broker that refuses the observer, or does not answer it, stops no revocation.
  */
-export async function connectedKeys(links: AdminLinks): Promise<IssuedKey[]> {
+export async function connectedKeys(
+  links: AdminLinks,
+  onLacking?: (why: string) => void,
+): Promise<IssuedKey[]> {
   const link = await links.get('membership-observer').catch((e: unknown) => {
     if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+    onLacking?.('the broker refuses the observer');
   });
   if (link === undefined) return [];
-  const users = await connectedUsers({ link, account: links.trust.accountKey('space') });
+  const { users, lacking } = await connectedUsers({
+    link,
+    account: links.trust.accountKey('space'),
+  });
+  if (lacking !== undefined) onLacking?.(lacking);
   const expiresAtMs = Date.now() + PROFILES.agent.lifetimeMs;
   return users.flatMap(({ name, principal, uid, userKey }) => {
     const lifecycle = parseLifecycle(`${principal}.${uid}`);

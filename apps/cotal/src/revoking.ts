@@ -25,7 +25,12 @@ export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
     issuedTo: async (who) => {
       const isOwn = (x: { readonly lifecycle: Lifecycle }) => samePrincipal(x.lifecycle, who);
       const filed = await issuedKeys(agentFiles(mesh).filter(isOwn));
-      return [...filed, ...(await connectedKeys(links)).filter(isOwn)];
+      const connected = await connectedKeys(links, (why) =>
+        mesh.out.warn(
+          `not all connections were listed (${why}): a key that neither the agent's row nor its file names is missed`,
+        ),
+      );
+      return [...filed, ...connected.filter(isOwn)];
     },
   });
 
