@@ -16,6 +16,7 @@ import {
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { newUid } from '@plane3/space';
 import type { Admitted } from './admission.ts';
+import { IN_THE_WAY_MS_MAX } from './broker-watch.ts';
 import { startEngine } from './compose.ts';
 import type { Connections } from './connections.ts';
 import type { Engine } from './engine.ts';
@@ -38,8 +39,6 @@ import type { Recollection } from './witness.ts';
 const HOLDER = 'local.delivery';
 /** Before a term is begun anew that a broker which is there has not answered. */
 const TERM_AGAIN_MS = 1_000;
-/** That is tried for so long where others stand by for the shard. */
-const UNANSWERED_MS_MAX = 60_000;
 /** A daemon that is stopping has given its lease back by then; one that is not keeps it. */
 const PREDECESSOR_MAX_MS = 1_500;
 /** Longer than an election among brokers, and than the tries of a view beside a silent one. */
@@ -394,7 +393,7 @@ export class ShardDaemon {
     const { connections, log, settings } = this.#p;
     // Who was told its shards shares the space with others.
     const isShared = settings.shard !== undefined;
-    const unansweredMsMax = isShared ? UNANSWERED_MS_MAX : settings.brokerGoneMs;
+    const unansweredMsMax = isShared ? IN_THE_WAY_MS_MAX : settings.brokerGoneMs;
     let told = '';
     for (;;) {
       await connections.allStand();

@@ -225,9 +225,12 @@ export class ShardSet {
 
   /** A blip is ridden out; a broker that stays away for longer than the window ends the process. */
   #lookAtBroker(): void {
-    const { connections, log, mesh } = this.#p;
+    const { connections, log, mesh, settings } = this.#p;
     const { broken } = connections;
-    const seen = this.#brokerWatch.look({ nowMs: clock.monotonicMs(), broken });
+    // Who was told its shards shares the space with others.
+    const isInTheWay =
+      settings.shard !== undefined && this.#daemons.size > 0 && connections.lease.connected;
+    const seen = this.#brokerWatch.look({ nowMs: clock.monotonicMs(), broken, isInTheWay });
     if (seen.kind === 'starved')
       log.warn(
         { event: 'daemon.starved', component: 'daemon', lagMs: Math.round(seen.lagMs) },

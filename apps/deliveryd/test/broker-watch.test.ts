@@ -24,3 +24,10 @@ it('does not blame the broker for time in which this process did not run', () =>
 it('takes a long start for no starvation', () => {
   expect(watch().look({ nowMs: 30_000, broken: false })).toEqual({ kind: 'here' });
 });
+
+it('gives way after a minute in which only the lease is kept, however long the broker was away before', () => {
+  const w = new BrokerWatch({ everyMs: 500, goneMs: 3_600_000 });
+  let nowMs = 500;
+  while (w.look({ nowMs, broken: true, isInTheWay: nowMs > 600_000 }).kind === 'away') nowMs += 500;
+  expect(nowMs).toBe(660_000);
+});
