@@ -7,6 +7,8 @@ import { FrameVerifier } from './frame-signature.ts';
 /** The unconfirmed copies that this client takes. */
 const WINDOW = 64;
 const WINDOW_BYTES = 1 << 20;
+/** Pings wait behind a window of direct copies: where that takes too long, each connection ends before its attach. */
+const WINDOW_BYTES_MIN = 64 << 10;
 const ATTACH_DEADLINE_MS = 2_000;
 const DESCRIBE_DEADLINE_MS = 1_000;
 /** For the descriptor of a daemon that has just answered: some 27 KB, perhaps over a slow link. */
@@ -78,6 +80,8 @@ export class Attachment {
   #fresh = true;
   #wanted = false;
   #failures = 0;
+  /** Halved for each answer that is late behind direct copies, doubled for each in time. */
+  #directBytes = WINDOW_BYTES;
   #strangerAtMs = Number.NEGATIVE_INFINITY;
   /**
    * The endpoint to ask: the one that called or answered last. On the class rail a daemon that is
@@ -192,9 +196,11 @@ export class Attachment {
     direct.asking();
     let came = direct.early;
     let answer = await this.#call('direct');
+    if (answer.ok) this.#directBytes = Math.min(WINDOW_BYTES, 2 * this.#directBytes);
     // Over a slow link the answer comes behind all that is handed over: as long as that comes, so will it.
     while (!answer.ok && answer.outcome === 'unknown' && direct.early > came) {
       came = direct.early;
+      this.#directBytes = Math.max(WINDOW_BYTES_MIN, this.#directBytes / 2);
       answer = await this.#call('direct');
     }
     const of = answer.ok ? `${answer.instanceId}.${answer.epoch}` : '';
@@ -237,7 +243,11 @@ export class Attachment {
   }
 
   #call(mode: AttachMode): Promise<CallResult<AttachData>> {
-    const args = { mode, window: WINDOW, bytes: WINDOW_BYTES };
+    const args = {
+      mode,
+      window: WINDOW,
+      bytes: mode === 'direct' ? this.#directBytes : WINDOW_BYTES,
+    };
     return this.#p.caller.call('attach', args, this.#at(ATTACH_DEADLINE_MS));
   }
 

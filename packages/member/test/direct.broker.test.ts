@@ -288,12 +288,12 @@ test('frames that overtake the answer to the attach are kept until it comes', as
   expect(alice.state().direct).toMatchObject({ taken: 3, otherEpoch: 1 });
 });
 
-test('over a slow link the answer comes behind the frames: nothing is thrown away and sent again', async () => {
-  let attaches = 0;
+test('over a slow link the answer comes behind the frames: nothing is thrown away and sent again, and less is asked for', async () => {
+  const windowsKib: number[] = [];
   const daemon = await DirectDaemon.start('7', {
     handlers: {
       attach: async (_, a) => {
-        if (++attaches > 1)
+        if (windowsKib.push(Number(a.bytes) >> 10) > 1)
           return {
             ok: true,
             data: { mode: a.mode, window: a.window, renewMs: 15_000, handedOver: 3 },
@@ -306,6 +306,8 @@ test('over a slow link the answer comes behind the frames: nothing is thrown awa
   const alice = await open();
   expect(texts(await alice.receive())).toEqual(['0', '1', '2']);
   expect(daemon.calls).toEqual(['detach direct']);
+  expect(windowsKib.slice(0, 2)).toEqual([1_024, 512]);
+  await expect.poll(() => alice.receive().then(() => windowsKib.at(-1))).toBe(1_024);
 });
 
 test('what came before the connection was lost is not taken beside the same that comes again', async () => {
