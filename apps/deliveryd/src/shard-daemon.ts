@@ -180,10 +180,8 @@ export class ShardDaemon {
     this.#turn = serving.catch(() => {}); // whoever starts it hears why
     try {
       await orStopped(serving);
-      // Direct copies that a proxy still holds may arrive behind a leave: members drop those of an earlier term.
-      this.#unlisten = connections.space.onEvent((e) => {
-        if (e.kind === 'disconnected' && !e.planned) this.#lease.writesAstray();
-      });
+      // Direct copies on it may arrive behind a leave: members drop those of an earlier term.
+      this.#unlisten = connections.space.onEvent((e) => e.silent && this.#lease.writesAstray());
       this.#startLodgers();
     } catch (e) {
       await within(

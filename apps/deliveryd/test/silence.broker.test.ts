@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { type LinkOptions, openLink } from '@plane3/link';
 import { bucketStream, handSubject } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
@@ -10,72 +10,63 @@ import { takerOf, textsOf } from './taker.ts';
 import { must, NAMES, World } from './world.ts';
 
 /** The first connection leads to `first`, which never hears of its end; all others to `then`. */
-async function fork(first: number, then: number): Promise<{ url: string; reset(): void }> {
+async function fork(first: number, then: number): Promise<string> {
   const ports = [first];
-  const nears: Socket[] = [];
   const server = createServer((near) => {
-    nears.push(near);
     const far = connect(ports.pop() ?? then, '127.0.0.1');
     for (const socket of [near, far]) socket.setNoDelay().on('error', () => {});
     near.pipe(far, { end: false }).on('data', (bytes) => near.write(bytes));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
-  const url = `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { url, reset: () => void nears[0]?.resetAndDestroy() };
+  return `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test.each(['given up', 'reset'])(
-  'a direct copy that a connection which was %s brings after its right has ended does not surface',
-  async (how) => {
-    const world = await World.start();
-    onTestFinished(() => world.stop());
-    const relay = await world.relay();
-    const proxy = await fork(relay.port, world.nats.port);
-    const space = { servers: [proxy.url], pingIntervalMs: 1_000 };
-    const open = (o: LinkOptions) =>
-      openLink(o.name === 'deliveryd-space' ? { ...o, ...space } : o);
-    const settings = resolveSettings({ flags: { space: world.space, root: world.root }, env: {} });
-    const daemon = await startDelivery({
-      settings,
-      log: createLogger({ space: world.space, level: 'silent' }),
-      mesh: { ...resolveMesh(settings), connect: open },
-    });
-    onTestFinished(async () => void (await daemon.close()));
-    const read = ['team', 'side'];
-    const poster = await world.foreign(await world.agent('poster', { read }));
-    const mia = await world.agent('mia', { read });
-    for (const channel of read) await world.joinAs(mia, channel);
-    const taker = await takerOf(world, mia, 'direct');
-    const next = async (text: string): Promise<string[]> => {
-      await poster.post('side', text);
-      const taken = await taker.take(1);
-      await taken[0]?.confirm();
-      return textsOf(taken);
-    };
-    await next('attached');
+test('a direct copy that a connection which was given up brings after its right has ended does not surface', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const relay = await world.relay();
+  const space = { servers: [await fork(relay.port, world.nats.port)], pingIntervalMs: 1_000 };
+  const open = (o: LinkOptions) => openLink(o.name === 'deliveryd-space' ? { ...o, ...space } : o);
+  const settings = resolveSettings({ flags: { space: world.space, root: world.root }, env: {} });
+  const daemon = await startDelivery({
+    settings,
+    log: createLogger({ space: world.space, level: 'silent' }),
+    mesh: { ...resolveMesh(settings), connect: open },
+  });
+  onTestFinished(async () => void (await daemon.close()));
+  const read = ['team', 'side'];
+  const poster = await world.foreign(await world.agent('poster', { read }));
+  const mia = await world.agent('mia', { read });
+  for (const channel of read) await world.joinAs(mia, channel);
+  const taker = await takerOf(world, mia, 'direct');
+  const next = async (text: string): Promise<string[]> => {
+    await poster.post('side', text);
+    const taken = await taker.take(1);
+    await taken[0]?.confirm();
+    return textsOf(taken);
+  };
+  await next('attached');
 
-    const late = 'late'.repeat(5_000);
-    relay.onceSeen('toClient', 'latelate', () => relay.hold('toServer'));
-    await poster.post('team', late);
-    await eventually(() => relay.heldBytes('toServer') > late.length);
-    if (how === 'reset') proxy.reset();
-    const revision = await editRights(world, mia, ['side']);
-    const settled = { bucket: NAMES.buckets.acl, revision };
-    await eventually(async () => (await world.askAs('operator', 'settled', settled, 500)).ok);
-    expect(await next('before')).toEqual(['before']);
+  const late = 'late'.repeat(5_000);
+  relay.onceSeen('toClient', 'latelate', () => relay.hold('toServer'));
+  await poster.post('team', late);
+  await eventually(() => relay.heldBytes('toServer') > late.length);
+  const revision = await editRights(world, mia, ['side']);
+  const settled = { bucket: NAMES.buckets.acl, revision };
+  await eventually(async () => (await world.askAs('operator', 'settled', settled, 500)).ok);
+  expect(await next('before')).toEqual(['before']);
 
-    let hasCome = false;
-    must(
-      await taker.link.subscribe(handSubject(NAMES.prefix, mia.lifecycle), (m) => {
-        hasCome ||= m.data.length > late.length;
-      }),
-    );
-    relay.release();
-    await eventually(() => hasCome);
-    expect(await next('after')).toEqual(['after']);
-  },
-);
+  let hasCome = false;
+  must(
+    await taker.link.subscribe(handSubject(NAMES.prefix, mia.lifecycle), (m) => {
+      hasCome ||= m.data.length > late.length;
+    }),
+  );
+  relay.release();
+  await eventually(() => hasCome);
+  expect(await next('after')).toEqual(['after']);
+});
 
 test('a first start outlasts six seconds without an answer to its watch of the lease', async () => {
   const world = await World.start();

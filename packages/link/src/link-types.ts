@@ -23,6 +23,8 @@ export interface LinkEvent {
   readonly detail?: string;
   /** With `disconnected` and `reconnected`: it was `redial`, and nothing is wrong. */
   readonly planned?: boolean;
+  /** With `disconnected`: given up for unanswered pings. What was sent on it may still arrive. */
+  readonly silent?: boolean;
   /** With `permission-denied`. */
   readonly denial?: Denial;
 }

@@ -50,6 +50,8 @@ export class Link {
   #disconnectedMs = 0;
   /** From a `redial` to the next connection. */
   #planned = false;
+  /** The generation that was last given up for unanswered pings. */
+  #silent: number | undefined;
 
   /**
    * Bounded; throws what the credential source threw, `credential-unreadable`,
@@ -274,7 +276,10 @@ export class Link {
     // The client repeats both: after a failed dial, and once for each dial that shared a success.
     if (status.type === 'disconnect' && this.#connected) {
       this.#setLost();
-      this.#emit('disconnected', { planned: this.#planned });
+      const silent = this.#silent === this.#generation;
+      this.#emit('disconnected', { planned: this.#planned, silent });
+    } else if (status.type === 'staleConnection') {
+      this.#silent = this.#generation;
     } else if (status.type === 'reconnect' && !this.#connected && !this.#dialler.closing) {
       this.#connected = true;
       this.#generation++;
