@@ -2,13 +2,15 @@ import { CongestionWindow, Fifo } from '@plane3/protocol';
 import type { Link } from './link.ts';
 import { AnswerOrder } from './replies.ts';
 
-/** A broker cuts off a connection for which 64 MiB wait. */
-const OPEN_BYTES_MAX = 32 << 20;
+/**
+ * Nobody knows what a read will bring, so it counts by what it asks for, and small ones open the window
+ * on any way. So much may then come at once: at 10 Mbit/s within the time of the pings.
+ */
+const OPEN_BYTES_MAX = 8 << 20;
 
 /** Lets the batched reads of one connection ask for no more than it brings in time, in the order of asking. */
 export class BatchRoom {
   readonly order = new AnswerOrder();
-  /** Wide at first: most reads bring far less than they ask for, and one that is lost is to hold up no other. */
   readonly #congestion = new CongestionWindow(
     OPEN_BYTES_MAX,
     () => performance.now(),
@@ -25,7 +27,8 @@ export class BatchRoom {
   ): Promise<T> {
     return new Promise((ok) => {
       this.#waiting.push(() => {
-        const bytes = Math.min(wantedBytes, this.#congestion.bytesMax);
+        // Half at most: one that is lost is to hold up no other.
+        const bytes = Math.min(wantedBytes, Math.ceil(this.#congestion.bytesMax / 2));
         this.#openBytes += bytes;
         const ended = (): void => {
           this.#openBytes -= bytes;

@@ -189,6 +189,11 @@ export class NatsPostSource implements PostSource {
     });
     /** The first post did not fit, and is asked for alone. */
     let isWidened = false;
+    let timer: NodeJS.Timeout | undefined;
+    const waitAnew = (): void => {
+      clearTimeout(timer);
+      timer = setTimeout(() => finish(unknown('posts did not arrive')), READ_WAIT_MS);
+    };
     const short = (): void => {
       const last = posts.at(-1);
       if (last !== undefined) finish(done({ posts, nextSeq: last.seq + 1 }));
@@ -198,7 +203,7 @@ export class NatsPostSource implements PostSource {
         if (consumerSeq !== posts.length + 1) return finish(unknown('a message is missing'));
         if (post.seq > range.toSeq) return finish(done({ posts, nextSeq: undefined }));
         posts.push(post);
-        timer.refresh();
+        waitAnew();
         if (post.pending === 0) finish(done({ posts, nextSeq: undefined }));
         else if (isWidened || posts.length >= range.postsMax) short();
       },
@@ -210,8 +215,8 @@ export class NatsPostSource implements PostSource {
       },
     });
     if (inbox.kind !== 'done') return inbox;
+    waitAnew();
     inbox.value.pull(range.postsMax, READ_WAIT_MS, PULL_BYTES);
-    const timer = setTimeout(() => finish(unknown('posts did not arrive')), READ_WAIT_MS);
     const stop = this.link.onLost(() => finish(unknown('connection lost')));
     const out = await ended;
     clearTimeout(timer);
