@@ -2,7 +2,7 @@ import type { IssuedAgent } from '@plane3/space/nats';
 import { type Direction, eventually, type Relay } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 import { confirmAll, MODES, type Mode, takerOf } from './taker.ts';
-import { World } from './world.ts';
+import { must, World } from './world.ts';
 
 const MIB = 1 << 20;
 /** What passes in the 2 s after which a call is given up. */
@@ -12,7 +12,8 @@ const POSTS = 5;
 async function scene(memberCount: number) {
   const world = await World.start();
   onTestFinished(() => world.stop());
-  const { relay } = await world.daemon();
+  // Views that go stale on a busy machine have pages read again, for another reason.
+  const { relay } = await world.daemon({ viewFreshnessMs: 30_000 });
   const poster = await world.foreign(await world.agent('poster'));
   const members: IssuedAgent[] = [];
   for (let n = 0; n < memberCount; n++) members.push(await world.agent(`m${n}`));
@@ -68,4 +69,13 @@ test('backlogs that take longer than a call may are read once, and not again and
   relay.narrow(2.5 * MIB, 'toClient');
   await takeAll('direct');
   expect(relay.captured('toClient', before).length).toBeLessThan(1.25 * 12 * POSTS * 200_000);
+});
+
+test('a member’s read of history is waited for as long as its posts come', async () => {
+  const { world, post } = await scene(0);
+  await post(POSTS, 200_000);
+  const through = await world.relay();
+  const member = await world.member(await world.agent('mia'), { through });
+  through.narrow(140_000, 'toClient');
+  expect(must(await member.history('team')).posts).toHaveLength(POSTS);
 });

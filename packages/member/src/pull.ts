@@ -5,7 +5,7 @@ import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@pl
 
 export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline';
 
-/** The broker answers every pull; beyond its expiry and this nobody can say. */
+/** The broker answers every pull; beyond its expiry and this, counted from its last message, nobody can say. */
 const PULL_GRACE_MS = 2_000;
 /**
  * A copy that comes when nobody waits for the pull any more is taken all the same: dropped, it would
@@ -69,6 +69,7 @@ export class PullConsumer {
             due = givenOut(m, o);
             if (count >= due) end(statusOf(m, count, o));
           } else {
+            waitAnew();
             onCopy(m);
             if (++count >= due) end(done(count));
           }
@@ -82,11 +83,16 @@ export class PullConsumer {
         lost: () => end(unknown('the connection was lost')),
         restored: () => undefined,
       });
-      let timer = setTimeout(() => {
-        timer = setTimeout(() => end(done(count)), LATE_MS);
-        timer.unref();
-        void this.#unanswered().then(resolve);
-      }, o.waitMs + PULL_GRACE_MS);
+      let timer: NodeJS.Timeout | undefined;
+      const waitAnew = (): void => {
+        clearTimeout(timer);
+        timer = setTimeout(() => {
+          timer = setTimeout(() => end(done(count)), LATE_MS);
+          timer.unref();
+          void this.#unanswered().then(resolve);
+        }, o.waitMs + PULL_GRACE_MS);
+      };
+      waitAnew();
       const end = (outcome: Outcome<number, PullRefusal>): void => {
         clearTimeout(timer);
         offDenied();
