@@ -25,6 +25,8 @@ export class CorePublisher {
   #sinceFlush = 0;
   #inFlush = 0;
   #flushing = false;
+  /** Outlasts a flush that is late: the next one would seem quick. */
+  #onPassed: (() => void) | undefined;
   /** What is published now is sent together, at the end. */
   #together = false;
   #togetherBytes = 0;
@@ -97,12 +99,13 @@ export class CorePublisher {
     this.#flushing = true;
     this.#inFlush = this.#sinceFlush;
     this.#sinceFlush = 0;
-    const onPassed = this.#congestion?.time(this.#inFlush, this.#inFlush);
+    this.#onPassed ??= this.#congestion?.time(this.#inFlush, this.#inFlush);
     void this.#link.flush().then((o) => {
-      if (o.kind === 'done') onPassed?.();
+      if (o.kind === 'done') this.#onPassed?.();
       this.#flushing = false;
       // A late answer proves nothing: what was sent counts on, until a flush or a loss ends it.
       if (o.kind !== 'done' && this.#link.connected) this.#sinceFlush += this.#inFlush;
+      else this.#onPassed = undefined;
       this.#inFlush = 0;
       if (this.hasRoom || !this.#link.connected) this.#wake();
       else if (this.#rooms.length > 0) this.#flush();

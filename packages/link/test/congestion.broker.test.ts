@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import type { Transport } from '@plane3/link';
+import { CorePublisher, type Transport } from '@plane3/link';
 import { eventually, makeCertificates } from '@plane3/testkit';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { later } from './support/cleanup.ts';
-import { link, mesh } from './support/links.ts';
+import { broker, link, mesh, relayTo } from './support/links.ts';
 
 const { caFile, certFile, keyFile } = makeCertificates();
 const tls = (more = '') => `tls: { cert_file: "${certFile}", key_file: "${keyFile}", ${more} }`;
@@ -60,4 +60,22 @@ describe.each(WAYS)('%s, where the way to the broker takes nothing', (_, extra, 
     // The far end's own buffer has the first of them.
     expect(await lateBytes()).toBeLessThan(PIECE.length);
   });
+});
+
+test('plain messages that pass only at a second flush count from the first', async () => {
+  const relay = await relayTo((await broker()).url);
+  const l = await link(relay.url);
+  const core = new CorePublisher(l, { adapts: true });
+  const fill = (): number => {
+    while (core.hasRoom) core.publish('a', PIECE, undefined, []);
+    return core.unreadBytes;
+  };
+  const flush = vi.spyOn(l, 'flush');
+  relay.hold();
+  const firstBytes = fill();
+  const room = new Promise<void>((ok) => core.whenRoom(ok));
+  await flush.mock.results[0]?.value;
+  relay.release();
+  await room;
+  expect(fill()).toBeLessThan(firstBytes);
 });
