@@ -20,7 +20,7 @@ const ENDED_IN_A_ROW_MAX = 8;
 const BYTES_AHEAD_MAX = 16 * 1024 * 1024;
 /** While pulls end by their bytes: one is served, and the next is on its way. */
 const LARGE_PULLS_MAX = 2;
-/** Among other things. */
+/** Among other things: it also follows each pull that was filled. */
 const ENDED_BY_BYTES = 409;
 
 interface Pull {
@@ -187,7 +187,7 @@ export class NatsPostRun implements PostRun {
   private hint(status: number, unserved: number): void {
     this.o.sink.pullEnded?.(PULL_ENDS.find((s) => s === String(status)) ?? 'other');
     this.handBack(unserved);
-    this.isEndedEarly = status === ENDED_BY_BYTES;
+    this.isEndedEarly = status === ENDED_BY_BYTES && unserved > 0;
     // Large posts end one pull after the other: the next ones follow at once, as long as any brings some.
     if (unserved > 0 && this.endedInARow++ < ENDED_IN_A_ROW_MAX) this.pull();
     if (performance.now() - this.checkedAtMs >= HINT_EVERY_MS) void this.check();
