@@ -9,6 +9,11 @@ const NONE: readonly string[] = [];
 export const PULL_BYTES = 1_152 << 10;
 /** For a message that did not fit: those that the broker makes may be above its own limit. */
 const PULL_BYTES_MAX = 8 << 20;
+/**
+ * A pull whose bytes are used up exactly ends without a word from the broker, and is waited for in vain.
+ * Each asks for up to so many more, by chance: no sender can aim at that, and no repeat meets it again.
+ */
+const SPARE_BYTES_MAX = 64 << 10;
 
 /** One message of a pull consumer with what its acknowledgement subject says about it. */
 export interface Pulled {
@@ -67,12 +72,13 @@ export class PullInbox {
     return this.next;
   }
 
-  /** False while disconnected. A single message above `bytesMax` does not come: without it any does. */
+  /** False while disconnected. A single message above `bytesMax` may not come: without it any does. */
   pull(batch: number, expiresMs: number, bytesMax?: number): boolean {
+    const bytes = bytesMax ?? Math.max(PULL_BYTES_MAX, 2 * this.link.maxPayload);
     const request = {
       batch,
       expires: expiresMs * NS_PER_MS,
-      max_bytes: bytesMax ?? Math.max(PULL_BYTES_MAX, 2 * this.link.maxPayload),
+      max_bytes: bytes + Math.ceil(Math.random() * SPARE_BYTES_MAX),
     };
     return this.send(this.next, JSON.stringify(request), this.inbox);
   }
