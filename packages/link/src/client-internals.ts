@@ -230,7 +230,11 @@ interface MsgInternals {
   /** `hdr`: bytes of the header block; negative without one. */
   readonly _msg: { readonly hdr: number; readonly subject: Uint8Array };
   readonly _rdata: Uint8Array;
+  size(): number;
 }
+
+/** As the broker counts a message against the bytes of a pull: with subject, reply and headers. */
+export const pulledBytesOf = (m: Msg): number => (m as unknown as MsgInternals).size();
 
 /**
  * The header block of a message as it came. Its public interface takes every line apart, checks it

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { watchConnection } from '@plane3/endpoint/nats';
-import { JetStreamApi, type Link, type Msg } from '@plane3/link';
+import { JetStreamApi, type Link, type Msg, pulledBytesOf } from '@plane3/link';
 import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
 
 export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline';
@@ -57,6 +57,7 @@ export class PullConsumer {
     let cancel: () => void = () => undefined;
     const answer = new Promise<Outcome<number, PullRefusal>>((resolve) => {
       let count = 0;
+      let bytes = 0;
       let due = o.batch;
       if (!this.#link.connected) {
         resolve(refused('offline', 'not connected'));
@@ -71,7 +72,9 @@ export class PullConsumer {
           } else {
             waitAnew();
             onCopy(m);
-            if (++count >= due) end(done(count));
+            bytes += pulledBytesOf(m);
+            // No status follows where the bytes are used up exactly.
+            if (++count >= due || bytes === o.bytesMax) end(done(count));
           }
         },
       });
