@@ -138,6 +138,7 @@ export {
   type TimerRequest,
   timerRequestSchema,
 } from './records.ts';
+export { SharedReads } from './shared-reads.ts';
 export {
   type AckSubject,
   anycastSubject,

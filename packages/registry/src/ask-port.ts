@@ -1,8 +1,7 @@
-import { done, type Outcome, unknown } from '@plane3/protocol';
+import { done, type Outcome, SharedReads, unknown } from '@plane3/protocol';
 import type { Frontier, StoreRefusal } from './membership.ts';
 import type { Decision, Event, KeyEvent } from './model.ts';
 import type { RegistryPorts } from './ports.ts';
-import { SharedReads } from './shared-reads.ts';
 
 /** Decisions that a port answers, each by exactly one event. */
 export type Question = Extract<

@@ -1,6 +1,6 @@
 /**
  * One read serves everybody who asked before it began. Whoever asks while it is under way waits
- * for the next one, so an answer is never older than the question: a leave relies on it, whose
+ * for the next one, so an answer is never older than the question. A leave relies on that, whose
  * frontier has to be read after its row said `leaving`.
  *
  * At most one read of a key is under way, and `readsMax` of all keys; the others wait in order.
