@@ -93,6 +93,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
           n.channels.isCurrent &&
           n.classes.isCurrent &&
           n.registry.isCurrent(),
+        refreshRights: () => n.rights.refresh(),
         revisions: n.revisions,
       },
       losses: n.losses,

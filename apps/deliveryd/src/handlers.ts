@@ -76,10 +76,15 @@ export function deliveryHandlers(p: HandlerParts): DeliveryHandlers {
 }
 
 /** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
-function unknownCaller(p: HandlerParts, c: HandlerContext): HandlerResult<never> | undefined {
+async function unknownCaller(
+  p: HandlerParts,
+  c: HandlerContext,
+): Promise<HandlerResult<never> | undefined> {
   const member = lifecycleKey(c.caller);
   if (p.rights.rowOf(member) !== undefined) return undefined;
-  return p.rights.isCurrent
+  const mayRefuse = await c.stepAside(p.rights.mayRefuse());
+  if (p.rights.rowOf(member) !== undefined) return undefined;
+  return mayRefuse
     ? no('unauthenticated', `${member} is not a lifecycle of this space`)
     : no('unavailable', 'the rights are not proved current');
 }
@@ -125,7 +130,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     list: async (c) => {
-      const unknown = unknownCaller(p, c);
+      const unknown = await unknownCaller(p, c);
       if (unknown !== undefined) return unknown;
       const frontier = await p.frontier();
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
@@ -138,7 +143,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       return yes({ ...own, channels: firstThatFit(channels, room) });
     },
     'ack-gaps': async (c, a) => {
-      const unknown = unknownCaller(p, c);
+      const unknown = await unknownCaller(p, c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const noted = await p.gaps.acknowledge(member, concernedOf(p, c), a.upTo);
@@ -147,7 +152,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
         : no('unavailable', 'the acknowledgement was not stored', 'unknown');
     },
     attach: async (c, a) => {
-      const unknown = unknownCaller(p, c);
+      const unknown = await unknownCaller(p, c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const forMs = ATTACH_RENEW_MS * ATTACH_RENEWALS;
@@ -169,14 +174,14 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     detach: async (c, a) => {
-      const unknown = unknownCaller(p, c);
+      const unknown = await unknownCaller(p, c);
       if (unknown !== undefined) return unknown;
       const detached = await c.stepAside(p.reader.detach(lifecycleKey(c.caller)));
       if (detached.kind !== 'done')
         return no('unavailable', 'what was handed over is not taken back yet', 'unknown');
       return yes({ mode: a.mode, window: 0, renewMs: ATTACH_RENEW_MS });
     },
-    receipt: async (c, a) => unknownCaller(p, c) ?? p.receipts.answer(c, a),
+    receipt: async (c, a) => (await unknownCaller(p, c)) ?? p.receipts.answer(c, a),
     health: async () =>
       yes({
         state: p.state().state,

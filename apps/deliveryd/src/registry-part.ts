@@ -41,7 +41,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
             { ...membership, mentionsThrough: { incarnation, seq } },
           ),
       },
-      rights: { ask: async (member, channel) => mayJoin(n.rights, member, channel) },
+      rights: { ask: (member, channel) => mayJoin(n.rights, member, channel) },
       ...p.time,
       report: (r) => {
         log.info({ component: 'registry', ...r }, r.event);
@@ -71,8 +71,13 @@ async function closeBoundary(
   return disposed.kind === 'done' ? done({ disposed: disposed.value }) : disposed;
 }
 
-function mayJoin(rights: RightsDirectory, member: LifecycleKey, channel: string): RightAnswer {
-  if (!rights.isCurrent) return 'cannot-tell';
+async function mayJoin(
+  rights: RightsDirectory,
+  member: LifecycleKey,
+  channel: string,
+): Promise<RightAnswer> {
+  if (rights.isCurrent && rights.mayRead(member, channel)) return 'allow';
+  if (!(await rights.mayRefuse())) return 'cannot-tell';
   if (rights.rowOf(member) === undefined) return 'unknown-lifecycle';
   return rights.mayRead(member, channel) ? 'allow' : 'refuse';
 }

@@ -9,11 +9,15 @@ import {
   principalId,
   type RightsRow,
   rightsRowSchema,
+  SharedReads,
   type SpaceNames,
 } from '@plane3/protocol';
 
 /** Whom a name in a post's mentions means (wire contract section 4). */
 export type MentionTarget = Lifecycle | 'none' | 'ambiguous';
+
+/** For rows that the leader has and the view has not: longer than a view takes to find its consumer broken. */
+const ROWS_WAIT_MS = 1_000;
 
 interface Named {
   readonly lifecycle: Lifecycle;
@@ -25,6 +29,7 @@ export class RightsDirectory {
   readonly view: BucketView<RightsRow>;
   readonly #byName = new Map<string, Map<LifecycleKey, Named>>();
   readonly #nameOf = new Map<LifecycleKey, string>();
+  readonly #refreshes = new SharedReads<'all', boolean>(() => this.view.refresh(ROWS_WAIT_MS), 1);
 
   constructor(link: Link, names: SpaceNames, freshnessMs: number) {
     this.view = new BucketView(link, names.buckets.acl, {
@@ -37,6 +42,19 @@ export class RightsDirectory {
 
   get isCurrent(): boolean {
     return this.view.state === 'current';
+  }
+
+  /**
+   * True when each row is here that was written before this call: posts and requests come on another
+   * connection, and may overtake it (ADR 69). However many ask, one question is open.
+   */
+  refresh(): Promise<boolean> {
+    return this.#refreshes.ask('all');
+  }
+
+  /** Whether a "no" of the rows may be passed on: they are current, and as new as the question. */
+  async mayRefuse(): Promise<boolean> {
+    return this.isCurrent && (await this.refresh()) && this.isCurrent;
   }
 
   /** The row as it stands here; `undefined` is "never seen", which is no answer about rights. */

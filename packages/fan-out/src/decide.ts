@@ -1,6 +1,6 @@
 import { lifecycleKey, MENTION_GENERATION, parseChat } from '@plane3/protocol';
 import { isOwn } from './copy.ts';
-import { judge } from './judge.ts';
+import { type Judged, judge } from './judge.ts';
 import type { MentionBudget } from './mention-budget.ts';
 import type { MentionOutcome, Owed, Plan, Post, SoundPost } from './model.ts';
 import type { Directory } from './ports.ts';
@@ -22,9 +22,12 @@ export interface DecideContext {
  * Who gets a copy of this post: one post and the directory in, one plan out. Membership and
  * authorised mention decide, never presence. The directory must be current.
  */
-export function decide(post: Post, context: DecideContext): Plan {
+export function decide(
+  post: Post,
+  context: DecideContext,
+  judged: Judged = judge(context.prefix, post),
+): Plan {
   context.budget.rewindTo(post.seq);
-  const judged = judge(context.prefix, post);
   const nothing = {
     post,
     sound: undefined,
@@ -51,6 +54,12 @@ export function decide(post: Post, context: DecideContext): Plan {
   const signature = context.sign?.(sound, copies.length);
   return { post, sound, copies, burial: undefined, mentions, signature };
 }
+
+/** Whether names and rights decide who gets a copy, and not memberships alone. */
+export const resolvesMentions = (judged: Judged, directory: Directory): boolean =>
+  judged.kind === 'sound' &&
+  judged.post.mentions.length > 0 &&
+  directory.classOf(judged.post.channel, judged.post) !== 'durable';
 
 /** By the subject alone: the rest of the post is not looked at. */
 function durableChannelOf(post: Post, { prefix, directory }: DecideContext): string | undefined {

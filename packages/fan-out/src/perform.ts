@@ -9,7 +9,8 @@ import {
 } from '@plane3/protocol';
 import type { FanOutEvent, FanOutPorts, FanOutSettings, StoredCopy } from './api.ts';
 import { type HeaderLines, postHeaders } from './copy.ts';
-import { decide } from './decide.ts';
+import { type DecideContext, decide, resolvesMentions } from './decide.ts';
+import { judge } from './judge.ts';
 import { Listeners } from './listeners.ts';
 import { Measuring } from './measuring.ts';
 import { type MentionBudget, mentionBudget } from './mention-budget.ts';
@@ -66,6 +67,9 @@ export class Performer {
   /** Raised by every open and close: a run that opens too late is closed at once. */
   private runNumber = 0;
   private directoryAsked = false;
+  /** The last post that has come in this run, and the last that came before the rights were refreshed. */
+  private arrivedSeq = 0;
+  private refreshedSeq = 0;
   private readonly measuring: Measuring;
   /** How often nobody said in a row on which channels posts were lost. */
   private unascribed = 0;
@@ -181,12 +185,17 @@ export class Performer {
   private decide(post: Post, term: Term): void {
     const { directory, sign } = this.ports;
     if (!directory.isCurrent()) {
-      term.dispatch({ kind: 'directory', current: false });
-      this.askDirectory(term);
+      this.waitForDirectory(term);
+      return;
+    }
+    const judged = judge(this.settings.prefix, post);
+    const mayBeBehind = directory.refreshRights !== undefined && post.seq > this.refreshedSeq;
+    if (mayBeBehind && resolvesMentions(judged, directory)) {
+      void this.refreshRights(term);
       return;
     }
     const nowMs = this.ports.clock.monotonicMs();
-    const plan = decide(post, {
+    const context: DecideContext = {
       prefix: this.settings.prefix,
       directory,
       budget: this.budget,
@@ -196,8 +205,23 @@ export class Performer {
           ? this.hasMentionRoom(owed.member, from, frame.length, nowMs)
           : this.hasRoom(owed.member, channel, frame.length, nowMs)),
       ...(sign === undefined ? {} : { sign }),
-    });
-    term.dispatch({ kind: 'decided', plan });
+    };
+    term.dispatch({ kind: 'decided', plan: decide(post, context, judged) });
+  }
+
+  /** Once for all posts that have come by now. Then the first of them is to be decided again. */
+  private async refreshRights(term: Term): Promise<void> {
+    const { runNumber, arrivedSeq } = this;
+    const isRefreshed = await this.ports.directory.refreshRights?.();
+    if (runNumber !== this.runNumber || term.over) return;
+    if (!isRefreshed) return this.waitForDirectory(term);
+    this.refreshedSeq = arrivedSeq;
+    term.dispatch({ kind: 'directory', current: true });
+  }
+
+  private waitForDirectory(term: Term): void {
+    term.dispatch({ kind: 'directory', current: false });
+    this.askDirectory(term);
   }
 
   /** Whether a durable copy may be written. */
@@ -318,10 +342,13 @@ export class Performer {
 
   private async openSource(fromSeq: number, term: Term): Promise<void> {
     const mine = ++this.runNumber;
+    this.refreshedSeq = 0; // another stream gives the same sequences to later posts
     const valid = () => mine === this.runNumber && !term.over;
     const opened = await this.ports.source.open(fromSeq, {
       post: (post) => {
-        if (valid()) term.dispatch({ kind: 'post', post });
+        if (!valid()) return;
+        this.arrivedSeq = post.seq;
+        term.dispatch({ kind: 'post', post });
       },
       passedOver: (throughSeq) => {
         if (valid()) term.dispatch({ kind: 'passed-over', throughSeq });

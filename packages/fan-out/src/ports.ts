@@ -248,6 +248,12 @@ export interface Directory {
   mayRead(member: LifecycleKey, channel: string): boolean;
   /** Whether every view behind it is proved current. While not, fan-out waits; it does not guess. */
   isCurrent(): boolean;
+  /**
+   * True once names and rights hold every change that was made before this call; false if that cannot be
+   * told in a bounded time. Never throws. Mentions wait for it, since one that finds nobody is gone for
+   * good. Absent: names and rights cannot be behind a post.
+   */
+  refreshRights?(): Promise<boolean>;
   /** Revisions of the views, recorded with the cursor. */
   revisions?(): Readonly<Record<string, number>>;
 }

@@ -265,6 +265,17 @@ export class BucketView<T> {
     }
   }
 
+  /**
+   * True when everything is applied that was written before this call, which `current` does not say.
+   * One question to the leader, and then at most `timeoutMs` for the rows to come.
+   */
+  async refresh(timeoutMs: number): Promise<boolean> {
+    const info = await this.#api.streamInfo(this.#stream);
+    if (info.kind !== 'done') return false;
+    const { created, state } = info.value;
+    return (await this.waitFor(state.last_seq, timeoutMs)) && created === this.#created;
+  }
+
   /** `value` is `undefined` when the key went. Called after the contents have changed. */
   onChange(listener: (key: string, value: T | undefined, revision: number) => void): () => void {
     return this.#rows.onChange(listener);

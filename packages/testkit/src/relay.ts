@@ -29,6 +29,8 @@ export interface Relay {
   /** Keeps bytes back, in order, until `release`. Default both directions. */
   hold(direction?: Direction): void;
   release(direction?: Direction): void;
+  /** Keeps back what comes for those clients alone that have sent the text; answers how to release it. */
+  holdFor(sentText: string): () => void;
   /** Swallows bytes until `pass`. */
   drop(direction?: Direction): void;
   pass(direction?: Direction): void;
@@ -50,6 +52,8 @@ interface Chunk {
 
 /** One direction of one connection: a queue in order, drained when nothing holds it. */
 class Pipe {
+  /** This one alone, whatever the mode says. */
+  isHeld = false;
   readonly #from: Socket;
   readonly #to: Socket;
   readonly #mode: Mode;
@@ -90,7 +94,7 @@ class Pipe {
 
   drain(): void {
     clearTimeout(this.#timer);
-    while (!this.#mode.holding) {
+    while (!this.#mode.holding && !this.isHeld) {
       const head = this.#queue[0];
       if (head === undefined) return;
       const waitMs = head.dueMs - performance.now();
@@ -145,7 +149,7 @@ const newMode = (): Mode => ({
 class TcpRelay implements Relay {
   accepted = 0;
   readonly #modes: Record<Direction, Mode> = { toServer: newMode(), toClient: newMode() };
-  readonly #pipes = new Map<Socket, readonly Pipe[]>();
+  readonly #pipes = new Map<Socket, readonly [toServer: Pipe, toClient: Pipe]>();
   readonly #server: Server;
   readonly #target: { readonly host: string; readonly port: number };
   #refusing = false;
@@ -175,6 +179,9 @@ class TcpRelay implements Relay {
     return this.capturedApart(direction, from).join('');
   }
   capturedApart(direction: Direction, from = 0): string[] {
+    return [...this.#capturedBy(direction, from).values()];
+  }
+  #capturedBy(direction: Direction, from: number): Map<Pipe, string> {
     const apart = new Map<Pipe, Buffer[]>();
     let skip = from;
     for (const { pipe, bytes } of this.#modes[direction].captured) {
@@ -185,14 +192,14 @@ class TcpRelay implements Relay {
       if (own === undefined) apart.set(pipe, [rest]);
       else own.push(rest);
     }
-    return [...apart.values()].map((all) => Buffer.concat(all).toString('latin1'));
+    return new Map([...apart].map(([pipe, all]) => [pipe, Buffer.concat(all).toString('latin1')]));
   }
   onceSeen(direction: Direction, text: string, act: () => void): void {
     this.#modes[direction].watches.add({ text, act });
   }
   heldBytes(direction: Direction): number {
     const at = direction === 'toServer' ? 0 : 1;
-    return [...this.#pipes.values()].reduce((sum, pipes) => sum + (pipes[at]?.heldBytes ?? 0), 0);
+    return [...this.#pipes.values()].reduce((sum, pipes) => sum + pipes[at].heldBytes, 0);
   }
   hold(direction?: Direction): void {
     this.#set(direction, (m) => {
@@ -203,6 +210,20 @@ class TcpRelay implements Relay {
     this.#set(direction, (m) => {
       m.holding = false;
     });
+  }
+  holdFor(sentText: string): () => void {
+    const sent = this.#capturedBy('toServer', 0);
+    const held = [...this.#pipes.values()]
+      .filter(([toServer]) => sent.get(toServer)?.includes(sentText))
+      .map(([, toClient]) => toClient);
+    if (held.length === 0) throw new Error(`no connection has sent ${sentText}`);
+    for (const pipe of held) pipe.isHeld = true;
+    return () => {
+      for (const pipe of held) {
+        pipe.isHeld = false;
+        pipe.drain();
+      }
+    };
   }
   drop(direction?: Direction): void {
     this.#set(direction, (m) => {
