@@ -77,7 +77,11 @@ export class CarefulSource implements PostSource {
     const begun = await this.#begin();
     if (begun.kind !== 'done') return unknown('the note of the last daemon');
     if (!this.isCareful) return this.#o.source.open(fromSeq, sink);
-    const one = new OneByOne(sink, (post) => this.#before(post));
+    const one = new OneByOne(
+      sink,
+      (post) => this.#before(post),
+      () => this.isCareful,
+    );
     const run = await this.#o.source.open(fromSeq, one);
     if (run.kind !== 'done') return run;
     const { value } = run;
@@ -148,11 +152,13 @@ export class CarefulSource implements PostSource {
 class OneByOne implements PostSink {
   readonly #sink: PostSink;
   readonly #before: (post: Post) => Promise<Post>;
+  readonly #isCareful: () => boolean;
   #last: Promise<void> = Promise.resolve();
   #closed = false;
 
-  constructor(sink: PostSink, before: (post: Post) => Promise<Post>) {
+  constructor(sink: PostSink, before: (post: Post) => Promise<Post>, isCareful: () => boolean) {
     this.#sink = sink;
+    this.#isCareful = isCareful;
     this.#before = before;
   }
 
@@ -163,7 +169,10 @@ class OneByOne implements PostSink {
   post(post: Post): void {
     this.#inTurn(async () => {
       const next = await this.#before(post);
-      if (!this.#closed) this.#sink.post(next);
+      if (this.#closed) return;
+      this.#sink.post(next);
+      // Or the journal would name a later one when this one ends the daemon.
+      if (this.#isCareful()) await this.#sink.decided?.();
     });
   }
 

@@ -8,6 +8,7 @@ import {
   type NotDone,
 } from '@plane3/protocol';
 import type { FanOutEvent, FanOutPorts, FanOutSettings, StoredCopy } from './api.ts';
+import { Arrivals } from './arrivals.ts';
 import { type HeaderLines, postHeaders } from './copy.ts';
 import { type DecideContext, decide, resolvesMentions } from './decide.ts';
 import { judge } from './judge.ts';
@@ -67,9 +68,7 @@ export class Performer {
   /** Raised by every open and close: a run that opens too late is closed at once. */
   private runNumber = 0;
   private directoryAsked = false;
-  /** The last post that has come in this run, and the last that came before the rights were refreshed. */
-  private arrivedSeq = 0;
-  private refreshedSeq = 0;
+  private arrivals = new Arrivals();
   private readonly measuring: Measuring;
   /** How often nobody said in a row on which channels posts were lost. */
   private unascribed = 0;
@@ -189,8 +188,8 @@ export class Performer {
       return;
     }
     const judged = judge(this.settings.prefix, post);
-    const mayBeBehind = directory.refreshRights !== undefined && post.seq > this.refreshedSeq;
-    if (mayBeBehind && resolvesMentions(judged, directory)) {
+    const mayBeAhead = directory.refreshRights && this.arrivals.mayBeAheadOfRights(post.seq);
+    if (mayBeAhead && resolvesMentions(judged, directory)) {
       void this.refreshRights(term);
       return;
     }
@@ -207,16 +206,16 @@ export class Performer {
       ...(sign === undefined ? {} : { sign }),
     };
     term.dispatch({ kind: 'decided', plan: decide(post, context, judged) });
+    this.arrivals.decided(post.seq);
   }
 
-  /** Once for all posts that have come by now. Then the first of them is to be decided again. */
+  /** Afterwards the machine asks for the same decision again. */
   private async refreshRights(term: Term): Promise<void> {
-    const { runNumber, arrivedSeq } = this;
-    const isRefreshed = await this.ports.directory.refreshRights?.();
+    const { runNumber, arrivals, ports } = this;
+    const isRefreshed = await arrivals.refreshBy(() => ports.directory.refreshRights?.());
     if (runNumber !== this.runNumber || term.over) return;
-    if (!isRefreshed) return this.waitForDirectory(term);
-    this.refreshedSeq = arrivedSeq;
-    term.dispatch({ kind: 'directory', current: true });
+    if (isRefreshed) term.dispatch({ kind: 'directory', current: true });
+    else this.waitForDirectory(term);
   }
 
   private waitForDirectory(term: Term): void {
@@ -342,14 +341,16 @@ export class Performer {
 
   private async openSource(fromSeq: number, term: Term): Promise<void> {
     const mine = ++this.runNumber;
-    this.refreshedSeq = 0; // another stream gives the same sequences to later posts
+    const arrivals = new Arrivals();
+    this.arrivals = arrivals;
     const valid = () => mine === this.runNumber && !term.over;
     const opened = await this.ports.source.open(fromSeq, {
       post: (post) => {
         if (!valid()) return;
-        this.arrivedSeq = post.seq;
+        arrivals.came(post.seq);
         term.dispatch({ kind: 'post', post });
       },
+      decided: () => arrivals.allDecided(),
       passedOver: (throughSeq) => {
         if (valid()) term.dispatch({ kind: 'passed-over', throughSeq });
       },

@@ -25,6 +25,11 @@ export interface PostSink {
   /** Called in stream order, without gaps among what the stream keeps, each post once. */
   post(post: Post): void;
   /**
+   * Resolves when the post that was given last is decided, which may have to wait; never if the run is
+   * closed before. For one caller at a time. Absent: each is decided within `post`.
+   */
+  decided?(): Promise<void>;
+  /**
    * The run can prove its order no longer: connection lost, consumer gone or replaced, a post
    * missing. Called at most once; no post follows. The way on is a new `open`.
    */

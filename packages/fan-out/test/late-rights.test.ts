@@ -1,9 +1,12 @@
+import { CarefulSource } from '@plane3/fan-out';
+import { done } from '@plane3/protocol';
 import { expect, test } from 'vitest';
+import { Arrivals } from '../src/arrivals.ts';
+import type { PostJournal, PostNote } from '../src/ports.ts';
 import { breathe, key, peer, World } from './world.ts';
 
 /** A directory that is refreshed only when the test says so. */
-async function started() {
-  const w = new World();
+async function started(w = new World()) {
   const asked: ((isRefreshed: boolean) => void)[] = [];
   Object.assign(w.directory, { refreshRights: () => new Promise((ok) => asked.push(ok)) });
   w.directory.classes.set('talk', 'live');
@@ -69,3 +72,43 @@ test('a refresh of an earlier start decides nothing in the next', async () => {
   expect(await w.settle(f)).toBe(true);
   expect(w.copies()).toEqual([`1>${key('x')}/0`]);
 });
+
+test('a refresh serves the posts that come in the same turn as the one that needs it', async () => {
+  const arrivals = new Arrivals();
+  arrivals.came(1);
+  const refreshed = arrivals.refreshBy(async () => {
+    arrivals.came(3);
+    return true;
+  });
+  arrivals.came(2);
+  await refreshed;
+  expect([1, 2, 3].filter((seq) => arrivals.mayBeAheadOfRights(seq))).toEqual([3]);
+});
+
+test.each(['a refresh', 'the directory'])(
+  'who looks for the post that ends daemons names one that waits for %s, and none behind it',
+  async (what) => {
+    const w = new World();
+    let note: PostNote | undefined = { incarnation: 'earlier', at: w.time.wallMs(), ends: 5 };
+    const journal: PostJournal = {
+      read: async () => done(note),
+      write: async (n) => {
+        note = n;
+        return done(undefined);
+      },
+    };
+    w.through = (source) =>
+      new CarefulSource({ source, journal, clock: w.time, timers: w.time, incarnation: 'this' });
+    const { f, mention, bring } = await started(w);
+    w.directory.current = what !== 'the directory';
+    for (const name of ['x', 'y']) await mention(name);
+    expect(note?.handling?.seq).toBe(1);
+    w.directory.current = true;
+    await w.settle(f, 2);
+    await bring(0, 'x');
+    expect(note?.handling?.seq).toBe(2);
+    await bring(1, 'y');
+    expect(await w.settle(f)).toBe(true);
+    expect(w.copies()).toEqual([`1>${key('x')}/0`, `2>${key('y')}/0`]);
+  },
+);

@@ -1,4 +1,10 @@
-import { FanOut, type FanOutSettings, GapLedger, type StoredCopy } from '@plane3/fan-out';
+import {
+  FanOut,
+  type FanOutSettings,
+  GapLedger,
+  type PostSource,
+  type StoredCopy,
+} from '@plane3/fan-out';
 import {
   ManualTime,
   MemoryChat,
@@ -62,6 +68,8 @@ export class World {
   gaps = new GapLedger(this.gapStore, this.time);
   /** Access of the daemon that was made last. */
   store = new MemoryCopyStore(this.inbox);
+  /** What stands between the channel stream and the next daemon. */
+  through = (source: PostSource): PostSource => source;
 
   post(p: PostText): number {
     return this.chat.publish(subjectOf(p.from, p.channel), bodyOf(p));
@@ -76,7 +84,7 @@ export class World {
     this.gaps = new GapLedger(this.gapStore, this.time);
     const fanOut = new FanOut(
       {
-        source,
+        source: this.through(source),
         store: this.store,
         dead: this.dead,
         directory: this.directory,
