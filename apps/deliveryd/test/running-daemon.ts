@@ -1,5 +1,6 @@
 import { isPlane3Error } from '@plane3/protocol';
 import { eventually, type Relay } from '@plane3/testkit';
+import { afterEach } from 'vitest';
 import {
   createLogger,
   type Delivery,
@@ -24,6 +25,15 @@ export interface LogLine {
   readonly msg?: string;
   readonly [key: string]: unknown;
 }
+
+const LINES_TOLD_MAX = 8;
+const serving = new Set<RunningDaemon>();
+
+// A failure may never come again, and its message is all that is left of a run elsewhere.
+afterEach(({ task }) => {
+  const [error] = task.result?.errors ?? [];
+  if (error !== undefined) for (const daemon of serving) error.message += `\n${daemon.told()}`;
+});
 
 /** One daemon in this process; everything it says to the broker goes through `relay`. */
 export class RunningDaemon {
@@ -68,6 +78,14 @@ export class RunningDaemon {
     );
     if ('failed' in started) throw started.failed;
     this.#delivery = started;
+    serving.add(this);
+  }
+
+  /** Its state, the counters that are not 0, and the end of its log. */
+  told(): string {
+    return [this.delivery.status(), ...this.log.slice(-LINES_TOLD_MAX)]
+      .map((what) => JSON.stringify(what, (_, value) => (value === 0 ? undefined : value)))
+      .join('\n');
   }
 
   /**
@@ -86,6 +104,7 @@ export class RunningDaemon {
   }
 
   end(): Promise<void> {
+    serving.delete(this);
     this.#ending ??= (async () => {
       await this.#delivery?.close();
       await this.relay.stop();
