@@ -47,7 +47,7 @@ export class Account implements Home {
       forgets: () => this.#oneIn(this.forgetsOneIn),
       request: answerApi,
     };
-    this.jetstream = new JetStream(clock, ports, watch);
+    this.jetstream = new JetStream(name, clock, ports, watch);
   }
 
   /** From a client. */

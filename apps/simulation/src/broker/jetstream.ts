@@ -29,7 +29,7 @@ interface Ports {
 
 /** Whoever looks on from outside; nothing depends on it. */
 export interface StreamWatch {
-  stored(stream: string, m: Stored): void;
+  stored(stream: string, m: Stored, account: string): void;
   refused(stream: string, m: Message, error: ApiError): void;
   removed(stream: string, m: Stored): void;
   handedOut(stream: string, consumer: string, m: Stored): void;
@@ -48,6 +48,7 @@ export class JetStream {
   readonly clock: BrokerClock;
   /** The broker's last start, in RFC 3339. */
   ledSince: string;
+  readonly #account: string;
   readonly #ports: Ports;
   readonly #schedules: Schedules;
   readonly #watch: StreamWatch | undefined;
@@ -57,7 +58,8 @@ export class JetStream {
   readonly #heads = new Set<string>();
   #stamps = 0;
 
-  constructor(clock: BrokerClock, ports: Ports, watch: StreamWatch | undefined) {
+  constructor(account: string, clock: BrokerClock, ports: Ports, watch: StreamWatch | undefined) {
+    this.#account = account;
     this.#watch = watch;
     this.clock = clock;
     this.ledSince = isoTime(clock.wallMs());
@@ -210,7 +212,7 @@ export class JetStream {
     this.reply(m.reply, `{"stream":"${stream.name}","seq":${seq}${more}}`);
     if (duplicate) return;
     for (let at = seq - count + 1; at <= seq; at++)
-      this.#watch?.stored(stream.name, stream.shelf.get(at) as Stored);
+      this.#watch?.stored(stream.name, stream.shelf.get(at) as Stored, this.#account);
     if (stream.config.allow_msg_schedules === true) this.#schedules.stored(stream, seq);
     for (const c of kept.consumers.values()) {
       // A sequence that comes a second time: whoever pulls there can have it with a NAK.

@@ -67,6 +67,7 @@ export class Ledger {
   isDisturbed = false;
   readonly #order = new OrderLedger();
   readonly #names: SpaceNames;
+  readonly #vault: string;
   readonly #onViolation: (v: Violation) => void;
   readonly #memberships = new Map<string, Membership>();
   /** Entries of lower generations may not be handed out any more. */
@@ -91,12 +92,15 @@ export class Ledger {
 
   constructor(o: {
     readonly names: SpaceNames;
+    /** That account. The other has a display copy of the lease, under the same names. */
+    readonly vault: string;
     /** Unconfirmed copies of a member at most. */
     readonly windowEntries: number;
     readonly losses: LossLedger;
     readonly onViolation: (v: Violation) => void;
   }) {
     this.#names = o.names;
+    this.#vault = o.vault;
     this.copies = new CopyLedger({
       windowEntries: o.windowEntries,
       isAcked: (id) => this.isAcked(id),
@@ -218,10 +222,10 @@ export class Ledger {
     this.copies.refusing(`${this.#names.prefix}.dlv.${member}`, seq);
   }
 
-  stored(stream: string, m: Stored): void {
+  stored(stream: string, m: Stored, account: string): void {
     const { streams, buckets, prefix } = this.#names;
     if (stream === streams.chat) this.#posted(m);
-    else if (stream === bucketStream(buckets.lease) && m.body.length > 0)
+    else if (stream === bucketStream(buckets.lease) && account === this.#vault && m.body.length > 0)
       this.leases.stored(m.subject);
     else if (stream === streams.timers) this.#judge(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))

@@ -92,6 +92,7 @@ export class World {
     this.ledger = new Ledger({
       losses: new LossLedger(Number(this.settings.memberEntriesMax), () => this.agenda.nowMs),
       names: this.names,
+      vault: o.stage.trust.accountKey('vault'),
       windowEntries: WINDOW_ENTRIES,
       onViolation: (v) => this.broke(v),
     });
