@@ -17,9 +17,8 @@ beforeAll(async () => {
   world = await World.start();
   await world.channel('talk', 'live');
   daemon = await world.daemon();
-  sender = await world.agent('poster', TALK);
+  sender = await known('poster', TALK);
   poster = await world.foreign(sender);
-  await world.settled(sender.revision);
 });
 afterAll(() => world.stop());
 
