@@ -27,7 +27,7 @@ async function relayed() {
 
 describe('a row and its cursors', () => {
   it('S143 with a rival write between are changed together or not at all, and retried', async () => {
-    // A second process hears every revision that there ever is.
+    // A second process hears every revision that is not replaced at once.
     const seen: MembershipRow[] = [];
     const { link, publisher } = bed.direct;
     const witness = new NatsMembershipStore({ link, publisher, bucket: BUCKET });
@@ -78,8 +78,7 @@ describe('reads that are late', () => {
     const { relay, over } = await relayed();
     // The view and every read go through the relay; acknowledgements of writes do not. What the
     // view has to tell waits until it is asked for, however long the rest takes.
-    const heard: number[] = [];
-    let late: (() => void)[] | undefined = [];
+    const late: { state: string | undefined; tell: () => void }[] = [];
     const d = await daemon(bed, {
       over: { link: over.link },
       wrap: (s) => {
@@ -88,14 +87,8 @@ describe('reads that are late', () => {
           load: (sink: Parameters<typeof load>[0]) =>
             load({
               ...sink,
-              changed: (key, row, revision) => {
-                const tell = (): void => {
-                  heard.push(revision);
-                  sink.changed(key, row, revision);
-                };
-                if (late === undefined) tell();
-                else late.push(tell);
-              },
+              changed: (key, row, revision) =>
+                late.push({ state: row?.state, tell: () => sink.changed(key, row, revision) }),
             }),
         });
       },
@@ -104,17 +97,19 @@ describe('reads that are late', () => {
     const before = await bed.post('team');
     const joined = ok(await d.registry.join(team));
     const seq = await bed.post('team');
-    expect(heard).toEqual([]);
     expect(joined.joinCursor).toBe(before);
     expect([...d.registry.membersOf('team', seq)].map((r) => r.member)).toEqual([member]);
     expect([...d.registry.membersOf('team', before)]).toEqual([]);
+    // A view is sure to hear only of a row that stays: the broker skips one that is replaced at once.
+    await expect.poll(() => late.at(-1)?.state).toBe('active');
     ok(await d.registry.leave(team));
     expect([...d.registry.membersOf('team', seq)]).toEqual([]);
+    await expect.poll(() => late.at(-1)?.state).toBe('closed');
     // What the view tells afterwards is older than what is known, and changes nothing.
-    for (const tell of late) tell();
-    late = undefined;
-    await expect.poll(() => heard.length).toBe(4);
-    expect(stateOf(d, alice, 'team')).toBe('closed');
+    for (const { state, tell } of late) {
+      tell();
+      expect(stateOf(d, alice, 'team'), `told of ${state}`).toBe('closed');
+    }
     expect(d.registry.status().counters.foreignChanges).toBe(0);
   });
 });
