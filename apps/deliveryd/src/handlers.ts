@@ -27,6 +27,7 @@ import type { ChannelDirectory } from './channels.ts';
 import type { LettersKept } from './dead-letters.ts';
 import { firstThatFit } from './first-that-fit.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
+import { KnownCallers } from './known-callers.ts';
 import { type OperatorActParts, operatorActs } from './operator-acts.ts';
 import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';
@@ -75,20 +76,6 @@ export function deliveryHandlers(p: HandlerParts): DeliveryHandlers {
   return { ...memberHandlers(p), ...operatorHandlers(p), ...operatorActs(p) };
 }
 
-/** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
-async function unknownCaller(
-  p: HandlerParts,
-  c: HandlerContext,
-): Promise<HandlerResult<never> | undefined> {
-  const member = lifecycleKey(c.caller);
-  if (p.rights.rowOf(member) !== undefined) return undefined;
-  const mayRefuse = await c.stepAside(p.rights.mayRefuse());
-  if (p.rights.rowOf(member) !== undefined) return undefined;
-  return mayRefuse
-    ? no('unauthenticated', `${member} is not a lifecycle of this space`)
-    : no('unavailable', 'the rights are not proved current');
-}
-
 function notAttached(
   o: Exclude<Awaited<ReturnType<Reader['attach']>>, { kind: 'done' }>,
 ): HandlerResult<never> {
@@ -100,6 +87,7 @@ function notAttached(
 
 /** Registry and reader bound what they work on: whoever waits for them keeps no place from others. */
 function memberHandlers(p: HandlerParts): DeliveryHandlers {
+  const callers = new KnownCallers(p.rights);
   return {
     join: async (c, a) => {
       const joined = p.registry.join({
@@ -130,7 +118,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     list: async (c) => {
-      const unknown = await unknownCaller(p, c);
+      const unknown = await callers.refusalOf(c);
       if (unknown !== undefined) return unknown;
       const frontier = await p.frontier();
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
@@ -143,7 +131,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       return yes({ ...own, channels: firstThatFit(channels, room) });
     },
     'ack-gaps': async (c, a) => {
-      const unknown = await unknownCaller(p, c);
+      const unknown = await callers.refusalOf(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const noted = await p.gaps.acknowledge(member, concernedOf(p, c), a.upTo);
@@ -152,7 +140,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
         : no('unavailable', 'the acknowledgement was not stored', 'unknown');
     },
     attach: async (c, a) => {
-      const unknown = await unknownCaller(p, c);
+      const unknown = await callers.refusalOf(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const forMs = ATTACH_RENEW_MS * ATTACH_RENEWALS;
@@ -174,14 +162,14 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     detach: async (c, a) => {
-      const unknown = await unknownCaller(p, c);
+      const unknown = await callers.refusalOf(c);
       if (unknown !== undefined) return unknown;
       const detached = await c.stepAside(p.reader.detach(lifecycleKey(c.caller)));
       if (detached.kind !== 'done')
         return no('unavailable', 'what was handed over is not taken back yet', 'unknown');
       return yes({ mode: a.mode, window: 0, renewMs: ATTACH_RENEW_MS });
     },
-    receipt: async (c, a) => (await unknownCaller(p, c)) ?? p.receipts.answer(c, a),
+    receipt: async (c, a) => (await callers.refusalOf(c)) ?? p.receipts.answer(c, a),
     health: async () =>
       yes({
         state: p.state().state,

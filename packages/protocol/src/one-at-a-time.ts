@@ -16,6 +16,10 @@ export class OneAtATime<K> {
     return answer;
   }
 
+  isIdle(key: K): boolean {
+    return !this.#last.has(key);
+  }
+
   /** Resolves when all has ended that runs or waits for the key now. */
   idle(key: K): Promise<void> {
     return this.#last.get(key) ?? Promise.resolve();
