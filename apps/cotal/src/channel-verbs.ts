@@ -15,7 +15,7 @@ export async function channelSet(
   const set = await withAdmin(mesh, async (l) =>
     proved(await setChannel(l, channel, { deliveryClass })),
   );
-  if (deliveryClass === 'durable') await confirmSeen(mesh, set.revision);
+  await confirmSeen(mesh, set.revision);
   const changed = set.before?.deliveryClass !== deliveryClass;
   const value = { channel, class: deliveryClass, revision: set.revision, changed };
   mesh.out.data(value, () =>
@@ -27,7 +27,7 @@ export async function channelSet(
 
 /**
  * A daemon hears of posts and of classes on two connections: until it has seen this one it copies
- * nothing. Whoever takes a lease later reads the class before any post.
+ * by the other, for no member or for no mention. Whoever takes a lease later reads the class before any post.
  */
 async function confirmSeen(mesh: MeshContext, revision: number): Promise<void> {
   const args = { bucket: mesh.names.buckets.channels, revision };

@@ -1,19 +1,23 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
 
-it('a channel is not called durable while a daemon may still take its posts for live', async () => {
+it('a class is not reported while a daemon may still decide posts by the other', async () => {
   const mesh = new Mesh();
   onTestFinished(() => mesh.end());
-  const set = (to: string) => mesh.run('channel', 'set', 'team', '--class', to);
+  const set = (to: string, channel = 'team') => mesh.run('channel', 'set', channel, '--class', to);
   await mesh.ok('up', '--shards', '2');
   expect((await set('durable')).code).toBe(0);
   const { daemon } = await mesh.ok<{ daemon: { pid: number } }>('status');
   process.kill(daemon.pid, 'SIGSTOP');
   try {
-    const unheard = await set('durable');
-    expect([unheard.code, unheard.stderr]).toEqual([124, expect.stringContaining('not confirmed')]);
-    expect(unheard.stderr).not.toContain('does not serve');
-    expect((await set('live')).code).toBe(0); // a copy too many is no loss
+    // Taken for live, a post is held for no member; taken for durable, for no peer that it mentions.
+    for (const unheard of await Promise.all([set('durable'), set('live', 'lobby')])) {
+      expect([unheard.code, unheard.stderr]).toEqual([
+        124,
+        expect.stringContaining('not confirmed'),
+      ]);
+      expect(unheard.stderr).not.toContain('does not serve');
+    }
   } finally {
     process.kill(daemon.pid, 'SIGCONT');
   }

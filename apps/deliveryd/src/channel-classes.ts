@@ -1,5 +1,5 @@
 import type { PostClass, PostRange } from '@plane3/fan-out';
-import { Bucket, type Link, type Publisher, readBucket } from '@plane3/link';
+import { Bucket, type Link, type Publisher, readBucket, within } from '@plane3/link';
 import {
   CHANNEL_DEFAULTS_KEY,
   done,
@@ -61,7 +61,8 @@ export class ChannelClasses {
   readonly #p: ClassParts;
   readonly #bucket: Bucket;
   readonly #rows = new Map<string, Kept>();
-  readonly #changing = new Set<string>();
+  /** Each ends when its key is written down. */
+  readonly #changing = new Map<string, Promise<void>>();
   #off: () => void = () => {};
   #stopped = false;
 
@@ -93,8 +94,8 @@ export class ChannelClasses {
         caughtUp = await this.#catchUp(key, incarnation);
       if (caughtUp.kind !== 'done') return caughtUp;
     }
-    this.#off = channels.view.onChange((key) => void this.#follow(key, incarnation));
-    for (const key of this.#keys()) void this.#follow(key, incarnation); // some may be new since
+    this.#off = channels.view.onChange((key) => this.#follow(key, incarnation));
+    for (const key of this.#keys()) this.#follow(key, incarnation); // some may be new since
     return done(undefined);
   }
 
@@ -106,6 +107,14 @@ export class ChannelClasses {
   /** While a change is being written down nothing may be decided. */
   get isCurrent(): boolean {
     return this.#changing.size === 0;
+  }
+
+  /** True when a post that is stored from now on meets the classes up to `revision`; false after the time. */
+  async settled(revision: number, timeoutMs: number): Promise<boolean> {
+    const untilMs = performance.now() + timeoutMs;
+    if (!(await this.#p.channels.view.waitFor(revision, timeoutMs))) return false;
+    const written = await within(untilMs - performance.now(), Promise.all(this.#changing.values()));
+    return written !== undefined && !this.#stopped;
   }
 
   classOf(channel: string, at: Place): PostClass {
@@ -164,12 +173,16 @@ export class ChannelClasses {
     return this.#write(key, { ...next, saidIn });
   }
 
-  async #follow(key: string, incarnation: string): Promise<void> {
-    if (this.#changing.has(key)) return;
-    this.#changing.add(key);
-    while (!this.#stopped && !this.#isWrittenDown(key))
+  #follow(key: string, incarnation: string): void {
+    if (this.#stopped || this.#changing.has(key) || this.#isWrittenDown(key)) return;
+    this.#changing.set(key, this.#writeDownUntilDone(key, incarnation));
+  }
+
+  async #writeDownUntilDone(key: string, incarnation: string): Promise<void> {
+    do {
       if (!(await this.#writeDown(key, incarnation)))
         await new Promise((ok) => setTimeout(ok, RETRY_MS));
+    } while (!this.#stopped && !this.#isWrittenDown(key));
     this.#changing.delete(key);
   }
 

@@ -291,11 +291,9 @@ function operatorHandlers(p: HandlerParts): DeliveryHandlers {
     settled: async (c, a) => {
       const waitMs = Math.max(0, c.deadlineMs - ANSWER_SLACK_MS);
       if (a.bucket === p.names.buckets.channels) {
-        // From the moment that a class is seen, no post is decided by the one before.
-        const { view } = p.channels;
-        if (!(await c.stepAside(view.waitFor(a.revision, waitMs))))
+        if (!(await c.stepAside(p.classes.settled(a.revision, waitMs))))
           return no('deadline-exceeded', 'the channels are not settled yet', 'unknown');
-        return yes({ ...a, applied: view.revision });
+        return yes({ ...a, applied: p.channels.view.revision });
       }
       if (a.bucket !== p.names.buckets.acl) return no('not-found', `nothing settles ${a.bucket}`);
       const reached = await c.stepAside(p.settledRights(a.revision, waitMs));

@@ -54,6 +54,20 @@ test('a class that is changed and changed back before any post was decided holds
   await expect.poll(() => classes.isCurrent).toBe(true);
 });
 
+test('a class is settled only when it is written down behind which post it came', async () => {
+  const { classesOf } = await viewed();
+  let decided: ReturnType<ClassParts['decided']>; // without it nothing is written down
+  const classes = classesOf(() => decided);
+  must(await classes.start('a1'));
+  const { revision } = must(await setChannel(world.links, 'slow', { deliveryClass: 'live' }));
+  await expect.poll(() => classes.isCurrent).toBe(false);
+  expect(await classes.settled(revision, 50)).toBe(false);
+  const settled = classes.settled(revision, 30_000);
+  decided = { incarnation: 'a1', seq: 7 };
+  expect(await settled).toBe(true);
+  expect(classes.classOf('slow', { seq: 8, storedAtMs: Date.now() })).toBe('live');
+});
+
 test('posts that wait for their decision when a channel is made live are durable', async () => {
   await world.channel('busy', 'durable');
   const { classesOf } = await viewed();
