@@ -93,3 +93,15 @@ test('a join that overtakes a new right is not refused, and one without a right 
   await released;
   await expect(world.joinAs(agent, 'other')).rejects.toThrow('permission-denied');
 });
+
+test.each([
+  ['hold', {}],
+  ['resume', {}],
+  ['explain', { channel: 'team', seq: 1 }],
+] as const)('an operator’s %s that overtakes the rights finds the agent', async (command, args) => {
+  const member = `local.asked_${command}`;
+  const released = rightsComeBehind(`"${member}"`);
+  await world.agent(`asked_${command}`);
+  await expect(world.ask(command, { member, ...args })).resolves.toBeDefined();
+  await released;
+});
