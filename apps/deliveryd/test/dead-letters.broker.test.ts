@@ -155,6 +155,7 @@ test('explain answers for every post: by the release rule where it is stored, by
   const waits = await poster.post('team', 'waits');
   const live = await poster.post('talk', 'for who listens');
   const own = await (await world.foreign(agent)).post('team', 'mine');
+  await world.fannedOut(own);
   await expect.poll(() => world.pending(agent)).toBe(1);
   const ask = async (seq: number, channel = 'team') => {
     const e = await world.ask('explain', { member: 'local.m4', channel, seq });
@@ -171,10 +172,10 @@ test('explain answers for every post: by the release rule where it is stored, by
   expect(await ask(waits)).toBe('withheld no-right');
   const [refused] = await refusing('m5', 'bad');
   const [letter] = await lettersOf(refused);
-  const dead = await world.ask('explain', {
-    member: 'local.m5',
-    channel: 'team',
-    seq: letter?.seq ?? 0,
-  });
-  expect(dead).toMatchObject({ state: 'dead-lettered', reason: 'refused', letter: letter?.id });
+  // The letter is named once the entry has left the store, a moment after the letter is listed.
+  await expect
+    .poll(() =>
+      world.ask('explain', { member: 'local.m5', channel: 'team', seq: letter?.seq ?? 0 }),
+    )
+    .toMatchObject({ state: 'dead-lettered', reason: 'refused', letter: letter?.id });
 });

@@ -54,9 +54,7 @@ test('S149 what a full member did not get is told in its list until it acknowled
   let last = 0;
   for (let i = 1; i <= 12; i++) {
     last = await poster.post('team', `post ${i}`);
-    await expect
-      .poll(async () => (await world.ask('status', {})).parts['fan_out']?.counters?.['cursor_lag'])
-      .toBe(0);
+    await world.fannedOut(last);
   }
   const kept = await world.pending(m1);
   expect(kept).toBeGreaterThanOrEqual(LIMIT);
@@ -90,10 +88,7 @@ test('a host is told once by its client what was not kept for it, and the next p
   const reader = await world.agent('reader');
   await world.joinAs(reader, 'team');
   for (let i = 1; i <= 12; i++) {
-    await poster.post('team', `post ${i}`);
-    await expect
-      .poll(async () => (await world.ask('status', {})).parts['fan_out']?.counters?.['cursor_lag'])
-      .toBe(0);
+    await world.fannedOut(await poster.post('team', `post ${i}`));
   }
   const [gap] = (await list(reader)).gaps;
   const notices = async (confirm: boolean): Promise<readonly Notice[]> => {
@@ -124,28 +119,17 @@ test('each post meets the class that its channel had when it came, and in doubt 
   await poster.post('talk', 'while it was durable');
   await expect.poll(() => world.pending(m2)).toBe(1);
   await world.channel('talk', 'live');
-  await expect
-    .poll(async () => {
-      const before = await world.pending(m2);
-      await poster.post('talk', 'while it is live');
-      await expect
-        .poll(
-          async () => (await world.ask('status', {})).parts['fan_out']?.counters?.['cursor_lag'],
-        )
-        .toBe(0);
-      return (await world.pending(m2)) - before;
-    })
-    .toBe(0);
-  const copied = await world.pending(m2);
+  await world.fannedOut(await poster.post('talk', 'while it is live'));
+  expect(await world.pending(m2)).toBe(1);
   await daemon.stop();
   // No daemon saw when that changed: in doubt a post is durable.
   await poster.post('talk', 'still live');
   await world.channel('talk', 'durable');
   await poster.post('talk', 'durable again');
   await world.daemon();
-  await expect.poll(() => world.pending(m2)).toBe(copied + 2);
+  await expect.poll(() => world.pending(m2)).toBe(3);
   const at = await world.foreign(m2);
-  const texts = (await at.take(copied + 2)).map((f) => f.text);
+  const texts = (await at.take(3)).map((f) => f.text);
   expect(texts[0]).toBe('while it was durable');
   expect(texts.at(-1)).toBe('durable again');
   expect(texts).toContain('still live');

@@ -91,7 +91,7 @@ test('a member store that is purged under an idle daemon is filled again without
   const mia = await world.agent('mia');
   await world.joinAs(mia, 'team');
   await poster.post('team', 'one');
-  await expect.poll(storedCursor).toMatchObject({ seq: 1 }); // nothing more is written that would meet the loss
+  await expect.poll(() => world.cursor()).toMatchObject({ seq: 1 }); // nothing more is written that would meet the loss
   const vault = new JetStreamApi(await world.links.get('delivery-vault'));
   must(await vault.purge(NAMES.streams.inbox, { subject: `${NAMES.prefix}.dinbox.>` }));
   const got = await (await world.foreign(mia)).take(1, 25_000);
@@ -105,7 +105,6 @@ test('a daemon that runs while the rights lose their end, as by a power loss, do
     const { revision } = must(await world.agents.set(mia.lifecycle, { read: [] }));
     await world.settled(revision);
     await poster.post('team', 'after it');
-    return revision;
   });
   expect(await Promise.race([daemon.delivery.ended, sleep(15_000)])).toMatchObject({
     code: 'rights-lost',
@@ -136,13 +135,11 @@ test('memberships that lost their end are gone on with: who is missing joins aga
   const [mia, nora] = [await world.agent('mia'), await world.agent('nora')];
   const zoe = await world.agent('zoe');
   await world.joinAs(mia, 'team');
-  const vault = new JetStreamApi(await world.links.get('delivery-vault'));
   await loseEnd('members', async () => {
     // So nora's next generation is below the one that her stored copy bears.
     await world.joinAs(zoe, 'team');
     await world.joinAs(nora, 'team');
     await poster.post('team', 'before');
-    return must(await vault.streamInfo(bucketStream(NAMES.buckets.members))).state.last_seq;
   });
   await eventually(() => daemon.log.some((l) => l.event === 'bucket.end-lost'));
   expect(await eventually(() => world.joinAs(nora, 'team'))).toMatchObject({ joinCursor: 1 });
@@ -154,17 +151,15 @@ test('memberships that lost their end are gone on with: who is missing joins aga
 });
 
 /** The broker forgets what `change` wrote into the bucket, and not the cursor that was written by it. */
-async function loseEnd(role: 'acl' | 'members', change: () => Promise<number>): Promise<void> {
-  const cutPower = world.synced(bucketStream(NAMES.buckets[role]));
-  const revision = await change();
-  await expect.poll(async () => (await storedCursor()).revisions[role]).toBe(revision);
-  await cutPower();
-}
-
-async function storedCursor() {
+async function loseEnd(role: 'acl' | 'members', change: () => Promise<void>): Promise<void> {
+  const stream = bucketStream(NAMES.buckets[role]);
   const vault = new JetStreamApi(await world.links.get('delivery-vault'));
-  const cursor = must(await vault.lastOf(NAMES.streams.inbox, inboxCursorSubject(NAMES.prefix, 0)));
-  return JSON.parse(Buffer.from(cursor?.body ?? '{}').toString());
+  const cutPower = world.synced(stream);
+  const kept = must(await vault.streamInfo(stream)).state.last_seq;
+  await change();
+  // A cursor names what the daemon's view had then, which need not be the last write.
+  await expect.poll(async () => (await world.cursor()).revisions?.[role]).toBeGreaterThan(kept);
+  await cutPower();
 }
 
 // Seed 100031217: copies from a connection that had broken landed behind a leave, under the fence of then.

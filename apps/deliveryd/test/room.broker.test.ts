@@ -13,8 +13,6 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
-const lag = async () => (await world.ask('status', {})).parts['fan_out']?.counters?.['cursor_lag'];
-
 test('a member cannot outgrow its room by having light entries disposed of beside heavy ones that stay', async () => {
   const poster = await world.foreign(await world.agent('poster', { read }));
   const eve = await world.agent('eve', { read });
@@ -22,8 +20,8 @@ test('a member cannot outgrow its room by having light entries disposed of besid
   for (let round = 0; round < 3 * HEAVY_MAX; round++) {
     await poster.post('team', 'x'.repeat(HEAVY_BYTES));
     await world.joinAs(eve, 'talk');
-    for (let i = 0; i < 20; i++) await poster.post('talk', 'x');
-    await expect.poll(lag).toBe(0);
+    for (let i = 0; i < 19; i++) await poster.post('talk', 'x');
+    await world.fannedOut(await poster.post('talk', 'x'));
     await world.callAs(eve, 'leave', { channel: 'talk' });
   }
   // One more brings the measurement on, and one may be written during it.
@@ -35,10 +33,8 @@ test('dead letters that are retried take room again', async () => {
   const poster = await world.foreign(await world.agent('writer', { read }));
   const bob = await world.agent('bob', { read });
   const fill = async () => {
-    for (let i = 0; i < HEAVY_MAX; i++) {
-      await poster.post('talk', 'x'.repeat(HEAVY_BYTES));
-      await expect.poll(lag).toBe(0);
-    }
+    for (let i = 0; i < HEAVY_MAX; i++)
+      await world.fannedOut(await poster.post('talk', 'x'.repeat(HEAVY_BYTES)));
   };
   await world.joinAs(bob, 'talk');
   await fill();

@@ -79,6 +79,14 @@ export class RunningDaemon {
     if ('failed' in started) throw started.failed;
     this.#delivery = started;
     serving.add(this);
+    // No start waits for presence, and until its first load has ended the daemon is `degraded`.
+    const presence = () => started.status().parts['views']?.facts?.['presence'];
+    await eventually(() => presence() !== 'loading: not-loaded');
+  }
+
+  /** Started, and neither stopped nor killed. */
+  get isRunning(): boolean {
+    return serving.has(this);
   }
 
   /** Its state, the counters that are not 0, and the end of its log. */

@@ -15,7 +15,13 @@ import type { DeliveryCalls, DeliveryCommand, JoinData } from '@plane3/endpoint'
 import { Caller } from '@plane3/endpoint/nats';
 import { Bucket, BucketView, JetStreamApi, type Link, openLink } from '@plane3/link';
 import { Member, type MemberOptions } from '@plane3/member';
-import { type Outcome, principalId, type SpaceNames, spaceNames } from '@plane3/protocol';
+import {
+  inboxCursorSubject,
+  type Outcome,
+  principalId,
+  type SpaceNames,
+  spaceNames,
+} from '@plane3/protocol';
 import {
   ensureSecretFolder,
   mint,
@@ -107,6 +113,7 @@ export class World {
   #admin: { readonly links: AdminLinks; readonly agents: Agents };
   readonly #leaseTtlMs: number;
   readonly #closers: (() => Promise<unknown>)[] = [];
+  readonly #daemons: RunningDaemon[] = [];
   readonly #callers = new Map<Asker, Promise<Caller>>();
 
   private constructor(o: {
@@ -185,6 +192,7 @@ export class World {
     prepare(relay);
     const daemon = new RunningDaemon(this.root, relay, settings);
     this.#closers.push(() => daemon.end());
+    this.#daemons.push(daemon);
     await daemon.start();
     return daemon;
   }
@@ -195,8 +203,11 @@ export class World {
     return relay;
   }
 
-  channel(name: string, deliveryClass: 'live' | 'durable'): Promise<unknown> {
-    return setChannel(this.links, name, { deliveryClass }).then(must);
+  /** As `cotal channel set`: the class is in force when this answers. */
+  async channel(name: string, deliveryClass: 'live' | 'durable'): Promise<void> {
+    const { revision } = must(await setChannel(this.links, name, { deliveryClass }));
+    if (this.#daemons.some((daemon) => daemon.isRunning))
+      await this.ask('settled', { bucket: this.names.buckets.channels, revision }, 30_000);
   }
 
   async agent(actor: string, o: AgentLike = {}): Promise<IssuedAgent> {
@@ -304,6 +315,19 @@ export class World {
   /** The rights up to `revision` are in force. */
   settled(revision: number): Promise<unknown> {
     return this.ask('settled', { bucket: this.names.buckets.acl, revision }, 30_000);
+  }
+
+  /** The fan-out cursor as it is stored. */
+  async cursor(): Promise<{ readonly seq?: number; readonly revisions?: Record<string, number> }> {
+    const vault = new JetStreamApi(await this.links.get('delivery-vault'));
+    const subject = inboxCursorSubject(this.names.prefix, 0);
+    const stored = must(await vault.lastOf(this.names.streams.inbox, subject));
+    return JSON.parse(Buffer.from(stored?.body ?? '{}').toString());
+  }
+
+  /** Every copy of that post is stored. A `cursor_lag` of 0 does not say so: it may not have come yet. */
+  async fannedOut(seq: number): Promise<void> {
+    await eventually(async () => ((await this.cursor()).seq ?? 0) >= seq);
   }
 
   /** Retired and, with a daemon, cleaned up after. */
