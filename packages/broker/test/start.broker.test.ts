@@ -209,9 +209,12 @@ describe('records that are not what they say', () => {
     expect(await awaitBroker(at('broker.pid'), o)).toEqual({ kind: 'running', record });
     await writePidRecord(at('broker.pid'), draft);
     rmSync(`${at('broker.pid')}.ports`, { recursive: true }); // it is not ready yet
-    const waiting = expect(awaitBroker(at('broker.pid'), o)).rejects.toMatchObject({
+    const handshakeFirst = vi.fn(() => false); // asked for once the broker was seen running
+    const watched = Object.defineProperty({ ...o }, 'handshakeFirst', { get: handshakeFirst });
+    const waiting = expect(awaitBroker(at('broker.pid'), watched)).rejects.toMatchObject({
       code: 'broker-failed',
     });
+    await expect.poll(() => handshakeFirst).toHaveBeenCalled();
     await stopBroker(at('broker.pid'));
     await waiting;
   });

@@ -25,6 +25,7 @@ afterAll(async () => {
 const closers: (() => void | Promise<void>)[] = [];
 afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
+  await serverLink.flush(30_000); // the broker knows that nobody serves any more
 });
 
 const joined = {

@@ -80,7 +80,9 @@ describe.concurrent('one holder on a real broker', () => {
   test('S37: after a release the successor holds at once', async () => {
     await withRig(30_000, async (rig) => {
       for (let round = 0; round < 10; round++) {
-        const d = await rig.daemon(`d${round}`);
+        const d = await rig.daemon(`d${round}`, {
+          settings: { timing: { releaseMaxMs: PATIENCE_MS } },
+        });
         expect(await held(d)).toBeLessThan(10_000); // a third of the TTL
         await sleep(round * 20);
         expect(await d.lease.release()).toEqual({ rowLeft: false });

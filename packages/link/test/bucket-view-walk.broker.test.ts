@@ -41,7 +41,11 @@ type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 class Reference {
   readonly #changes = new Map<string, Change[]>();
 
+  /** The key whose removal is sent and not acknowledged. */
+  removing: string | undefined;
+
   changed(key: string, revision: number, value: string | undefined): void {
+    this.removing = undefined;
     const changes = this.#changes.get(key) ?? [];
     changes.push({ revision, value, ackedMs: performance.now() });
     this.#changes.set(key, changes);
@@ -77,7 +81,8 @@ class Reference {
       const matches = (c: Change): boolean =>
         seen === undefined ? c.value === undefined : c.revision === seen.revision;
       // A change may be seen before its acknowledgement is: what is newer than all is no fault.
-      const newer = seen !== undefined && seen.revision > (changes.at(-1)?.revision ?? 0);
+      const newer =
+        seen === undefined ? key === this.removing : seen.revision > this.revisionOf(key);
       if (old >= 0 && !newer && !allowed.some(matches))
         found.push(`${key} is ${JSON.stringify(seen)}, of ${JSON.stringify(allowed)}`);
     }
@@ -87,6 +92,7 @@ class Reference {
 
 async function perform(w: ViewWorld, reference: Reference, s: Step, value: string): Promise<void> {
   if (s.do === 'pause') return sleep(s.forMs);
+  if (s.do === 'delete' || s.do === 'purge') reference.removing = s.key;
   if (s.do === 'delete') return reference.changed(s.key, await remove(w.b, s.key), undefined);
   if (s.do === 'purge') {
     await apiCall(w.admin, 'STREAM.PURGE.KV_b', { filter: `$KV.b.${s.key}` });

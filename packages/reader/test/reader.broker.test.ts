@@ -66,6 +66,10 @@ test('S7: killed between hand-over and confirm: no count rises by more than one,
   const taken = await s.pull(BOB, 6);
   await d1.kill();
   await s.ack(taken.slice(0, 2), '+ACK'); // nobody hears it but the broker
+  // Their stream has them a moment after the durable.
+  await expect
+    .poll(async () => must(await s.api.streamInfo(s.names.streams.acks)).state.messages)
+    .toBe(2);
   const d2 = await s.boot();
   expect(d2.reader.status().counters).toMatchObject({ confirmedAtStart: 2, adopted: 4 });
   await s.ack(taken.slice(2, 4)); // late acks of copies that the dead daemon handed over
@@ -279,11 +283,12 @@ test('S135: the broker is killed and comes back: hand-over and confirmation go o
     await eventually(() => t.link.connected);
     const e = await eventually(() => t.put(BOB));
     reader.noteStored(e);
-    const taken = await eventually(async () => {
+    // A killed broker may hand the first one out again.
+    await eventually(async () => {
       const got = await t.pull(BOB, 1, 1_000);
-      return got.length > 0 ? got : undefined;
+      await t.ack(got);
+      return ids(got).includes(e.entryId);
     });
-    await t.ack(taken);
     await eventually(async () => (await t.inStore(BOB)).length === 0 || undefined);
   } finally {
     await t.close();

@@ -35,6 +35,7 @@ async function sendTo(actor: string): Promise<void> {
   const subject = `${broker.names.prefix}.inst.local.${actor}.local.ann`;
   value(await sender.publish(subject, new Uint8Array(1), undefined));
 }
+/** The broker counts a message a moment after it has acknowledged it (ADR 50). */
 async function owed(actor: string): Promise<number | undefined> {
   const agent = value(await agents.find(local(actor)));
   if (agent === undefined) return undefined;
@@ -46,7 +47,7 @@ test('I7 direct messages to the retired go, and those that it has sent stay', as
   for (const to of ['ann', 'bob', 'ann']) await sendTo(to);
   value(await agents.retire(local('ann')));
   expect(value(await api.streamInfo(broker.names.streams.dm)).state.messages).toBe(1);
-  expect(await owed('bob')).toBe(1);
+  await expect.poll(() => owed('bob')).toBe(1);
 });
 
 test.each([
@@ -70,7 +71,7 @@ test.each([
       return seen;
     });
     value(await retiring.retire(local('bob')));
-    expect(await owed('bob')).toBe(1);
+    await expect.poll(() => owed('bob')).toBe(1);
   },
 );
 
@@ -121,7 +122,7 @@ test('a place in another stream, or beyond the end, hides no new mail and shows 
     await loseDurable(agent);
     value(await agents.renew(agent.lifecycle));
     await sendTo(actor);
-    expect(await owed(actor), actor).toBe(expected);
+    await expect.poll(() => owed(actor), { message: actor }).toBe(expected);
   }
 });
 

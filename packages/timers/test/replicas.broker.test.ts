@@ -87,7 +87,11 @@ test('S113 four schedules fire in due order on three replicas, one of them resta
   const nowMs = Date.now();
   for (const [id, inMs] of Object.entries({ d: 10_000, c: 9_000, b: 8_000, a: 7_000 }))
     await eventually(async () => (await timers.request(id, nowMs + inMs)).kind === 'done');
-  await eventually(() => (writer?.status().counts.armed ?? 0) >= 4);
+  // One whose answer was lost, or that the reconciler got to first, is not counted as `armed`.
+  await eventually(() => {
+    const counts = writer?.status().counts;
+    return counts !== undefined && counts.armed + counts.alreadyArmed + counts.rearmed >= 4;
+  });
   // Not the leader of the timers: an election takes seconds, and what is due then fires at once.
   const info = await api.streamInfo(names.streams.timers);
   const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
