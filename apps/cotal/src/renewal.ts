@@ -180,6 +180,10 @@ export class Renewal {
     }
     if (this.#link === undefined || this.#lease === undefined) {
       this.#link = (await openStanding(this.#mesh, 'manager-vault')).link;
+      if (this.#closed) {
+        await this.#link.close(); // `close` has not seen this one
+        throw new Error('closed during the pass');
+      }
       this.#lease = new RenewalLease(this.#link, this.#mesh.names);
       // By that `status` knows when a broker died, where no daemon was there to see it.
       this.#link.onEvent((e) => logLink(this.#log, 'manager', e));

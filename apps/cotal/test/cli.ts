@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runningOf, stopProcess } from '@plane3/broker';
+import { isPortTaken, runningOf, stopProcess } from '@plane3/broker';
 import { runProgram } from '@plane3/testkit';
 
 const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
@@ -27,6 +28,14 @@ export async function killRecorded(file: string): Promise<void> {
   await stopProcess(running, { signal: 'SIGKILL', graceMs: 30_000 });
 }
 
+/** Below those that a kernel lends out: one of them may be another test's when a mesh comes back. */
+const PORTS = { min: 10_000, max: 32_000 };
+
+async function lastingPort(): Promise<string> {
+  const port = randomInt(PORTS.min, PORTS.max);
+  return (await isPortTaken('127.0.0.1', port)) ? lastingPort() : String(port);
+}
+
 /** A root of its own, with the built command line in front of it. */
 export class Mesh {
   readonly root = mkdtempSync(path.join(process.env['PLANE3_RUN_DIR'] ?? tmpdir(), 'mesh-'));
@@ -43,7 +52,10 @@ export class Mesh {
   }
 
   async runIn(cwd: string, ...args: string[]): Promise<Answer> {
-    const program = this.startIn(cwd, ...args);
+    const isFirstUp = args[0] === 'up' && !existsSync(path.join(this.root, '.cotal'));
+    const isPlaced = args.includes('--port') || args.includes('--server');
+    const port = isFirstUp && !isPlaced ? ['--port', await lastingPort()] : [];
+    const program = this.startIn(cwd, ...args, ...port);
     const { code } = await program.exit();
     const { stdout, stderr } = program;
     const parse = <T>(text: string): T => {
@@ -99,6 +111,16 @@ export class Mesh {
     return runProgram(MAIN, [...args, '--root', this.root], {
       env: this.#env,
       cwd,
+    });
+  }
+
+  /** That CommonJS source runs first, in the program and in those that it starts. */
+  startAfter(preload: string, ...args: string[]) {
+    const file = path.join(this.root, 'preload.cjs');
+    writeFileSync(file, `${preload}\nrequire('node:module').syncBuiltinESMExports();`);
+    return runProgram(MAIN, [...args, '--root', this.root], {
+      env: { ...this.#env, NODE_OPTIONS: `--require "${file}"` },
+      cwd: this.root,
     });
   }
 

@@ -5,7 +5,7 @@ import { createLogger } from '@plane3/deliveryd';
 import { JetStreamApi, openLink } from '@plane3/link';
 import { spaceNames } from '@plane3/protocol';
 import { mint, newUid, spacePaths, TrustStore, userKeyOf, writeSecretFile } from '@plane3/space';
-import { startRelay } from '@plane3/testkit';
+import { eventually, startRelay } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
@@ -32,6 +32,7 @@ beforeAll(async () => {
   mesh = new Mesh();
   await mesh.ok('up', '--creds-lifetime', '50s', '--lease-ttl', '20s');
   await mesh.ok('agent', 'add', 'bob', '--read', 'team', '--write', 'team');
+  await eventually(async () => (await mesh.run('creds', 'list')).code === 0); // the manager's first pass
 });
 afterAll(() => mesh.end());
 
@@ -268,6 +269,16 @@ test('S153 a manager that was without a credential for a moment keeps its lease'
   await relay.stop();
   await mesh.ok('up');
   expect(events).not.toContain('manager.standby');
+});
+
+test('a manager that is closed during its first pass keeps no connection', async () => {
+  const out = new Output({ json: true, quiet: true });
+  const context = openMeshContext(openContext({ root: mesh.root }, out));
+  const sockets = () => process.getActiveResourcesInfo().filter((r) => r === 'TCPSocketWrap');
+  const before = sockets().length;
+  const renewal = new Renewal(context, createLogger({ space: 'main', level: 'silent' }));
+  await Promise.all([renewal.pass(), renewal.close()]);
+  await expect.poll(() => sockets().length).toBeLessThanOrEqual(before);
 });
 
 test('the $SYS pair is rotated on the running mesh, and half a pair is named and repaired', async () => {

@@ -16,7 +16,7 @@ const leftovers = (mesh: Mesh): string[] =>
 it("another machine's daemon takes the lease over: the broker goes on, for it and for everybody", async () => {
   const mesh = new Mesh();
   const other = new Mesh();
-  const follower = mesh.start('up', '--foreground', '--lease-ttl', '2s');
+  const follower = mesh.start('up', '--foreground', '--lease-ttl', '6s');
   await follower.waitFor(/^daemon +serving/);
   const before = await mesh.ok<Status>('status');
   const { deliveryPid } = spacePaths(mesh.root, 'main');
@@ -59,6 +59,25 @@ it('a first start that is refused leaves no manager behind', async () => {
   expect(await mesh.type(`${up} 2>${said}`)).toBe(9);
   expect(readFileSync(said, 'utf8')).toMatch(/the daemon said: .*nonsense/i);
   expect(readFileSync(spacePaths(mesh.root, 'main').managerLog, 'utf8')).toContain('manager.exit');
+  expect(leftovers(mesh)).toEqual([]);
+  await mesh.end();
+});
+
+it('a manager that is told to stop while it writes its record ends in order', async () => {
+  const mesh = new Mesh();
+  await mesh.ok('up');
+  await mesh.ok('down', '--keep-broker');
+  const signalAtRecord = `
+const fs = require('node:fs');
+const { rename } = fs;
+fs.rename = (from, to, done) =>
+  rename(from, to, (error) => {
+    process.kill(process.pid, 'SIGTERM');
+    setTimeout(done, 200, error); // not at the signal: one more listener would hide the fault
+  });`;
+  const manager = mesh.startAfter(signalAtRecord, 'manager');
+  expect(await manager.exit(), manager.stderr).toMatchObject({ code: 0 });
+  await mesh.ok('down');
   expect(leftovers(mesh)).toEqual([]);
   await mesh.end();
 });

@@ -69,7 +69,8 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
   verb(p, 'manager', 'renew the standing credentials, in the foreground').action(
     async (o: Globals) => {
       const stop = new AbortController();
-      for (const s of ['SIGTERM', 'SIGINT'] as const) process.once(s, () => stop.abort());
+      // Not `once`: while a record is written `signal-exit` listens too, and kills if it is left alone.
+      for (const s of ['SIGTERM', 'SIGINT'] as const) process.on(s, () => stop.abort());
       await runManager(context(o), stop.signal);
     },
   );
