@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, Link, Publisher } from '@plane3/link';
@@ -75,6 +75,25 @@ async function recordsOf({ root }: Mesh): Promise<Bucket> {
   return new Bucket(link, new Publisher(link, { timeoutMs: 30_000 }), names.buckets.records);
 }
 
+/** After its first write to `file` the program makes `mark`, and does nothing until that is gone. */
+const standingStill = (file: string, mark: string): string => `
+const fs = require('node:fs');
+const { openSync, writeFileSync } = fs;
+const [file, mark] = ${JSON.stringify([file, mark])};
+let watched;
+fs.openSync = (name, ...rest) => {
+  const fd = openSync(name, ...rest);
+  if (String(name).endsWith(file)) watched ??= fd;
+  return fd;
+};
+fs.writeFileSync = (to, ...rest) => {
+  writeFileSync(to, ...rest);
+  if (to !== watched) return;
+  watched = -1;
+  writeFileSync(mark, '');
+  while (fs.existsSync(mark)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+};`;
+
 /** A backup that stands still for `meanwhile` once it has the first piece of that file. */
 async function backupAround(
   mesh: Mesh,
@@ -82,14 +101,10 @@ async function backupAround(
   file: string,
   meanwhile: () => Promise<void>,
 ) {
-  const backup = mesh.start('backup', folder);
-  const isBegun = () =>
-    [`${folder}.unfinished`, folder].some(
-      (f) => statSync(path.join(f, file), { throwIfNoEntry: false })?.size,
-    );
-  await expect.poll(isBegun, { interval: 2 }).toBe(true);
-  process.kill(backup.pid, 'SIGSTOP');
-  await meanwhile().finally(() => process.kill(backup.pid, 'SIGCONT'));
+  const stands = path.join(mesh.root, 'backup-stands');
+  const backup = mesh.startAfter(standingStill(file, stands), 'backup', folder);
+  await expect.poll(() => existsSync(stands)).toBe(true);
+  await meanwhile().finally(() => rmSync(stands));
   expect(await backup.exit(), backup.stderr).toMatchObject({ code: 0 });
 }
 

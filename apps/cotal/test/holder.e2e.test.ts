@@ -58,7 +58,7 @@ it('S51: of 50 questions every accepted answer is that of the lease’s holder',
     expect((await holder.statusOf(incarnation))?.status.incarnation, `question ${i}`).toBe(
       incarnation,
     );
-  expect(heard).toBeGreaterThanOrEqual(50); // it was asked, and answered, each time
+  await expect.poll(() => heard).toBeGreaterThanOrEqual(50); // it was asked, and answered, each time
   await holder.close();
 });
 

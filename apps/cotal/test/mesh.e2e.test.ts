@@ -78,8 +78,10 @@ describe('a mesh, by its command line', () => {
     expect(s.state).toBe('serving');
     expect(s.daemon.state).toBe('serving');
     expect(s.daemon.incarnation).toMatch(/^[a-z0-9]{26}$/);
-    for (const part of ['fan_out', 'reader', 'registry', 'views', 'schedule_writer', 'observer'])
+    for (const part of ['fan_out', 'reader', 'registry', 'views', 'observer'])
       expect(s.parts[part], part).toMatchObject({ state: 'serving' });
+    // It begins when delivery serves, and `up` does not wait for it.
+    await expect.poll(status).toMatchObject({ parts: { schedule_writer: { state: 'serving' } } });
   });
 
   it('says first which mesh it is about, whatever the verb', async () => {

@@ -295,7 +295,7 @@ describe('S156: what the record says and what the broker does', () => {
     plain: (c: string) => c.replace(/tls \{[^}]*\}/, ''),
     'TLS after the greeting': (c: string) => c.replace(first, ''),
     'TLS first': (c: string) => c,
-    'TLS first, or after 300 ms': (c: string) => c.replace(first, 'handshake_first: "300ms"'),
+    'TLS first, or after a wait': (c: string) => c.replace(first, 'handshake_first: "1500ms"'),
   };
   const tls = { kind: 'tls', caFile: good.caFile, serverName: 'localhost' } as const;
   const RECORDS = {
@@ -307,8 +307,8 @@ describe('S156: what the record says and what the broker does', () => {
     'plain/plain',
     'TLS after the greeting/TLS after the greeting',
     'TLS first/TLS first',
-    'TLS first, or after 300 ms/TLS first',
-    'TLS first, or after 300 ms/TLS after the greeting',
+    'TLS first, or after a wait/TLS first',
+    'TLS first, or after a wait/TLS after the greeting',
   ]);
 
   it.each(Object.keys(BROKERS) as (keyof typeof BROKERS)[])('broker: %s', async (name) => {
