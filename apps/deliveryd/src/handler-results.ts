@@ -10,9 +10,3 @@ export const yes = <T>(data: T): HandlerResult<T> => ({ ok: true, data });
 
 /** An answer is on its way at least this long before its caller's deadline. */
 export const ANSWER_SLACK_MS = 200;
-
-/** `mayRefuse`: the rights are as new as the request, so that nobody was overlooked (ADR 69). */
-export const noLifecycle = (member: string, mayRefuse: boolean): HandlerResult<never> =>
-  mayRefuse
-    ? no('not-found', `no lifecycle of ${member}`)
-    : no('unavailable', 'the rights are not proved current');

@@ -10,7 +10,7 @@ import {
 import type { EntryStore, Released } from '@plane3/reader';
 import { BODY_SLICE_MAX, type LetterDone, type StoresMet } from './dead-letters.ts';
 import { Explainer, type ExplainerParts } from './explaining.ts';
-import { ANSWER_SLACK_MS, no, noLifecycle, yes } from './handler-results.ts';
+import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import type { Logger } from './log.ts';
 import { type PausingParts, pausing } from './pausing.ts';
 
@@ -57,9 +57,8 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
       );
       return yes({ entry: a.entry, ...resultOf(o.value) });
     },
-    explain: async (c, a) => {
+    explain: async (_, a) => {
       if (!isChannel(a.channel)) return no('bad-request', 'not a concrete channel');
-      const mayRefuse = await c.stepAside(p.rights.mayRefuse());
       let key = lifecyclesOf(p, a.member).at(-1);
       if (key === undefined || !p.rights.isLive(key)) {
         // Entries wait for a lifecycle whose row is missing or unreadable.
@@ -69,7 +68,7 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
         key = own.find((k) => p.rights.rowOf(k) === undefined) ?? key;
       }
       const lifecycle = key === undefined ? undefined : parseLifecycle(key);
-      if (lifecycle === undefined) return noLifecycle(a.member, mayRefuse);
+      if (lifecycle === undefined) return no('not-found', `no lifecycle of ${a.member}`);
       const o = await explainer.explain(lifecycle, a.channel, a.seq);
       return o.kind === 'done' ? yes(o.value) : no('unavailable', 'a store did not answer');
     },

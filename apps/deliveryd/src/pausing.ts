@@ -1,7 +1,7 @@
 import type { DeliveryHandlers, HandlerContext } from '@plane3/endpoint';
 import { type LifecycleKey, parseLifecycle, principalId } from '@plane3/protocol';
 import type { Reader } from '@plane3/reader';
-import { ANSWER_SLACK_MS, no, noLifecycle, yes } from './handler-results.ts';
+import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import type { HoldList } from './holds.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
@@ -27,9 +27,8 @@ export function pausing(p: PausingParts): DeliveryHandlers {
     a: { readonly member: string; readonly channel?: string },
     onHold: boolean,
   ) => {
-    const mayRefuse = await c.stepAside(p.rights.mayRefuse());
     const members = p.lifecyclesOf(a.member).filter((m) => p.rights.isLive(m));
-    if (members.length === 0) return noLifecycle(a.member, mayRefuse);
+    if (members.length === 0) return no('not-found', `no lifecycle of ${a.member}`);
     const results: { member: string; uid: string; result: 'changed' | 'unchanged' }[] = [];
     for (const member of members) {
       const o = await p.holds.set(member, a.channel, onHold, (m) => p.rights.mayBeLive(m));

@@ -22,6 +22,8 @@ export class RenewalLease {
   readonly #link: Link;
   readonly #names: SpaceNames;
   #runtime: LeaseRuntime | undefined;
+  /** Of the last `seek`, which may not have ended. */
+  #latest: Promise<LeaseRuntime> | undefined;
 
   constructor(link: Link, names: SpaceNames) {
     this.#link = link;
@@ -37,7 +39,8 @@ export class RenewalLease {
     if (this.held) return undefined;
     if (this.#runtime !== undefined)
       return new Plane3Error('lease-lost', { detail: `${MANAGER_LEASE_FAMILY}.0 is in doubt` });
-    const runtime = await this.#make();
+    this.#latest = this.#make();
+    const runtime = await this.#latest;
     const acquired = await runtime.acquire();
     if (acquired.kind === 'held') {
       this.#runtime = runtime;
@@ -47,8 +50,9 @@ export class RenewalLease {
     return refusalError(acquired.refusal, `${MANAGER_LEASE_FAMILY}.0`);
   }
 
+  /** Also ends a `seek` under way. */
   async release(): Promise<void> {
-    await this.#runtime?.release();
+    await (await this.#latest)?.release();
     this.#runtime = undefined;
   }
 

@@ -137,6 +137,15 @@ test('one manager owns the renewal, and the next one takes it over', async () =>
   await second.release();
 });
 
+test('a release while the lease is sought ends the search, and leaves it to the next', async () => {
+  const open = async () => new RenewalLease(await world.links.get('manager-vault'), NAMES);
+  const [first, second] = [await open(), await open()];
+  await Promise.all([first.seek(), first.release()]);
+  expect(first.held).toBe(false);
+  await expect.poll(() => second.seek()).toBeUndefined();
+  await second.release();
+});
+
 test('S65 the store is proved by what it holds, and both sides learn of a difference', async () => {
   const challenge = 'c'.repeat(48);
   const ask = async (files: readonly Uint8Array[]) =>
