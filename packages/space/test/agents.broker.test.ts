@@ -507,6 +507,9 @@ test('channel configuration is changed by field and listed with the defaults', a
   value(await setChannel(links, 'team', { deliveryClass: 'durable', description: 'x' }));
   const live = value(await setChannel(links, 'team', { deliveryClass: 'live' }));
   expect(live.config).toEqual({ deliveryClass: 'live', description: 'x' });
+  // Written again, the record would be younger than posts that came under it (ADR 42).
+  const again = value(await setChannel(links, 'team', { deliveryClass: 'live' }));
+  expect(again).toEqual({ ...live, before: live.config });
   value(await setChannel(links, '=defaults', { deliveryClass: 'durable' }));
   expect(value(await listChannels(links)).map((c) => c.channel)).toEqual(['=defaults', 'team']);
   for (const bad of ['team.*', '', 'a b'])

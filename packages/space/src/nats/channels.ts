@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type ApiRefusal, type PublishRefusal, readBucket } from '@plane3/link';
 import {
   CHANNEL_DEFAULTS_KEY,
@@ -23,7 +24,7 @@ export interface ConfiguredChannel {
 type ChannelRefusal = ApiRefusal | PublishRefusal;
 
 /**
- * Changes some fields of a channel's configuration and keeps the others. The display copy in the
+ * Changes some fields of a channel's configuration and keeps the others; writes nothing if none changes. The display copy in the
  * space account is the daemon's work.
  * @throws Plane3Error `settings-invalid` before anything is written
  */
@@ -44,6 +45,9 @@ export async function setChannel(
   if (known.kind !== 'done') return known;
   const old = known.value && parseRecord(channelConfigSchema, known.value.value);
   const config: ChannelConfig = { ...old, ...checked.data };
+  // A daemon that starts later would take the posts since the first write for older than the class (ADR 42).
+  if (known.value !== undefined && isDeepStrictEqual(config, old))
+    return done({ channel, config, revision: known.value.revision, before: old });
   const value = new TextEncoder().encode(JSON.stringify(config));
   const put = await bucket.put(channel, value, known.value?.revision ?? 0);
   if (put.kind === 'refused' && put.reason === 'wrong-sequence')
