@@ -260,7 +260,7 @@ test('whatever happens: one request at a time, no membership before the live sub
     [1, 'seen'],
   );
   const pick = weighted([4, 0], [1, 1], [1, 2]);
-  const moves = fc.array(fc.record({ what, pick }), { maxLength: 60 });
+  const moves = fc.array(fc.record({ what, pick }), { maxLength: 60, size: 'max' });
   let durable = 0;
   fc.assert(
     fc.property(moves, (list) => {
