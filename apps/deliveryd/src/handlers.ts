@@ -27,7 +27,7 @@ import type { ChannelDirectory } from './channels.ts';
 import type { LettersKept } from './dead-letters.ts';
 import { firstThatFit } from './first-that-fit.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
-import { KnownCallers } from './known-callers.ts';
+import { LateRights } from './late-rights.ts';
 import { type OperatorActParts, operatorActs } from './operator-acts.ts';
 import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';
@@ -87,7 +87,13 @@ function notAttached(
 
 /** Registry and reader bound what they work on: whoever waits for them keeps no place from others. */
 function memberHandlers(p: HandlerParts): DeliveryHandlers {
-  const callers = new KnownCallers(p.rights);
+  const late = new LateRights(p.rights);
+  /** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
+  const unknownCaller = (c: HandlerContext) => {
+    const member = lifecycleKey(c.caller);
+    const refusal = no('unauthenticated', `${member} is not a lifecycle of this space`);
+    return late.unlessKnown(c, member, () => p.rights.rowOf(member) !== undefined, refusal);
+  };
   return {
     join: async (c, a) => {
       const joined = p.registry.join({
@@ -118,7 +124,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     list: async (c) => {
-      const unknown = await callers.refusalOf(c);
+      const unknown = await unknownCaller(c);
       if (unknown !== undefined) return unknown;
       const frontier = await p.frontier();
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
@@ -131,7 +137,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       return yes({ ...own, channels: firstThatFit(channels, room) });
     },
     'ack-gaps': async (c, a) => {
-      const unknown = await callers.refusalOf(c);
+      const unknown = await unknownCaller(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const noted = await p.gaps.acknowledge(member, concernedOf(p, c), a.upTo);
@@ -140,7 +146,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
         : no('unavailable', 'the acknowledgement was not stored', 'unknown');
     },
     attach: async (c, a) => {
-      const unknown = await callers.refusalOf(c);
+      const unknown = await unknownCaller(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const forMs = ATTACH_RENEW_MS * ATTACH_RENEWALS;
@@ -162,14 +168,14 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       });
     },
     detach: async (c, a) => {
-      const unknown = await callers.refusalOf(c);
+      const unknown = await unknownCaller(c);
       if (unknown !== undefined) return unknown;
       const detached = await c.stepAside(p.reader.detach(lifecycleKey(c.caller)));
       if (detached.kind !== 'done')
         return no('unavailable', 'what was handed over is not taken back yet', 'unknown');
       return yes({ mode: a.mode, window: 0, renewMs: ATTACH_RENEW_MS });
     },
-    receipt: async (c, a) => (await callers.refusalOf(c)) ?? p.receipts.answer(c, a),
+    receipt: async (c, a) => (await unknownCaller(c)) ?? p.receipts.answer(c, a),
     health: async () =>
       yes({
         state: p.state().state,

@@ -1,31 +1,33 @@
 import type { HandlerContext, HandlerResult } from '@plane3/endpoint';
-import { type LifecycleKey, lifecycleKey, OneAtATime } from '@plane3/protocol';
+import { OneAtATime } from '@plane3/protocol';
 import { no } from './handler-results.ts';
 import type { RightsDirectory } from './rights.ts';
 
-/** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
-export class KnownCallers {
-  readonly #rights: RightsDirectory;
-  /** Bounded by the endpoint, which takes only so many requests of one caller. */
-  readonly #waits = new OneAtATime<LifecycleKey>();
+/** Requests that name somebody whose rights row may still be on its way (ADR 69). */
+export class LateRights {
+  readonly #rights: Pick<RightsDirectory, 'mayRefuse'>;
+  /** Bounded by the endpoint, which takes only so many requests. */
+  readonly #waits = new OneAtATime<string>();
 
-  constructor(rights: RightsDirectory) {
+  constructor(rights: Pick<RightsDirectory, 'mayRefuse'>) {
     this.#rights = rights;
   }
 
   /**
-   * `undefined` for a caller that is known. One that is not waits for the rights (ADR 69), and its later
-   * requests wait behind it even if its row has come meanwhile: a `detach` must not overtake its `attach`.
+   * `undefined` once `isKnown`; `refusal` only by rights that are as new as the request. Those with the same
+   * `key` go on in the order in which they came, even if the row has come between them: a `detach` must
+   * not overtake its `attach`, nor a `resume` its `hold`.
    */
-  async refusalOf(c: HandlerContext): Promise<HandlerResult<never> | undefined> {
-    const member = lifecycleKey(c.caller);
-    const isKnown = (): boolean => this.#rights.rowOf(member) !== undefined;
-    if (isKnown() && this.#waits.isIdle(member)) return undefined;
+  async unlessKnown(
+    c: HandlerContext,
+    key: string,
+    isKnown: () => boolean,
+    refusal: HandlerResult<never>,
+  ): Promise<HandlerResult<never> | undefined> {
+    if (isKnown() && this.#waits.isIdle(key)) return undefined;
     const asked = !isKnown() && this.#rights.mayRefuse();
-    const mayRefuse = await c.stepAside(this.#waits.run(member, async () => asked));
+    const mayRefuse = await c.stepAside(this.#waits.run(key, async () => asked));
     if (isKnown()) return undefined;
-    return mayRefuse
-      ? no('unauthenticated', `${member} is not a lifecycle of this space`)
-      : no('unavailable', 'the rights are not proved current');
+    return mayRefuse ? refusal : no('unavailable', 'the rights are not proved current');
   }
 }

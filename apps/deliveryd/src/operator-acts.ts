@@ -11,6 +11,7 @@ import type { EntryStore, Released } from '@plane3/reader';
 import { BODY_SLICE_MAX, type LetterDone, type StoresMet } from './dead-letters.ts';
 import { Explainer, type ExplainerParts } from './explaining.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
+import { LateRights } from './late-rights.ts';
 import type { Logger } from './log.ts';
 import { type PausingParts, pausing } from './pausing.ts';
 
@@ -27,6 +28,7 @@ export interface OperatorActParts
 /** What an operator does with single entries: looks, explains, releases, retries, drops. */
 export function operatorActs(p: OperatorActParts): DeliveryHandlers {
   const explainer = new Explainer(p);
+  const late = new LateRights(p.rights);
   return {
     ...pausing({ ...p, lifecyclesOf: (asked) => lifecyclesOf(p, asked) }),
     'dead-letters': async (_, a) => {
@@ -57,8 +59,11 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
       );
       return yes({ entry: a.entry, ...resultOf(o.value) });
     },
-    explain: async (_, a) => {
+    explain: async (c, a) => {
       if (!isChannel(a.channel)) return no('bad-request', 'not a concrete channel');
+      const hasRow = () => lifecyclesOf(p, a.member).some((m) => p.rights.rowOf(m) !== undefined);
+      const nobody = no('not-found', `no lifecycle of ${a.member}`);
+      const unknown = await late.unlessKnown(c, a.member, hasRow, nobody);
       let key = lifecyclesOf(p, a.member).at(-1);
       if (key === undefined || !p.rights.isLive(key)) {
         // Entries wait for a lifecycle whose row is missing or unreadable.
@@ -68,7 +73,7 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
         key = own.find((k) => p.rights.rowOf(k) === undefined) ?? key;
       }
       const lifecycle = key === undefined ? undefined : parseLifecycle(key);
-      if (lifecycle === undefined) return no('not-found', `no lifecycle of ${a.member}`);
+      if (lifecycle === undefined) return unknown ?? nobody;
       const o = await explainer.explain(lifecycle, a.channel, a.seq);
       return o.kind === 'done' ? yes(o.value) : no('unavailable', 'a store did not answer');
     },

@@ -3,6 +3,7 @@ import { type LifecycleKey, parseLifecycle, principalId } from '@plane3/protocol
 import type { Reader } from '@plane3/reader';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import type { HoldList } from './holds.ts';
+import { LateRights } from './late-rights.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
 
@@ -22,15 +23,19 @@ export interface PausingParts {
 
 /** Pauses of members and of the whole daemon, as an operator asks for them. */
 export function pausing(p: PausingParts): DeliveryHandlers {
+  const late = new LateRights(p.rights);
   const set = async (
     c: HandlerContext,
     a: { readonly member: string; readonly channel?: string },
     onHold: boolean,
   ) => {
-    const members = p.lifecyclesOf(a.member).filter((m) => p.rights.isLive(m));
-    if (members.length === 0) return no('not-found', `no lifecycle of ${a.member}`);
+    const members = () => p.lifecyclesOf(a.member).filter((m) => p.rights.isLive(m));
+    const principal = a.member.split('.', 2).join('.'); // it may be named with its uid or without
+    const nobody = no('not-found', `no lifecycle of ${a.member}`);
+    const unknown = await late.unlessKnown(c, principal, () => members().length > 0, nobody);
+    if (unknown !== undefined) return unknown;
     const results: { member: string; uid: string; result: 'changed' | 'unchanged' }[] = [];
-    for (const member of members) {
+    for (const member of members()) {
       const o = await p.holds.set(member, a.channel, onHold, (m) => p.rights.mayBeLive(m));
       if (o.kind === 'unknown') return no('unavailable', o.cause, 'unknown');
       if (o.kind === 'refused') return no('failed-precondition', `${o.reason}: ${o.detail}`);

@@ -128,3 +128,38 @@ test('a pause is answered when nothing that is paused lies within reach, also wh
   expect(answer).toMatchObject({ data: { results: [{ result: 'unchanged' }] } });
   expect(settled).toEqual([BOB]);
 });
+
+test.each([
+  ['its row comes', true],
+  ['the rights turn stale', false],
+])('a resume stays behind a hold that waits for the rights, though %s', async (_, rowComes) => {
+  let answer: (mayRefuse: boolean) => void = () => {};
+  let asked = new Promise<boolean>((ok) => {
+    answer = ok;
+  });
+  let isLive = false;
+  const set: boolean[] = [];
+  const handlers = pausing({
+    reader: { holdsChanged: async () => {} } as unknown as Reader,
+    rights: { isLive: () => isLive, mayRefuse: () => asked } as unknown as RightsDirectory,
+    holds: {
+      set: async (_m: string, _c: undefined, onHold: boolean) => {
+        set.push(onHold);
+        return done(false);
+      },
+    } as unknown as HoldList,
+    log: {} as Logger,
+    lifecyclesOf: () => [BOB],
+    onDrain: () => {},
+  });
+  const context = { stepAside: (wait) => wait } as HandlerContext;
+  const held = handlers.hold?.(context, { member: BOB });
+  isLive = rowComes;
+  asked = Promise.resolve(false);
+  const resumed = handlers.resume?.(context, { member: 'local.bob' });
+  await new Promise((ok) => setImmediate(ok));
+  isLive = true;
+  answer(true);
+  await Promise.all([held, resumed]);
+  expect(set).toEqual([true, false]);
+});
