@@ -249,6 +249,29 @@ describe('a served endpoint', () => {
     expect(faults).toEqual(['handler-threw', 'handler-threw', 'result-invalid']);
   });
 
+  test('an answer that has no way to the broker is counted, and no fault', async () => {
+    const own = await startNats();
+    closers.push(() => own.stop());
+    const link = await openTestLink(own.url, 'cut off');
+    closers.push(() => link.close());
+    const faults: string[] = [];
+    const server = await serving({
+      link,
+      commands: {
+        health: async () => {
+          await own.kill();
+          await eventually(() => !link.connected);
+          return { ok: true, data: health };
+        },
+      },
+      onFault: (f) => faults.push(f.kind),
+    });
+    void (await calling(ALICE, link)).call('health', {}, { deadlineMs: 30_000 });
+    await expect.poll(() => server.stats().counts.executed).toBe(1);
+    expect(faults).toEqual([]);
+    expect(server.stats().counts.unsent).toBe(1);
+  });
+
   test('a command without a handler is unimplemented', async () => {
     await serving();
     expect(await (await calling()).call('settled', { bucket: 'b', revision: 1 })).toMatchObject({

@@ -296,8 +296,7 @@ export class World {
 
   logged(process: Process, line: string): void {
     if (line.includes('"shard.taken"')) this.ledger.saw('shard taken over');
-    const isFault = line.includes('"endpoint.fault"') && !line.includes('"reply-not-sent"');
-    if (isFault) this.broke({ law: 'no defects', detail: line });
+    if (line.includes('"endpoint.fault"')) this.broke({ law: 'no defects', detail: line });
     if (this.#trace === undefined) return;
     const { time: _, space: __, pid: ___, level: ____, ...rest } = JSON.parse(line);
     this.#traced(process.name, JSON.stringify(rest));

@@ -1,5 +1,12 @@
 import { type Link, type LinkSubscription, type Msg, within } from '@plane3/link';
-import { done, type Lifecycle, lifecycleKey, type Outcome, replySubject } from '@plane3/protocol';
+import {
+  done,
+  isPlane3Error,
+  type Lifecycle,
+  lifecycleKey,
+  type Outcome,
+  replySubject,
+} from '@plane3/protocol';
 import {
   type CommandTable,
   DELIVERY_COMMANDS,
@@ -74,7 +81,8 @@ type Count =
   | 'refused'
   | 'untrusted'
   | 'exhausted'
-  | 'late';
+  | 'late'
+  | 'unsent';
 
 export interface EndpointStats {
   readonly counts: Readonly<Record<Count, number>>;
@@ -115,6 +123,7 @@ export class EndpointServer {
     untrusted: 0,
     exhausted: 0,
     late: 0,
+    unsent: 0,
   };
   readonly #refusals: Record<string, number> = {};
   #subscriptions: readonly LinkSubscription[] = [];
@@ -303,6 +312,9 @@ export class EndpointServer {
       }
       link.publish(subject, body);
     } catch (error) {
+      this.#counts.unsent++;
+      // The link tells of that once; a thousand callers would make a thousand lines of it.
+      if (isPlane3Error(error) && error.code === 'broker-unreachable') return;
       const detail = error instanceof Error ? error.message : String(error);
       this.#fault('reply-not-sent', to.command?.name ?? '', detail);
     }
