@@ -27,7 +27,8 @@ export async function channelSet(
 
 /**
  * A daemon hears of posts and of classes on two connections: until it has seen this one it copies
- * by the other, for no member or for no mention. Whoever takes a lease later reads the class before any post.
+ * by the other, for no member or for no mention. Whoever takes a lease later reads the class before
+ * any post.
  */
 async function confirmSeen(mesh: MeshContext, revision: number): Promise<void> {
   const args = { bucket: mesh.names.buckets.channels, revision };

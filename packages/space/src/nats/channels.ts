@@ -24,8 +24,8 @@ export interface ConfiguredChannel {
 type ChannelRefusal = ApiRefusal | PublishRefusal;
 
 /**
- * Changes some fields of a channel's configuration and keeps the others; writes nothing if none changes. The display copy in the
- * space account is the daemon's work.
+ * Changes some fields of a channel's configuration and keeps the others; writes nothing if none changes.
+ * The display copy in the space account is the daemon's work.
  * @throws Plane3Error `settings-invalid` before anything is written
  */
 export async function setChannel(
