@@ -13,7 +13,9 @@ import {
   ProtocolHandler,
 } from '@nats-io/nats-core/internal';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
+import { BROKER_HEADERS } from '@plane3/protocol';
 import { FrameReader } from './frame-reader.ts';
+import { readHeaderLines } from './header-lines.ts';
 
 /**
  * The one place that reaches into the client, whose version is pinned exactly. Its public
@@ -163,29 +165,19 @@ Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameRea
   this.frames.read(chunk);
 };
 
-/** A header block up to this size has too few lines to be dear. */
-const SHORT_BLOCK_BYTES = 1_024;
-/** Of a longer one so many lines are read at each end: the broker adds its own behind the sender's. */
-const END_LINES = 64;
 const shortened = new WeakSet<object>();
-const HEADER_LINE = /^[!-9;-~]+:[^\r\n]*$/;
+const NO_STATUS = 'NATS/1.0';
 
 /**
  * The broker passes on any header block. The client throws at a line that it would not have written,
- * which ends whoever reads, and takes minutes for a megabyte of lines. Those are left out.
+ * which ends whoever reads, and its time grows with the square of the lines. It gets the first alone.
  */
 const { decode } = MsgHdrsImpl;
 MsgHdrsImpl.decode = (block) => {
-  try {
-    if (block.length <= SHORT_BLOCK_BYTES) return decode(block);
-  } catch {
-    // Line by line, then.
-  }
-  const [status, ...all] = new TextDecoder().decode(block).split('\r\n');
-  const lines = all.filter((line) => HEADER_LINE.test(line));
-  lines.splice(END_LINES, lines.length - 2 * END_LINES);
-  const headers = decode(Buffer.from([status, ...lines].join('\r\n')));
-  if (lines.length < all.filter((line) => line !== '').length) shortened.add(headers);
+  const { status, values, isWhole } = readHeaderLines(block);
+  const headers = status === NO_STATUS ? new MsgHdrsImpl() : decode(Buffer.from(status));
+  headers.headers = values;
+  if (!isWhole) shortened.add(headers);
   return headers;
 };
 
@@ -266,10 +258,24 @@ export function numberBehind(m: Msg, at: number): number {
 }
 
 const STATUS_AT = 'NATS/1.0'.length;
+/** A blank and three digits, and room for more blanks. */
+const STATUS_BYTES = 16;
 const CR = 0x0d;
 
-/** The code of a status message; 0: it is a message of somebody. */
+/** The code of a status message; 0: it is a message of somebody. No other line is read for it. */
 export function statusOf(m: Msg): number {
   const block = headerBlockOf(m);
-  return block === undefined || block[STATUS_AT] === CR ? 0 : (m.headers?.code ?? 0);
+  if (block === undefined || block[STATUS_AT] === CR) return 0;
+  const code = String.fromCharCode(...block.subarray(STATUS_AT, STATUS_AT + STATUS_BYTES));
+  return Number(/^ *(\d+)/.exec(code)?.[1] ?? 0);
+}
+
+const BROKER_HEADER_LINE = new RegExp(`\r\n(?:${BROKER_HEADERS.join('|')}):`);
+
+/** Whether it has a header that only the broker writes. No line is taken apart for it. */
+export function bearsBrokerHeader(m: Msg): boolean {
+  const block = headerBlockOf(m);
+  if (block === undefined) return false;
+  const bytes = Buffer.from(block.buffer, block.byteOffset, block.byteLength);
+  return BROKER_HEADER_LINE.test(bytes.toString('latin1'));
 }

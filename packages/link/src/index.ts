@@ -12,7 +12,13 @@ export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './ato
 export { type BatchRoom, batchRoomOf } from './batch-room.ts';
 export { Bucket, isMarker, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';
-export { hasUnreadHeaders, pulledBytesOf } from './client-internals.ts';
+export {
+  bearsBrokerHeader,
+  hasUnreadHeaders,
+  headerBlockOf,
+  pulledBytesOf,
+  statusOf,
+} from './client-internals.ts';
 export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
 export type { BatchRead } from './direct-batch.ts';
