@@ -45,6 +45,7 @@ const RUNS = {
     ...fewer('--rounds', 3, 1),
     ...fewer('--copies', 10_000, 3_000),
   ],
+  noise: ['noise', '--only', flags.quick ? 'list' : '', ...fewer('--seconds', 2, 1)],
   start: ['start', ...fewer('--rounds', 3, 1)],
   timers: ['timers', ...fewer('--requests', 30_000, 5_000), ...fewer('--armed', 100_000, 5_000)],
 };

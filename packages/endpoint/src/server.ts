@@ -171,6 +171,14 @@ function findFlaw(
   return check.ok ? { command } : flaw('contract-invalid', `args: ${check.why}`);
 }
 
+/** The verdict on a request that is beyond its caller's allowance; only its subject is read. */
+export function refuseUnread(settings: JudgeSettings, subject: string, outcome: Effect): Verdict {
+  const at = parseRequest(settings.prefix, subject);
+  if (at === undefined) return { kind: 'ignore', reason: 'malformed-subject' };
+  const tooMany = flaw('resource-exhausted', 'too many requests in this second');
+  return { kind: 'refusal', outcome, ...tooMany, ...addresseeOf(at, undefined) };
+}
+
 /**
  * Judges one arrival: subject, broker headers, version, operation, class, digests, bind, sender,
  * arguments, deadline, replay. Nothing has had an effect before it answers `call`.

@@ -112,6 +112,30 @@ describe('a served endpoint', () => {
     expect(raw.replies[0]?.body).toMatchObject({ ok: true, data: { epoch: EPOCH, serveKey: 'k' } });
   });
 
+  test.each([
+    ['not-executed', {}],
+    ['unknown', { answers: () => 'this' as const }],
+  ])('a flood is refused unread as %s, and another caller is served', async (outcome, over) => {
+    const server = await serving({ callerBytesPerS: 1, ...over });
+    const raw = await rawly();
+    for (let n = 0; n < 2_000; n++) raw.send(subjectOf('health'), request('health', {}));
+    expect(await (await calling(BOB)).call('health', {})).toMatchObject({ ok: true });
+    expect(server.stats().counts.unread).toBeGreaterThan(1_900);
+    const refusal = expect.objectContaining({ code: 'resource-exhausted', outcome });
+    expect(raw.replies.map((r) => r.body.error)).toContainEqual(refusal);
+  });
+
+  test('what the broker is made to send in the name of a caller takes nothing from it', async () => {
+    const server = await serving({ callerBytesPerS: 1 });
+    const raw = await rawly();
+    const bob = await calling(BOB);
+    const questions = ['$JS.API.INFO', '$JS.API.STREAM.INFO.NONE', '$SYS.REQ.USER.INFO'];
+    for (const asked of [...questions, ...questions])
+      raw.send(asked, new Uint8Array(0), { reply: subjectOf('health', BOB) });
+    await eventually(() => server.stats().counts.received === 2 * questions.length);
+    expect(await bob.call('health', {})).toMatchObject({ ok: true });
+  });
+
   test('the handler gets the caller from the subject', async () => {
     const seen: string[] = [];
     await serving({

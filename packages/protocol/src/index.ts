@@ -1,3 +1,4 @@
+export { Allowance } from './allowance.ts';
 export { BROKER_HEADERS, brokerHeadersIn } from './broker-headers.ts';
 export {
   anyCovers,

@@ -1,4 +1,11 @@
-import { type Link, type LinkSubscription, type Msg, within } from '@plane3/link';
+import {
+  bearsBrokerHeader,
+  headerBlockOf,
+  type Link,
+  type LinkSubscription,
+  type Msg,
+  within,
+} from '@plane3/link';
 import {
   done,
   isPlane3Error,
@@ -7,6 +14,7 @@ import {
   type Outcome,
   replySubject,
 } from '@plane3/protocol';
+import { Admission } from '../admission.ts';
 import {
   type CommandTable,
   DELIVERY_COMMANDS,
@@ -16,7 +24,14 @@ import {
 } from '../contract.ts';
 import { ASK_EACH_KIND, encodeEnvelope, type Reply, type ReplyError } from '../envelope.ts';
 import { NonceCache } from '../nonces.ts';
-import { type Call, type JudgeSettings, judgeRequest, type Refusal } from '../server.ts';
+import {
+  type Call,
+  type JudgeSettings,
+  judgeRequest,
+  type Refusal,
+  refuseUnread,
+  type Verdict,
+} from '../server.ts';
 import type { DeliveryHandlers, Handler, HandlerContext, HandlerResult } from '../types.ts';
 import { type StepAside, WORK_LIMITS, type WorkLimits, WorkQueue } from '../work-queue.ts';
 
@@ -54,6 +69,8 @@ export interface ServeOptions extends Identity {
   readonly gate?: () => boolean;
   readonly onFault?: (fault: EndpointFault) => void;
   readonly limits?: WorkLimits;
+  /** So much of one caller's requests is read in a second, the others are refused; default 1 MiB. */
+  readonly callerBytesPerS?: number;
   readonly deadlineMaxMs?: number;
   readonly table?: CommandTable;
   /** Wall clock, milliseconds since the epoch. */
@@ -77,6 +94,7 @@ type Count =
   | 'received'
   | 'executed'
   | 'failed'
+  | 'unread'
   | 'ignored'
   | 'refused'
   | 'untrusted'
@@ -111,6 +129,7 @@ export class EndpointServer {
   readonly #o: ServeOptions;
   readonly #settings: JudgeSettings;
   readonly #nonces = new NonceCache();
+  readonly #admission: Admission;
   readonly #queue: WorkQueue;
   /** Not one signal for all: on Node 20 that keeps something of each `AbortSignal.any` for good. */
   readonly #running = new Set<AbortController>();
@@ -118,6 +137,7 @@ export class EndpointServer {
     received: 0,
     executed: 0,
     failed: 0,
+    unread: 0,
     ignored: 0,
     refused: 0,
     untrusted: 0,
@@ -138,6 +158,7 @@ export class EndpointServer {
       commands: options.table ?? DELIVERY_COMMANDS,
       deadlineMaxMs: options.deadlineMaxMs ?? DEADLINE_MAX_MS,
     };
+    this.#admission = new Admission(options.callerBytesPerS);
     this.#queue = new WorkQueue(options.limits ?? WORK_LIMITS);
   }
 
@@ -195,16 +216,35 @@ export class EndpointServer {
       this.#counts.ignored++;
       return;
     }
-    const verdict = judgeRequest(this.#settings, this.#nonces, {
+    const admitted = this.#admission.decide({
+      subject: m.subject,
+      headerBytes: headerBlockOf(m)?.length ?? 0,
+      bearsBrokerHeader: bearsBrokerHeader(m),
+      body: m.data,
+      nowMs: performance.now(),
+    });
+    if (admitted !== 'read') this.#counts.unread++;
+    if (admitted === 'drop') return;
+    const verdict = admitted === 'read' ? this.#judge(m) : this.#unread(m, onClassRail);
+    const who = verdict.kind !== 'ignore' && onClassRail ? this.#toAnswer(verdict) : 'this';
+    if (verdict.kind === 'ignore' || who === 'another') this.#counts.ignored++;
+    else if (verdict.kind === 'refusal') this.#refuse(verdict);
+    else this.#enqueue(verdict, who === 'each');
+  }
+
+  #judge(m: Msg): Verdict {
+    return judgeRequest(this.#settings, this.#nonces, {
       subject: m.subject,
       headerNames: m.headers?.keys() ?? [],
       body: m.data,
       nowMs: (this.#o.nowMs ?? Date.now)(),
     });
-    const who = verdict.kind !== 'ignore' && onClassRail ? this.#toAnswer(verdict) : 'this';
-    if (verdict.kind === 'ignore' || who === 'another') this.#counts.ignored++;
-    else if (verdict.kind === 'refusal') this.#refuse(verdict);
-    else this.#enqueue(verdict, who === 'each');
+  }
+
+  #unread(m: Msg, onClassRail: boolean): Verdict {
+    // An instance of another group counts for itself, and may be the one that was meant.
+    const isHeardByOthers = onClassRail && this.#o.answers !== undefined;
+    return refuseUnread(this.#settings, m.subject, isHeardByOthers ? 'unknown' : 'not-executed');
   }
 
   #toAnswer(v: Call | Refusal): 'this' | 'another' | 'each' {

@@ -1,4 +1,4 @@
-import type { Link, LinkSubscription, Msg } from '@plane3/link';
+import { bearsBrokerHeader, type Link, type LinkSubscription, type Msg } from '@plane3/link';
 import { brokerHeadersIn, done, HEADER, type Outcome, refused } from '@plane3/protocol';
 import type { Post } from '../model.ts';
 
@@ -161,14 +161,13 @@ function pulledOf(m: Msg, acks: AckSubjects): Pulled | undefined {
   const ack = reply === undefined ? undefined : acks.read(reply);
   if (ack === undefined) return undefined;
   const { seq, storedAtMs, pending } = ack;
-  const headers = m.headers;
   return {
     post: {
       seq,
       subject: m.subject,
       body: m.data,
       storedAtMs,
-      brokerHeaders: headers === undefined ? NONE : brokerHeadersIn(headers.keys()),
+      brokerHeaders: bearsBrokerHeader(m) ? brokerHeadersIn(m.headers?.keys() ?? []) : NONE,
       pending,
     },
     consumerSeq: ack.consumerSeq,

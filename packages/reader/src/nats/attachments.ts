@@ -1,4 +1,4 @@
-import type { Link, Msg } from '@plane3/link';
+import { type Link, type Msg, statusOf } from '@plane3/link';
 import {
   done,
   lifecycleKey,
@@ -16,6 +16,8 @@ import { memberOfDurable } from './confirmations.ts';
 const POLL_HOLD_MS = 5_000;
 /** However long a pull says that it waits. */
 const PULL_HOLD_MS_MAX = 600_000;
+/** Every field of a pull fits twice. A longer one is not read, and counts as a poll (ADR 70). */
+const PULL_BYTES_MAX = 512;
 const NS_PER_MS = 1_000_000;
 
 /** What is needed of a presence record. */
@@ -77,8 +79,9 @@ export class NatsAttachments implements Attachments {
 }
 
 /** How long a pull waits; `undefined` for what is no pull. */
-function pullHoldMs(m: Pick<Msg, 'data' | 'headers'>): number | undefined {
-  if ((m.headers?.code ?? 0) !== 0) return undefined;
+function pullHoldMs(m: Msg): number | undefined {
+  if (statusOf(m) !== 0) return undefined;
+  if (m.data.length > PULL_BYTES_MAX) return POLL_HOLD_MS;
   if (m.data.length === 0) return PULL_HOLD_MS_MAX;
   const json = parseJson(m.data);
   if (!json.ok) return undefined;

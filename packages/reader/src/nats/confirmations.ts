@@ -1,6 +1,5 @@
-import type { Link, Msg } from '@plane3/link';
+import { bearsBrokerHeader, type Link, type Msg, statusOf } from '@plane3/link';
 import {
-  BROKER_HEADERS,
   done,
   type LifecycleKey,
   type Outcome,
@@ -63,7 +62,6 @@ export class NatsConfirmations implements Confirmations {
  * The broker takes any empty message for an ack, its own status answers too. Clients may put headers
  * on theirs, as for tracing: only those that the broker makes tell.
  */
-const isBrokers = ({ headers }: Msg): boolean =>
-  headers !== undefined && (headers.code !== 0 || BROKER_HEADERS.some((name) => headers.has(name)));
+const isBrokers = (m: Msg): boolean => statusOf(m) !== 0 || bearsBrokerHeader(m);
 
 const brokersOwn = ({ data }: Msg): AckPayload => (data.length === 0 ? 'broker' : 'other');

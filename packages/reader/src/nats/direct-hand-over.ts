@@ -1,6 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { CorePublisher, type HeaderList, type Link, type SharedHeaders } from '@plane3/link';
 import {
+  bearsBrokerHeader,
+  CorePublisher,
+  type HeaderList,
+  type Link,
+  type Msg,
+  type SharedHeaders,
+} from '@plane3/link';
+import {
+  Allowance,
   done,
   HEADER,
   handSubject,
@@ -114,10 +122,17 @@ export class NatsHandWire implements HandWire {
   }
 }
 
+/** Of one member: some 150,000 tokens, several times what a daemon hands over (ADR 70). */
+const CONFIRMATION_BYTES_PER_S = 4 << 20;
+const OPENING_BRACE = 0x7b;
+/** Confirms nothing and is counted. */
+const UNREAD = new Uint8Array(0);
+
 /** Tokens on `P.hand-ack.<o>.<a>.<uid>`; the broker lets a member write only its own. */
 export class NatsHandAcks implements Confirmations {
   readonly #link: Link;
   readonly #prefix: string;
+  readonly #allowance = new Allowance(CONFIRMATION_BYTES_PER_S);
   readonly #memberAt = membersIn((subject) =>
     parseMemberSubject(this.#prefix, 'hand-ack', subject),
   );
@@ -131,9 +146,15 @@ export class NatsHandAcks implements Confirmations {
     const o = await this.#link.subscribe(`${this.#prefix}.hand-ack.*.*.*`, (m) => {
       const member = this.#memberAt(m.subject);
       if (member === undefined) return;
-      for (const ack of directAcks(member, m.data)) onAck(ack);
+      for (const ack of directAcks(member, this.#isRead(member, m) ? m.data : UNREAD)) onAck(ack);
     });
     return o.kind === 'done' ? done(() => o.value.unsubscribe()) : o;
+  }
+
+  /** What the broker can be made to send here is no list, and is not charged to the member. */
+  #isRead(member: LifecycleKey, m: Msg): boolean {
+    if (m.data[0] === OPENING_BRACE || bearsBrokerHeader(m)) return false;
+    return this.#allowance.take(member, m.data.length, performance.now());
   }
 
   memberOf(durable: string): LifecycleKey | undefined {
