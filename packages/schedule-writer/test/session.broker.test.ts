@@ -1,7 +1,7 @@
 import { timerSubject } from '@plane3/protocol';
 import { type ContractAdapter, SESSION_CONTRACT } from '@plane3/schedule-writer/contract';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { sessionsOf, startSpace, type TestSpace } from './support/broker.ts';
+import { SOON_AGAIN, sessionsOf, startSpace, type TestSpace } from './support/broker.ts';
 
 let space: TestSpace;
 // A broker for each case: one that deletes a stream twice in quick succession may keep its messages.
@@ -12,10 +12,10 @@ afterEach(() => space.stop());
 
 const pass = (ms: number): Promise<void> => new Promise((ok) => setTimeout(ok, ms));
 
-async function broker(): Promise<ContractAdapter> {
+async function broker(o: Partial<typeof SOON_AGAIN>): Promise<ContractAdapter> {
   const { names } = space;
   await space.makeStreams();
-  const opened = await sessionsOf(space).open();
+  const opened = await sessionsOf(space, o).open();
   if (opened.kind !== 'done') return expect.fail(JSON.stringify(opened));
   return {
     session: opened.value,
@@ -35,5 +35,6 @@ async function broker(): Promise<ContractAdapter> {
 }
 
 describe('the session on a real broker', () => {
-  for (const c of SESSION_CONTRACT) it(c.name, () => c.run(broker));
+  for (const c of SESSION_CONTRACT)
+    it(c.name, () => c.run(() => broker(c.name.includes('not answered') ? SOON_AGAIN : {})));
 });

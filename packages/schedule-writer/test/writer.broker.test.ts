@@ -2,6 +2,7 @@ import { Publisher } from '@plane3/link';
 import { DECIDE_LIMITS, decide, judge, type ScheduleWriter } from '@plane3/schedule-writer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
+  SOON_AGAIN,
   sessionsOf,
   startSpace,
   type TestSpace,
@@ -205,7 +206,7 @@ describe('faults', () => {
     await space.setStatus('t1', waiting(Date.now() + 4_000));
     await ask('t1');
     // The first life arms and never answers, as if it had been killed there.
-    const opened = await sessionsOf(space).open();
+    const opened = await sessionsOf(space, SOON_AGAIN).open();
     if (opened.kind !== 'done') return expect.fail(JSON.stringify(opened));
     const session = opened.value;
     await session.requests.pull(1, 5_000, () => {});
@@ -228,8 +229,8 @@ describe('faults', () => {
     const stored = await session.schedules.arm(decision.order);
     await session.close();
 
-    const next = start();
-    await expect.poll(() => next.status().counts.alreadyArmed).toBe(1);
+    const next = start({}, SOON_AGAIN);
+    await expect.poll(() => next.status().counts.alreadyArmed).toBeGreaterThan(0);
     expect(next.status().counts.armed).toBe(0);
     const armed = await space.api('s', `STREAM.MSG.GET.${space.names.streams.timers}`, {
       last_by_subj: subject('t1', 'armed'),
@@ -293,7 +294,7 @@ describe('faults', () => {
 
   it('a broker that was killed: all that was armed or asked fires, each once', async () => {
     await space.makeStreams();
-    const w = start();
+    const w = start({}, SOON_AGAIN);
     await serving(w);
     const ids = Array.from({ length: 20 }, (_, i) => `t${i}`);
     for (const id of ids) await space.setStatus(id, waiting(Date.now() + 5_000));

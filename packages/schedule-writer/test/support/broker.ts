@@ -198,12 +198,14 @@ export async function startSpace(grants?: Grants): Promise<TestSpace> {
   };
 }
 
+/** For tests that wait for a request to come again. In all others a stall of the machine would bring it twice. */
+export const SOON_AGAIN = { ackWaitMs: 1_000 };
+
 export const sessionsOf = (s: TestSpace, o: Partial<NatsSessionOptions> = {}) =>
   natsSessions({
     names: s.names,
     openSpace: () => s.open('ts', 'timers space'),
     openVault: () => s.open('tv', 'timers vault'),
-    ackWaitMs: 1_000,
     ...o,
   });
 
