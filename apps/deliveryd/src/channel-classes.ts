@@ -2,6 +2,7 @@ import type { PostClass, PostRange } from '@plane3/fan-out';
 import { Bucket, type Link, type Publisher, readBucket, within } from '@plane3/link';
 import {
   CHANNEL_DEFAULTS_KEY,
+  causeOf,
   done,
   type Outcome,
   refused,
@@ -27,6 +28,8 @@ const PREFIX = 'class.';
 /** `=defaults` and channel names are good keys behind the prefix. */
 const stateKey = (key: string): string => `${PREFIX}${key}`;
 const RETRY_MS = 200;
+/** Fewer are usual: another holder may have written the row first. */
+const FAILURES_TOLD_FROM = 3;
 /** The rows are one shard's, and a former holder may still write them: its row mostly says it all. */
 const CATCH_UPS_MAX = 8;
 const NS_PER_MS = 1_000_000n;
@@ -63,6 +66,8 @@ export class ChannelClasses {
   readonly #rows = new Map<string, Kept>();
   /** Each ends when its key is written down. */
   readonly #changing = new Map<string, Promise<void>>();
+  /** Why, for those of them that fail again and again. */
+  readonly #troubles = new Map<string, string>();
   #off: () => void = () => {};
   #stopped = false;
 
@@ -107,6 +112,13 @@ export class ChannelClasses {
   /** While a change is being written down nothing may be decided. */
   get isCurrent(): boolean {
     return this.#changing.size === 0;
+  }
+
+  /** Why no post can be decided, where that lasts. */
+  get trouble(): string | undefined {
+    for (const [key, why] of this.#troubles)
+      return `the class of ${key} cannot be written down, and all posts wait for that: ${why}`;
+    return undefined;
   }
 
   /** True when a post that is stored from now on meets the classes up to `revision`; false after the time. */
@@ -179,23 +191,28 @@ export class ChannelClasses {
   }
 
   async #writeDownUntilDone(key: string, incarnation: string): Promise<void> {
+    let failures = 0;
     do {
-      if (!(await this.#writeDown(key, incarnation)))
-        await new Promise((ok) => setTimeout(ok, RETRY_MS));
+      const written = await this.#writeDown(key, incarnation);
+      if (written.kind === 'done') continue;
+      if (++failures >= FAILURES_TOLD_FROM) this.#troubles.set(key, causeOf(written));
+      await new Promise((ok) => setTimeout(ok, RETRY_MS));
     } while (!this.#stopped && !this.#isWrittenDown(key));
+    this.#troubles.delete(key);
     this.#changing.delete(key);
   }
 
-  async #writeDown(key: string, incarnation: string): Promise<boolean> {
+  async #writeDown(key: string, incarnation: string): Promise<Outcome<void>> {
     const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
     const decided = this.#p.decided();
     // After a start on another stream the cursor is the old one's until the first new one is stored.
-    if (decided?.incarnation !== incarnation) return false;
+    if (decided?.incarnation !== incarnation)
+      return refused('not-current', 'fan-out has no cursor yet');
     const last = await this.#p.frontier();
-    if (last.kind !== 'done') return false;
+    if (last.kind !== 'done') return last;
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
     const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });
-    return (await this.#write(key, { ...next, saidIn })).kind === 'done';
+    return this.#write(key, { ...next, saidIn });
   }
 
   async #write(key: string, row: ClassRow): Promise<Outcome<void>> {

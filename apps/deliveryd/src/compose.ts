@@ -390,6 +390,7 @@ class DeliveryEngine implements Engine {
     const { rights, channels, presence, memberships, gaps, watch } = this.#stores;
     return statusParts({
       fanOut: this.#fanOut.status(),
+      classTrouble: this.#classes.trouble,
       reader: this.#reader.status(),
       storeMissing: watch.isMissing,
       lossNotices: gaps.status().notices,

@@ -6,8 +6,13 @@ import type { ReaderStatus } from '@plane3/reader';
 import type { RegistryStatus } from '@plane3/registry';
 import { flatCounters } from './counters.ts';
 
+/** The contract of `status` takes no more. */
+const REASON_LENGTH_MAX = 1_024;
+
 export interface StatusFacts {
   readonly fanOut: FanOutStatus;
+  /** Why the class of a channel cannot be written down. */
+  readonly classTrouble: string | undefined;
   readonly reader: ReaderStatus;
   readonly storeMissing: boolean;
   /** Notices of lost posts that are kept for members. */
@@ -76,6 +81,27 @@ function unreadableIn(views: StatusFacts['views']): string | undefined {
   return counts.length === 0 ? undefined : `unreadable rows count as absent: ${counts.join(', ')}`;
 }
 
+function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusPart {
+  const waits = fanOut.waitsForDirectory
+    ? 'posts wait until rights, classes and memberships are proved current'
+    : undefined;
+  const held = classTrouble?.slice(0, REASON_LENGTH_MAX) ?? waits;
+  const reason = fanOut.reason?.detail ?? held;
+  return {
+    state: fanOut.phase === 'running' && held === undefined ? 'serving' : 'degraded',
+    since: fanOut.since,
+    ...(reason === undefined ? {} : { reason }),
+    ...(fanOut.reason === undefined ? {} : { facts: { trouble: fanOut.reason.trouble } }),
+    counters: flatCounters({
+      ...fanOut.counters,
+      cursor_lag: fanOut.cursorLag,
+      copies_open: fanOut.copiesOpen,
+      members_full: fanOut.membersFull,
+      loss_notices: lossNotices,
+    }),
+  };
+}
+
 function readerTrouble({ reader, storeMissing }: StatusFacts): string | undefined {
   if (storeMissing) return 'the member store is missing, with all that waited in it: cotal doctor';
   if (reader.handOverMissing) return 'the hand-over stream is missing: entries wait in the store';
@@ -135,22 +161,9 @@ const REGISTRY_REASONS = {
 
 /** The parts of `status`, from the daemon's own facts. */
 export function statusParts(f: StatusFacts): StatusData['parts'] {
-  const { fanOut, registry, sinceMs: since } = f;
+  const { registry, sinceMs: since } = f;
   return {
-    fan_out: {
-      state: fanOut.phase === 'running' && !fanOut.waitsForDirectory ? 'serving' : 'degraded',
-      since: fanOut.since,
-      ...(fanOut.reason === undefined
-        ? {}
-        : { reason: fanOut.reason.detail, facts: { trouble: fanOut.reason.trouble } }),
-      counters: flatCounters({
-        ...fanOut.counters,
-        cursor_lag: fanOut.cursorLag,
-        copies_open: fanOut.copiesOpen,
-        members_full: fanOut.membersFull,
-        loss_notices: f.lossNotices,
-      }),
-    },
+    fan_out: fanOutPart(f),
     reader: readerPart(f),
     registry: {
       state: registry.state === 'serving' ? 'serving' : 'degraded',
@@ -174,7 +187,9 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
     observer: {
       state: 'serving',
       since,
-      ...(f.observerTrouble === undefined ? {} : { reason: f.observerTrouble.slice(0, 1_024) }),
+      ...(f.observerTrouble === undefined
+        ? {}
+        : { reason: f.observerTrouble.slice(0, REASON_LENGTH_MAX) }),
       facts: {
         eviction:
           f.evictor === 'present' ? 'provisioned' : 'deny-new only, eviction not provisioned',

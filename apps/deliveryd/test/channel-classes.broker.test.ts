@@ -146,6 +146,22 @@ test('posts of a durable spell between live ones are told as lost when all of th
   await expect.poll(isTold, { timeout: 30_000 }).toBe(true);
 });
 
+test('a class that cannot be written down shows in the status with its cause, before any post waits', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  await own.daemon();
+  const link = await own.links.get('delivery-vault');
+  const state = new Bucket(link, new Publisher(link), NAMES.buckets.state);
+  const spoilt = must(await state.put('class.team', Buffer.from('no row'), undefined));
+  must(await setChannel(own.links, 'team', { deliveryClass: 'live' }));
+  const reason = expect.stringMatching(/class of team .* unreadable row class\.team/);
+  await expect
+    .poll(() => own.ask('status', {}))
+    .toMatchObject({ state: 'degraded', parts: { fan_out: { state: 'degraded', reason } } });
+  must(await state.remove('class.team', spoilt));
+  await expect.poll(() => own.ask('status', {})).toMatchObject({ state: 'serving' });
+});
+
 test('a change is not written down by a cursor that still counts in the stream of before', async () => {
   await world.channel('anew', 'durable');
   const { classesOf } = await viewed();
