@@ -219,7 +219,7 @@ export const MUTANTS = [
     ['an expired observer will do', 'expiresAtMs !== undefined && expiresAtMs <= q.nowMs', 'false'],
   ]),
   ...of('protocol', 'message.ts', [
-    ['a sender may be forged', 'parsed.data.from.id !== principalId(from)', 'false'],
+    ['a sender may be forged', 'message.from.id !== principalId(from)', 'false'],
     ['a post of another channel passes', 'message.channel !== at.channel', 'false'],
   ]),
   ...of('member', 'join-machine.ts', [

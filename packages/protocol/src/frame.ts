@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { isChannel } from './channels.ts';
-import { type ChannelMessage, JSON_DEPTH_MAX, messageSchema, parseJson } from './message.ts';
+import { asMessage, type ChannelMessage, JSON_DEPTH_MAX, parseJson } from './message.ts';
 
 /** The hand-over frame (wire contract section 5): what a member reads from its hand-over subject. */
 export const FRAME_VERSION = 1;
@@ -64,7 +64,7 @@ export interface Frame {
 const frameSchema = z.looseObject({
   version: z.literal(FRAME_VERSION),
   channel: z.string(),
-  msg: messageSchema,
+  msg: z.unknown(),
 });
 
 const encoder = new TextEncoder();
@@ -100,8 +100,9 @@ export function decodeFrame(body: Uint8Array): Frame | undefined {
   if (!json.ok) return undefined;
   const parsed = frameSchema.safeParse(json.value);
   if (!parsed.success || !isChannel(parsed.data.channel)) return undefined;
-  if (parsed.data.msg.channel !== parsed.data.channel) return undefined;
-  return parsed.data as Frame;
+  const msg = asMessage(parsed.data.msg);
+  if (typeof msg === 'string' || msg.channel !== parsed.data.channel) return undefined;
+  return { ...parsed.data, msg } as Frame;
 }
 
 /**

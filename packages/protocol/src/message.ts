@@ -74,23 +74,30 @@ const listOf = <T>(isElement: (x: unknown) => x is T, message: string) =>
     if (at >= 0) context.addIssue({ code: 'custom', path: [at], message });
   });
 
-export const messageSchema = z
-  .looseObject({
-    id: z.string(),
-    ts: z.number(),
-    space: z.string(),
-    from: z.looseObject({ id: z.string(), name: z.string(), role: z.string().optional() }),
-    channel: z.string().optional(),
-    to: z.string().optional(),
-    toService: z.string().optional(),
-    parts: listOf(isPart, 'not a part'),
-    mentions: listOf(isString, 'not a name').optional(),
-    replyTo: z.string().optional(),
-    contextId: z.string().optional(),
-  })
-  .refine((m) => [m.channel, m.to, m.toService].filter((x) => x !== undefined).length === 1, {
-    message: 'exactly one of channel, to and toService',
-  });
+const senderFields = { id: z.string(), name: z.string(), role: z.string().optional() };
+const messageFields = {
+  id: z.string(),
+  ts: z.number(),
+  space: z.string(),
+  from: z.looseObject(senderFields),
+  channel: z.string().optional(),
+  to: z.string().optional(),
+  toService: z.string().optional(),
+  parts: listOf(isPart, 'not a part'),
+  mentions: listOf(isString, 'not a name').optional(),
+  replyTo: z.string().optional(),
+  contextId: z.string().optional(),
+};
+const hasOneAddress = (m: Partial<Record<'channel' | 'to' | 'toService', unknown>>): boolean =>
+  [m.channel, m.to, m.toService].filter((x) => x !== undefined).length === 1;
+const ONE_ADDRESS = { message: 'exactly one of channel, to and toService' };
+
+export const messageSchema = z.looseObject(messageFields).refine(hasOneAddress, ONE_ADDRESS);
+
+/** The same verdict without a look at unknown fields: to copy 100,000 takes twice as long as to parse them. */
+const knownFieldsSchema = z
+  .object({ ...messageFields, from: z.object(senderFields) })
+  .refine(hasOneAddress, ONE_ADDRESS);
 
 export type Message = z.infer<typeof messageSchema>;
 export type ChannelMessage = Message & { readonly channel: string };
@@ -231,14 +238,27 @@ function readMessage(
 ): { readonly kind: 'message'; readonly message: Message } | Unfit {
   const json = parseJson(body);
   if (!json.ok) return anomaly('malformed-json', json.why);
-  const parsed = messageSchema.safeParse(json.value);
+  const message = asMessage(json.value);
+  if (typeof message === 'string') return anomaly('malformed-json', message);
+  if (message.from.id !== principalId(from))
+    return anomaly('sender-mismatch', `from.id is not ${principalId(from)}`);
+  return { kind: 'message', message };
+}
+
+/**
+ * A parsed value as the message that it is, or what is wrong with it. Every path reads by this, so
+ * that one post is the same on all of them, to the order of its fields.
+ */
+export function asMessage(value: unknown): Message | string {
+  const parsed = knownFieldsSchema.safeParse(value);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
-    return anomaly('malformed-json', `${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}`);
+    return `${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}`;
   }
-  if (parsed.data.from.id !== principalId(from))
-    return anomaly('sender-mismatch', `from.id is not ${principalId(from)}`);
-  return { kind: 'message', message: parsed.data };
+  const message = value as Message;
+  // Whoever assigns its fields to an object of its own would give that another prototype.
+  for (const fields of [message, message.from]) Reflect.deleteProperty(fields, '__proto__');
+  return message;
 }
 
 /** Whether a message may be published at all; the same rules before it has a subject. */

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
+  decodeFrame,
+  encodeFrame,
   isPublishable,
   JSON_DEPTH_MAX,
   jsonDepthWithin,
@@ -65,6 +67,16 @@ describe('a message (wire contract section 3)', () => {
       parts: [{ kind: 'text', text: 'hello', 'x-c': {} }],
     };
     expect(messageSchema.parse(strange)).toEqual(strange);
+  });
+
+  it('is one text whether it came live or in a frame, and gives nobody a prototype', () => {
+    const from = '"from":{"__proto__":{},"x-b":1,"name":"alice","id":"local.alice"}';
+    const text = `{"x-a":1,"__proto__":{},"parts":[],"channel":"team",${from},"space":"","ts":1,"id":""}`;
+    const live = judgePost(P, `${P}.chat.local.alice.team`, bytes(text), []);
+    const framed = decodeFrame(encodeFrame('team', bytes(text)));
+    const want = text.replaceAll('"__proto__":{},', '');
+    expect(JSON.stringify(live.kind === 'post' && live.message)).toBe(want);
+    expect(JSON.stringify(framed?.msg)).toBe(want);
   });
 
   it.each([
