@@ -33,7 +33,12 @@ async function runOf({ movedBy }: { readonly movedBy: number }) {
   await NatsPostRun.open({ link, api, sink, fromSeq: 1, isPublic: true, ...names });
   const handOut = (): void => {
     const reply = `$JS.ACK.CHAT.fanout.1.${++handedOut}.${handedOut}.1000000000.0`;
-    hear({ subject: 'a.post', reply, data: new Uint8Array(1) } as unknown as Msg);
+    hear({
+      subject: 'a.post',
+      reply,
+      data: new Uint8Array(1),
+      _msg: { hdr: -1 },
+    } as unknown as Msg);
   };
   return { api, sink, handOut };
 }

@@ -22,7 +22,12 @@ function sourceOf(has: number, last: number): NatsPostSource {
     publish: () => {
       for (let seq = 1; seq <= has; seq++) {
         const reply = `$JS.ACK.${names.streams.chat}.${consumer}.1.${seq}.${seq}.1000000000.${has - seq}`;
-        hear({ subject: SUBJECT, reply, data: new Uint8Array(1) } as unknown as Msg);
+        hear({
+          subject: SUBJECT,
+          reply,
+          data: new Uint8Array(1),
+          _msg: { hdr: -1 },
+        } as unknown as Msg);
       }
     },
   } as unknown as Link;

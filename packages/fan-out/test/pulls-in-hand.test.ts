@@ -73,7 +73,12 @@ class Consumer {
     if (--pull.left > 0) this.pulls.push(pull);
     const seq = ++this.handedOut;
     const reply = `$JS.ACK.${STREAM}.${CONSUMER}.1.${seq}.${seq}.1000000000.0`;
-    this.hear({ subject: 'a.post', reply, data: new Uint8Array(1) } as unknown as Msg);
+    this.hear({
+      subject: 'a.post',
+      reply,
+      data: new Uint8Array(1),
+      _msg: { hdr: -1 },
+    } as unknown as Msg);
   }
 }
 
