@@ -26,5 +26,10 @@ export function logLink(log: Logger, name: string, e: LinkEvent): void {
       { event: 'link.transport-refused', component, detail: e.detail },
       'TLS with the broker fails; tried again',
     );
+  else if (e.kind === 'flooded')
+    log.warn(
+      { event: 'link.flooded', component, consumer: e.detail },
+      'an agent has the broker pour this consumer’s messages into the connection, which may break',
+    );
   else log.debug({ event: `link.${e.kind}`, component, detail: e.detail }, e.kind);
 }

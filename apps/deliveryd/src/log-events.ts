@@ -29,6 +29,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'link.credential-unavailable': 'there is no credential that may be presented',
   'link.credential-refused': 'the broker refuses the credential',
   'link.transport-refused': 'TLS with the broker fails, as for a certificate that has expired',
+  'link.flooded':
+    'an agent has aimed the messages of the named consumer at the daemon, megabytes a second',
   'link.connected': 'a connection was made',
   'link.closed': 'a connection was ended by this program',
   'credential.adopted': 'a renewed credential is in force',

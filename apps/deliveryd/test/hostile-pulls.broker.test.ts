@@ -1,6 +1,12 @@
 import { JetStreamApi } from '@plane3/link';
-import { chatFilter, directDurable, handOverDurable, historyDurable } from '@plane3/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  chatFilter,
+  directDurable,
+  handOverDurable,
+  historyDurable,
+  lifecycleKey,
+} from '@plane3/protocol';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
 /**
@@ -88,4 +94,23 @@ test('who ends the consumer of all posts again and again holds nothing up', asyn
   for (let i = 0; i < 5; i++) await poster.post('team', `${i}`);
   await expect.poll(() => world.pending(erin)).toBe(5);
   clearInterval(ending);
+});
+
+test('who has its history poured into the daemon’s connection is named in the log', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const daemon = await own.daemon();
+  const eve = await own.agent('eve');
+  const poster = await own.foreign(eve);
+  for (let n = 0; n < 16; n++) await poster.post('team', 'x'.repeat(500_000));
+  const evil = await own.link(eve);
+  const name = historyDurable(eve.lifecycle);
+  const config = { name, filter_subject: chatFilter(P, 'team'), ack_policy: 'explicit' } as const;
+  must(await new JetStreamApi(evil).consumerCreate(streams.chat, { ...config, ack_wait: 1e6 }));
+  const reply = `${P}.hand-ack.${lifecycleKey(eve.lifecycle)}`;
+  const named = () => {
+    evil.publish(next(streams.chat, name), json({ batch: 16, expires: 1e9 }), { reply });
+    return daemon.log.filter((line) => line['event'] === 'link.flooded');
+  };
+  await expect.poll(named, { interval: 500 }).toMatchObject([{ consumer: name }]);
 });

@@ -9,6 +9,7 @@ import { done, type Outcome, Plane3Error, refused, shownSubject, unknown } from 
 import { abandonDial, isGreetedUnproved } from './client-internals.ts';
 import { type Dialler, dial, isRefusal } from './dial.ts';
 import type { Denial, LinkEvent, LinkOptions, LinkSubscription } from './link-types.ts';
+import { StrayDeliveries } from './stray-deliveries.ts';
 import { within } from './waits.ts';
 
 const FLUSH_TIMEOUT_MS = 2_000;
@@ -41,6 +42,7 @@ export class Link {
   readonly #restorations = new Set<() => void>();
   /** Every accepted subscription that its owner has not ended. */
   readonly #subscriptions = new Set<LinkSubscription>();
+  readonly #strays = new StrayDeliveries();
   #generation = 1;
   #connected = true;
   #maxPayload = 0;
@@ -133,11 +135,15 @@ export class Link {
   ): Promise<Outcome<LinkSubscription, 'permission-denied'>> {
     if (!this.connected) return unknown('disconnected');
     let denied = false;
+    const isInbox = subject.startsWith(`${this.inboxPrefix}.`);
     const subscription = this.nc.subscribe(subject, {
       ...o,
       callback: (error, message) => {
         if (error !== null) denied = true;
-        else this.guard(subject, handler, message);
+        else {
+          if (!isInbox) this.#noteStray(message);
+          this.guard(subject, handler, message);
+        }
       },
     });
     // The broker answers a ping only after it has refused what came before it.
@@ -310,6 +316,11 @@ export class Link {
       if (this.#dialler.refused(error.message))
         this.#emit('credential-refused', { detail: error.message });
     }
+  }
+
+  #noteStray(m: Msg): void {
+    const consumer = this.#strays.flooderOf(m, performance.now());
+    if (consumer !== undefined) this.#emit('flooded', { detail: consumer });
   }
 
   #setLost(): void {
