@@ -1,6 +1,7 @@
 // What one agent costs the others with all that it may say to the daemon: for each kind of noise the
 // processor time of daemon and broker, and how long a post and a request of another member take meanwhile.
-//   node scripts/bench/noise.mjs [--only TEXT] [--seconds N] [--per-s N] [--mib-per-s N] [--json FILE]
+//   node scripts/bench/noise.mjs [--only TEXT] [--seconds N] [--per-s N] [--mib-per-s N] [--channels N] [--json FILE]
+// `--channels`: so many more are configured, and the agent may read them.
 // The agent keeps below both rates, at which the broker has time left: what is slow then is the daemon.
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,6 +25,7 @@ const { values: flags } = parseArgs({
     seconds: { type: 'string', default: '4' },
     'per-s': { type: 'string', default: '10000' },
     'mib-per-s': { type: 'string', default: '20' },
+    channels: { type: 'string', default: '0' },
     json: { type: 'string' },
   },
 });
@@ -36,6 +38,9 @@ const DEADLINE_MS = 5_000;
 const json = (value) => Buffer.from(JSON.stringify(value));
 /** Dear to parse for its size. */
 const objects = (bytes) => Array.from({ length: Math.floor(bytes / 3) }, () => ({}));
+const keys = Object.fromEntries(
+  Array.from({ length: 100_000 }, (_, i) => [`k${i.toString(36)}`, 0]),
+);
 const lines = Array.from({ length: 120 }, (_, i) => `h${i}: x\r\n`).join('');
 const HEADERS = Buffer.from(`NATS/1.0\r\n${lines}\r\n`);
 const MANY_HEADERS = Buffer.from(`NATS/1.0\r\n${'a:\r\n'.repeat(15_000)}\r\n`);
@@ -60,6 +65,7 @@ function noises({ prefix, streams, buckets }, me) {
   const ways = {
     list: request('list', { args: {} }),
     describe: request('describe', {}),
+    receipt: request('receipt', { args: { channel: 'noise', seq: 1 } }),
     'bad request': request('join', { class: 7 }),
     pull: [() => `$JS.API.CONSUMER.MSG.NEXT.${durable}`, (more) => ({ no_wait: true, more })],
     ack: [() => `$JS.ACK.${durable}.1.1.1.1.0`, (more) => more ?? '+ACK'],
@@ -73,12 +79,17 @@ function noises({ prefix, streams, buckets }, me) {
     ],
     post: [() => chatSubject(prefix, me, 'noise'), (more) => ({ ...post, more })],
   };
-  return Object.entries(ways).flatMap(([way, [subject, body]]) => [
+  const withKeys = (way) => {
+    const [subject, body] = ways[way];
+    return [`${way}, 100,000 keys`, { subject, body: json({ ...body(), ...keys }) }];
+  };
+  const varied = Object.entries(ways).flatMap(([way, [subject, body]]) => [
     [way, { subject, body: json(body()) }],
     [`${way}, 120 headers`, { subject, body: json(body()), headers: HEADERS }],
     [`${way}, 15,000 headers`, { subject, body: json(body()), headers: MANY_HEADERS }],
     [`${way}, large`, { subject, body: json(body(objects(60_000))) }],
   ]);
+  return new Map([...varied, withKeys('presence'), withKeys('post')]);
 }
 
 /** How many it has sent. */
@@ -122,13 +133,19 @@ const load = await DaemonUnderLoad.start(1, ['team']);
 try {
   const { mesh, crowd } = load;
   const admin = new AdminLinks(mesh.adminOptions());
-  const rights = { owner: 'local', actor: 'noisy', read: ['noise'], write: ['noise'] };
+  const rights = { owner: 'local', actor: 'noisy', read: ['noise', 'more.>'], write: ['noise'] };
   const { lifecycle, minted } = (await new Agents(admin).add(rights)).value;
+  const vault = await admin.get('operator-vault');
+  for (let n = 0; n < Number(flags.channels); n++)
+    await vault.nc.request(bucketSubject(mesh.names.buckets.channels, `more.c${n}`), '{}');
   await admin.close();
   const link = await mesh.link('noisy', () => Buffer.from(minted.creds));
+  const all = noises(mesh.names, lifecycle);
+  const { subject, body } = all.get('post, 100,000 keys'); // the one whose receipt is asked for
+  await link.nc.request(subject(), body);
   await crowd.join('team');
   await crowd.attach('direct');
-  for (const [noise, what] of noises(mesh.names, lifecycle)) {
+  for (const [noise, what] of all) {
     if (!noise.includes(flags.only)) continue;
     const pids = [mesh.daemonPid(), mesh.brokerPid()];
     const before = pids.map(usage);

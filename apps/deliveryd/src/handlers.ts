@@ -10,6 +10,7 @@ import type {
 import type { Concerned, FanOut, GapLedger } from '@plane3/fan-out';
 import type { LeaseRuntime } from '@plane3/lease';
 import {
+  Allowance,
   CHANNEL_DEFAULTS_KEY,
   ERRORS,
   isChannel,
@@ -31,6 +32,10 @@ import { LateRights } from './late-rights.ts';
 import { type OperatorActParts, operatorActs } from './operator-acts.ts';
 import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';
+import { whenAllowed } from './when-allowed.ts';
+
+/** Channels and memberships that the lists of one caller go through in a second. */
+const LISTED_PER_S = 100_000;
 
 /** How often an attached member renews; the reader takes it for gone a little later. */
 const ATTACH_RENEW_MS = 15_000;
@@ -88,6 +93,7 @@ function notAttached(
 /** Registry and reader bound what they work on: whoever waits for them keeps no place from others. */
 function memberHandlers(p: HandlerParts): DeliveryHandlers {
   const late = new LateRights(p.rights);
+  const listed = new Allowance(LISTED_PER_S);
   /** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
   const unknownCaller = (c: HandlerContext) => {
     const member = lifecycleKey(c.caller);
@@ -128,6 +134,10 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       if (unknown !== undefined) return unknown;
       const frontier = await p.frontier();
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
+      const rows =
+        p.registry.list(c.caller).length + (readsByPattern(p, c) ? p.channels.view.size : 0);
+      const ended = await whenAllowed(listed, c, rows);
+      if (ended !== undefined) return ended;
       const own = {
         memberships: p.registry.list(c.caller).map(({ lost: _, ...m }) => m),
         gaps: p.gaps.gapsOf(lifecycleKey(c.caller), concernedOf(p, c)),
@@ -192,6 +202,10 @@ const concernedOf = (p: HandlerParts, c: HandlerContext): Concerned[] => [
   ...p.registry.membershipsOf(c.caller),
 ];
 
+/** Who does not can read no channel but those that its rights name. */
+const readsByPattern = (p: HandlerParts, c: HandlerContext): boolean =>
+  p.rights.rowOf(lifecycleKey(c.caller))?.allowSubscribe.every(isChannel) === false;
+
 /**
  * Channels with a name that the caller may read. First those that it is in or that its rights name:
  * a space may have more than one answer holds.
@@ -204,11 +218,11 @@ function readableChannels(
 ): ListedChannel[] {
   const own = new Set((p.rights.rowOf(member)?.allowSubscribe ?? []).filter(isChannel));
   for (const m of p.registry.list(c.caller)) own.add(m.channel);
-  const others = [...p.channels.view.entries()]
+  const others = (readsByPattern(p, c) ? [...p.channels.view.entries()] : [])
     .map(([channel]) => channel)
     .filter((channel) => channel !== CHANNEL_DEFAULTS_KEY && !own.has(channel));
-  return [...[...own].sort(), ...others.sort()]
-    .filter((channel) => p.rights.mayRead(member, channel))
+  return [own, others]
+    .flatMap((some) => [...some].filter((channel) => p.rights.mayRead(member, channel)).sort())
     .map((channel) => ({ channel, class: p.channels.classOf(channel), frontier }));
 }
 

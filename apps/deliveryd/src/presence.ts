@@ -1,17 +1,34 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BucketView } from '@plane3/link';
-import { parseLifecycle, parseRecord, presenceSchema } from '@plane3/protocol';
+import { Allowance, parseLifecycle, parseRecord, presenceSchema } from '@plane3/protocol';
 import type { PresenceSeen } from '@plane3/reader/nats';
 import type { EngineParts } from './engine.ts';
 
 const AGAIN_MS = 1_000;
+/** Of one key (ADR 70); the first record of a second is read however large. */
+const ROW_BYTES_PER_S = 256 << 10;
+/** An agent can have those stored under the key of another, whose allowance they must not spend. */
+const BROKERS_ANSWER = /^\{"(?:type":"io\.nats\.|server":|stream":|error":)/;
+const ANYBODY = '';
+/** Without a copy of unknown fields, which may be 100,000. */
+const knownFields = presenceSchema.extend({ card: presenceSchema.shape.card.strip() }).strip();
 
 export const presenceOf = ({ connections, names }: EngineParts): BucketView<PresenceSeen> =>
-  new BucketView(connections.space, names.buckets.presence, { parse: readPresence });
+  new BucketView(connections.space, names.buckets.presence, { parse: withinAllowance() });
+
+/** A row that is not read says nothing, like one that went. */
+export function withinAllowance(): typeof readPresence {
+  const allowance = new Allowance(ROW_BYTES_PER_S);
+  return (bytes, key) => {
+    const isAnswer = BROKERS_ANSWER.test(String.fromCharCode(...bytes.subarray(0, 20)));
+    const isRead = allowance.take(isAnswer ? ANYBODY : key, bytes.length, performance.now());
+    return isRead ? readPresence(bytes, key) : undefined;
+  };
+}
 
 /** Only what is needed, and bounded: an agent's record of 1 MB can take 20 MB once it is parsed. */
 export function readPresence(bytes: Uint8Array, key: string): PresenceSeen | undefined {
-  const record = parseRecord(presenceSchema, bytes);
+  const record = parseRecord(knownFields, bytes);
   if (record?.card.id !== key) return undefined;
   const { status, lifecycleUid, handOver } = record;
   if (parseLifecycle(`${key}.${lifecycleUid}`) === undefined) return undefined;

@@ -11,6 +11,7 @@ test('a list of dead letters ends where the leader says, not where a replica tha
     time: new Date(0).toISOString(),
     body: new Uint8Array(1),
     header: () => undefined,
+    bytes: 0,
     headerNames: () => [],
   }));
   const api: Pick<JetStreamApi, 'batchOf' | 'nextOf'> = {

@@ -75,4 +75,10 @@ test('who may read more channels than one answer holds is told its own first, an
   expect(listed.channels.length).toBeGreaterThan(5_000);
   const member = await world.member(agent);
   expect(await member.join('projects.last')).toMatchObject({ durable: true });
+
+  // Seven lists are what a second allows, also where a pattern covers none of them. None is refused.
+  const narrow = await world.agent('narrow', { read: ['zoo.>'] });
+  const beganMs = performance.now();
+  for (let n = 0; n < 15; n++) await world.callAs(narrow, 'list', {});
+  expect(performance.now() - beganMs).toBeGreaterThan(1_000);
 });

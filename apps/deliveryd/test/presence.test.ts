@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
-import { readPresence } from '../src/presence.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { readPresence, withinAllowance } from '../src/presence.ts';
 
 const KEY = 'local.bob';
 const card = { id: KEY, name: 'bob', kind: 'agent' };
@@ -23,4 +23,18 @@ test.each([
 test('who is there and how it takes its copies is kept', () => {
   const { status, lifecycleUid, handOver } = row;
   expect(read(row)).toEqual({ card: { id: KEY }, status, lifecycleUid, handOver });
+});
+
+test('of one key so much is read in a second, whatever the broker is made to store there', () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const parse = withinAllowance();
+  const isRead = (value: object, key = KEY): boolean =>
+    parse(Buffer.from(JSON.stringify(value)), key) !== undefined;
+  const large = { own: LONG.repeat(100) };
+  isRead({ type: 'io.nats.jetstream.api.v1.consumer_info_response', ...large });
+  expect([isRead({ ...row, ...large }), isRead(row)]).toEqual([true, false]);
+  expect(isRead({ ...row, card: { ...card, id: 'local.ann' } }, 'local.ann')).toBe(true);
+  vi.advanceTimersByTime(1_000);
+  expect(isRead(row)).toBe(true);
 });

@@ -1,13 +1,13 @@
 import { type HandlerContext, type StepAside, WorkQueue } from '@plane3/endpoint';
 import { done, spaceNames } from '@plane3/protocol';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type ReceiptParts, Receipts } from '../src/receipts/receipts.ts';
 
 const names = spaceNames('main');
 const uid = 'u'.repeat(26);
 
 /** Posts 1, 2, … of these senders, a copy of each, and a member store that answers when it is told. */
-function receiptsOf(senders: readonly string[]) {
+function receiptsOf(senders: readonly string[], bytes = 300) {
   let answer = (): void => {};
   const asked = new Promise<void>((ok) => {
     answer = ok;
@@ -16,6 +16,7 @@ function receiptsOf(senders: readonly string[]) {
     subject: `${names.prefix}.chat.local.${actor}.team`,
     time: new Date().toISOString(),
     headerNames: () => [],
+    bytes,
     body: Buffer.from(
       JSON.stringify({
         id: 'x',
@@ -66,7 +67,8 @@ function receiptsOf(senders: readonly string[]) {
   passed({ incarnation: 'c', seq: senders.length });
   const ask = (actor: string, seq: number, stepAside: StepAside = (wait) => wait) => {
     const caller = { owner: 'local', actor, uid };
-    const context = { caller, deadlineMs: 10_000, stepAside } as unknown as HandlerContext;
+    const signal = AbortSignal.abort(); // shows only after a wait
+    const context = { caller, deadlineMs: 10_000, stepAside, signal } as unknown as HandlerContext;
     return receipts.answer(context, { channel: 'team', seq });
   };
   return { ask, answer };
@@ -90,3 +92,18 @@ test('questions that wait for their turn hold no place of the endpoint', async (
   answer();
   await queue.drain();
 });
+
+test.each([1, 2])(
+  'who has asked about a large post (%i) waits for the next second, and nobody else',
+  async (seq) => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { ask, answer } = receiptsOf(['greedy', 'other'], 1 << 20);
+    answer();
+    await ask('greedy', seq);
+    expect(await ask('greedy', 1)).toMatchObject({ code: 'resource-exhausted' });
+    expect(await ask('other', 2)).toMatchObject({ ok: true });
+    vi.advanceTimersByTime(1_000);
+    expect(await ask('greedy', 1)).toMatchObject({ ok: true });
+  },
+);

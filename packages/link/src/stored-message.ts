@@ -8,6 +8,8 @@ export interface StoredMessage {
   /** When it was stored, RFC 3339 with nanoseconds. */
   readonly time: string;
   readonly body: Uint8Array;
+  /** Of body and headers, about. */
+  readonly bytes: number;
   /** The first value of a header of exactly this name. */
   header(name: string): string | undefined;
   /** The names that the message itself bears; a name that comes twice is listed twice. */
@@ -36,6 +38,10 @@ class Message implements StoredMessage {
     this.time = facts.time;
     this.body = facts.body;
     this.#lines = lines;
+  }
+
+  get bytes(): number {
+    return this.body.length + this.#lines.length;
   }
 
   header(name: string): string | undefined {

@@ -24,4 +24,9 @@ export class Allowance {
     this.#spent.set(sender, spent + amount);
     return true;
   }
+
+  /** Until each sender has all of it again. */
+  renewedInMs(nowMs: number): number {
+    return Math.ceil(PERIOD_MS - (nowMs % PERIOD_MS));
+  }
 }

@@ -24,7 +24,15 @@ function message(member: string, seq: number): StoredMessage {
     return at < 0 ? undefined : block.slice(from, from + (lines[at]?.[1].length ?? 0));
   };
   const time = '2026-01-01T00:00:00Z';
-  return { subject: '', seq, time, body: new Uint8Array(0), header, headerNames: () => [] };
+  return {
+    subject: '',
+    seq,
+    time,
+    body: new Uint8Array(0),
+    header,
+    bytes: 0,
+    headerNames: () => [],
+  };
 }
 
 test('an entry that is known keeps nothing of the header block that it came with', () => {

@@ -9,6 +9,7 @@ const message = (subject: string, headers: Record<string, string> = {}): StoredM
   time: '',
   body: new Uint8Array(),
   header: (name) => headers[name],
+  bytes: 0,
   headerNames: () => Object.keys(headers),
 });
 

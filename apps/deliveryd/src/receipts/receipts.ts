@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HandlerContext, HandlerResult, ReceiptData } from '@plane3/endpoint';
 import type { FanOut } from '@plane3/fan-out';
-import { type JetStreamApi, readPage } from '@plane3/link';
+import { type JetStreamApi, readPage, type StoredMessage } from '@plane3/link';
 import {
+  Allowance,
   judgePost,
   type LifecycleKey,
   lifecycleKey,
   OneAtATime,
+  parseChat,
   parseMemberSubject,
   principalId,
   type SpaceNames,
@@ -21,6 +23,7 @@ import {
 import { entryOf } from '@plane3/reader/nats';
 import { ANSWER_SLACK_MS, no, yes } from '../handler-results.ts';
 import type { Shard } from '../shard.ts';
+import { whenAllowed } from '../when-allowed.ts';
 import { type BookParts, KEPT_MS, ReceiptBook } from './book.ts';
 import type { PostPlace } from './ledger.ts';
 import { remaining, type Tally } from './tally.ts';
@@ -31,6 +34,8 @@ const LOOK_MS = 3_000;
 const PAGE = { entries: 256, bytes: 1 << 20 };
 /** Questions that read the store at the same time, one of each caller; those beyond are refused. */
 const LOOKS_OPEN_MAX = 4;
+/** Of the posts that one caller asks about, so much is fetched and judged in a second. */
+const POST_BYTES_PER_S = 1 << 20;
 /** A removal whose answer is under way is in neither count; a second look finds it. */
 const SECOND_LOOK_MS = 50;
 
@@ -61,6 +66,7 @@ export class Receipts {
   readonly #looks = new Set<Look>();
   /** Of one caller one after the other, so that its questions leave room for those of others. */
   readonly #turns = new OneAtATime<LifecycleKey>();
+  readonly #allowance = new Allowance(POST_BYTES_PER_S);
 
   constructor(parts: ReceiptParts) {
     this.#p = parts;
@@ -102,20 +108,13 @@ export class Receipts {
     { channel, seq }: { readonly channel: string; readonly seq: number },
   ): Promise<HandlerResult<ReceiptData>> {
     const untilMs = performance.now() + Math.min(LOOK_MS, c.deadlineMs - 2 * ANSWER_SLACK_MS);
-    const { chat, names, fanOut } = this.#p;
-    const stored = await chat.atSeq(names.streams.chat, seq);
-    if (stored.kind !== 'done') return no('unavailable', 'the channel stream did not answer');
-    const post =
-      stored.value &&
-      judgePost(names.prefix, stored.value.subject, stored.value.body, stored.value.headerNames());
-    const isOwn = post?.kind === 'post' && principalId(post.from) === principalId(c.caller);
-    if (stored.value === undefined || !isOwn || post.channel !== channel)
-      return no('not-found', `no post of yours is kept as ${channel} ${seq}`);
+    const post = await this.#ownPost(c, channel, seq);
+    if (!post.ok) return post;
     if (seq > this.#book.passedSeq)
       return no('failed-precondition', 'not decided yet: its copies are still being made');
-    const incarnation = fanOut.cursor()?.incarnation ?? '';
+    const incarnation = this.#p.fanOut.cursor()?.incarnation ?? '';
     const tally = this.#book.ledger.at({ incarnation, seq });
-    if (tally === 'expired' || Date.parse(stored.value.time) + KEPT_MS < Date.now())
+    if (tally === 'expired' || Date.parse(post.data.time) + KEPT_MS < Date.now())
       return no('expired', 'unknown: it is not counted any more');
     if (tally === undefined) return yes({ channel, seq, ...NOBODY, asOf: Date.now() });
     const tallyNow = (): Readonly<Tally> => {
@@ -128,6 +127,27 @@ export class Receipts {
     );
     if (shown === undefined) return no('resource-exhausted', 'too many ask; try again');
     return yes({ channel, seq, ...shown, asOf: Date.now() });
+  }
+
+  async #ownPost(
+    c: HandlerContext,
+    channel: string,
+    seq: number,
+  ): Promise<HandlerResult<Pick<StoredMessage, 'time'>>> {
+    const { chat, names } = this.#p;
+    const none = no('not-found', `no post of yours is kept as ${channel} ${seq}`);
+    const early = await whenAllowed(this.#allowance, c, 0);
+    if (early !== undefined) return early;
+    const stored = await chat.atSeq(names.streams.chat, seq);
+    if (stored.kind !== 'done') return no('unavailable', 'the channel stream did not answer');
+    if (stored.value === undefined) return none;
+    const { subject, body, time } = stored.value;
+    const late = await whenAllowed(this.#allowance, c, stored.value.bytes);
+    if (late !== undefined) return late;
+    const at = parseChat(names.prefix, subject);
+    if (at?.channel !== channel || principalId(at.from) !== principalId(c.caller)) return none;
+    const { kind } = judgePost(names.prefix, subject, body, stored.value.headerNames());
+    return kind === 'post' ? yes({ time }) : none;
   }
 
   async #look(
