@@ -48,6 +48,7 @@ const WELL: Facts = {
   refused: undefined,
   unread: undefined,
   loudest: { principal: 'local.alice', messagesPerS: 999 },
+  replays: [{ principal: 'local.follower', postsPerS: 99 }],
   seat: serves,
   leaseTtlMs: 30_000,
   daemonPid: 12,

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Link } from '@plane3/link';
-import { spaceNames } from '@plane3/protocol';
+import { JetStreamApi, Link } from '@plane3/link';
+import { chatFilter, spaceNames } from '@plane3/protocol';
 import { readMeshRecord } from '@plane3/space';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { Finding } from '../src/doctor/finding.ts';
@@ -24,9 +24,7 @@ async function flood(link: Link, creds: string): Promise<void> {
   }
 }
 
-test('doctor names an agent that floods the broker, and one retirement is the end of it', async () => {
-  await mesh.ok('up');
-  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'Mallory', '--read', 'team');
+async function linkOf(creds: string): Promise<Link> {
   const bytes = readFileSync(creds);
   const link = await Link.open({
     name: 'local.alice',
@@ -35,12 +33,21 @@ test('doctor names an agent that floods the broker, and one retirement is the en
     credentials: () => bytes,
   });
   onTestFinished(() => link.close());
+  return link;
+}
+
+async function found(id: string): Promise<string[]> {
+  const { findings } = (await mesh.run('doctor', '--json')).json<{ findings: Finding[] }>();
+  return findings.filter((f) => f.id === id).map((f) => f.what);
+}
+
+test('doctor names an agent that floods the broker, and one retirement is the end of it', async () => {
+  await mesh.ok('up');
+  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'Mallory', '--read', 'team');
+  const link = await linkOf(creds);
   await mesh.ok('down', '--keep-broker'); // so something is amiss, whatever this broker does with a flood
   const flooding = flood(link, creds);
-  const floods = async () => {
-    const { findings } = (await mesh.run('doctor', '--json')).json<{ findings: Finding[] }>();
-    return findings.filter((f) => f.id === 'flood').map((f) => f.what);
-  };
+  const floods = () => found('flood');
   await expect
     .poll(floods, { timeout: 90_000 })
     .toEqual([expect.stringContaining('local.Mallory')]);
@@ -50,4 +57,28 @@ test('doctor names an agent that floods the broker, and one retirement is the en
   expect(existsSync(creds)).toBe(false);
   await mesh.ok('up');
   expect(await floods()).toEqual([]);
+});
+
+test('doctor names an agent whose history feeds itself, and its eviction is the end of that', async () => {
+  await mesh.ok('up');
+  const add = ['agent', 'add', 'eve', '--read', 'loop', '--write', 'loop'];
+  const { creds } = await mesh.ok<{ creds: string }>(...add);
+  const link = await linkOf(creds);
+  const { prefix, streams } = spaceNames('main');
+  const subject = `${prefix}.chat.local.eve.loop`;
+  const from = { id: 'local.eve', name: 'eve' };
+  const post = { id: '', ts: 1, space: 'main', from, channel: 'loop', parts: [] };
+  await link.nc.request(subject, JSON.stringify(post), { timeout: 30_000 });
+  const name = `chathist_${path.basename(creds, '.creds').replaceAll('.', '-')}`;
+  const config = { name, filter_subject: chatFilter(prefix, 'loop'), ack_policy: 'none' } as const;
+  await new JetStreamApi(link).consumerCreate(streams.chat, config);
+  const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.chat}.${name}`;
+  link.publish(pull, Buffer.from('{"batch":10000000}'), { reply: subject });
+  await link.flush();
+  await link.close();
+  await expect
+    .poll(() => found('replay'), { timeout: 90_000 })
+    .toEqual([expect.stringContaining('local.eve')]);
+  await mesh.ok('evict', 'local.eve', '--revoke');
+  expect(await found('replay')).toEqual([]);
 });

@@ -41,6 +41,12 @@ export interface WrongDurable {
   readonly comesWithDaemon?: true;
 }
 
+/** An agent's read of history that has given out more than there is. */
+export interface Replay {
+  readonly principal: string;
+  readonly postsPerS: number;
+}
+
 /** What was asked and not answered is `undefined`, which is no finding by itself. */
 export interface Facts {
   readonly nowMs: number;
@@ -53,6 +59,7 @@ export interface Facts {
   readonly unread: string | undefined;
   /** The agent that sends most; looked for only where answers are missing, since it takes a while. */
   readonly loudest: { readonly principal: string; readonly messagesPerS: number } | undefined;
+  readonly replays: readonly Replay[] | undefined;
   readonly seat: Seat | undefined;
   readonly leaseTtlMs: number;
   /** A daemon of this root, as its process record says, unless it serves other shards than the first. */

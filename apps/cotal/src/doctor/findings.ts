@@ -18,6 +18,8 @@ const NEARLY_FULL_SHARE = 0.9;
 const EXPIRY_SLACK_MS = 5_000;
 /** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
 const FLOOD_MESSAGES_PER_S = 1_000;
+/** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
+const REPLAYED_POSTS_PER_S = 100;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
 const DRAINED = 'cotal drain';
 
@@ -42,6 +44,7 @@ export function findingsOf(f: Facts): Finding[] {
     ...certificateFindings(f),
     ...broker,
     ...floodFindings(f),
+    ...replayFindings(f),
     ...rooms,
     ...restore,
     ...streamFindings(isFull ? { ...f, durables: [] } : f),
@@ -97,6 +100,19 @@ function floodFindings({ loudest }: Facts): Finding[] {
     ),
   ];
 }
+
+/** No repair either: it may follow a very busy channel that way. */
+const replayFindings = ({ replays = [] }: Facts): Finding[] =>
+  replays
+    .filter(({ postsPerS }) => postsPerS >= REPLAYED_POSTS_PER_S)
+    .map(({ principal, postsPerS }) =>
+      fault(
+        'replay',
+        `the history of ${principal} has given out more posts than there are, and goes on with ${Math.round(postsPerS)} a second: aimed at a channel that pushes out posts, at a connection it breaks it`,
+        null,
+        `it goes on while that agent is away; to end it: cotal evict ${principal} --revoke`,
+      ),
+    );
 
 function brokerFindings({ broker, refused, unread, streams, certificate }: Facts): Finding[] {
   const { address } = broker;

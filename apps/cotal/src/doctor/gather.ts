@@ -24,6 +24,7 @@ import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import { damagedIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
+import { replaysOf } from './replays.ts';
 
 /** Agents whose durables are looked at, two questions each, and files whose keys are. */
 const AGENTS_MAX = 200;
@@ -57,6 +58,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       refused: asked.refused,
       unread: asked.unread,
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
+      replays: asked.replays,
       seat: answer?.seat,
       leaseTtlMs: mesh.record.leaseTtlMs,
       daemonPid: process.kind === 'running' && isOfSeat(process, answer) ? process.pid : undefined,
@@ -130,7 +132,7 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
 }
 
 type Asked = Partial<
-  Pick<Facts, 'refused' | 'unread' | 'streams' | 'durables' | 'unrecorded' | 'rooms'>
+  Pick<Facts, 'refused' | 'unread' | 'streams' | 'durables' | 'unrecorded' | 'replays' | 'rooms'>
 > & {
   readonly version?: string;
 };
@@ -189,7 +191,12 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     agent: actor,
     lives: living.some((a) => samePrincipal(a.lifecycle, { owner: 'local', actor })),
   }));
-  return { unrecorded, ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))) };
+  const replays = await replaysOf(mesh.names, links, living);
+  return {
+    unrecorded,
+    replays,
+    ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))),
+  };
 }
 
 /** Durables that are missing, or hand over with settings that cannot be changed. */

@@ -232,6 +232,7 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
       consumerDelete(s, '*', 'deletes the durable of a retired member'),
     ]),
     consumerInfo(streams.chat, '*', 'looks before it deletes'),
+    pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
     ...[buckets.presence, buckets.channels]
       .map(bucketStream)
