@@ -112,5 +112,7 @@ test('who has its history poured into the daemon’s connection is named in the 
     evil.publish(next(streams.chat, name), json({ batch: 16, expires: 1e9 }), { reply });
     return daemon.log.filter((line) => line['event'] === 'link.flooded');
   };
-  await expect.poll(named, { interval: 500 }).toMatchObject([{ consumer: name }]);
+  await expect
+    .poll(named, { interval: 500 })
+    .toMatchObject([{ consumer: `${streams.chat}.${name}` }]);
 });

@@ -12,7 +12,7 @@ export type LinkEventKind =
   | 'credential-refused'
   /** TLS failed on a reconnect, as for a certificate that has expired; retried. */
   | 'transport-refused'
-  /** A peer has the broker pour the messages of a consumer, named in `detail`, into it; once a minute. */
+  /** A peer has the broker pour the messages of a consumer into it: `detail` is `<stream>.<name>`. */
   | 'flooded'
   /** A handler or listener of ours threw: a defect, contained here. */
   | 'handler-failed'

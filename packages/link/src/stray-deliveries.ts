@@ -19,8 +19,10 @@ export class StrayDeliveries {
     const { reply } = m;
     if (reply?.startsWith('$JS.ACK.') !== true || nowMs - this.#toldAtMs < TOLD_EVERY_MS)
       return undefined;
-    const consumer = parseAck(reply)?.consumer;
-    if (consumer === undefined || this.#allowance.take(consumer, pulledBytesOf(m), nowMs))
+    const at = parseAck(reply);
+    // With its stream: on some of them a peer may give a consumer any name, that of another's too.
+    const consumer = `${at?.stream}.${at?.consumer}`;
+    if (at === undefined || this.#allowance.take(consumer, pulledBytesOf(m), nowMs))
       return undefined;
     this.#toldAtMs = nowMs;
     return consumer;
