@@ -34,8 +34,10 @@ import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';
 import { whenAllowed } from './when-allowed.ts';
 
-/** Channels and memberships that the lists of one caller go through in a second. */
-const LISTED_PER_S = 100_000;
+/** Channels and memberships that are gone through for one caller in a second (ADR 70). */
+const ROWS_PER_S = 100_000;
+/** In a list one costs as much as so many channels. */
+const MEMBERSHIP_ROWS = 4;
 
 /** How often an attached member renews; the reader takes it for gone a little later. */
 const ATTACH_RENEW_MS = 15_000;
@@ -93,12 +95,20 @@ function notAttached(
 /** Registry and reader bound what they work on: whoever waits for them keeps no place from others. */
 function memberHandlers(p: HandlerParts): DeliveryHandlers {
   const late = new LateRights(p.rights);
-  const listed = new Allowance(LISTED_PER_S);
+  const listed = new Allowance(ROWS_PER_S);
   /** A caller must be a lifecycle that the rights rows know; its subject is vouched for by the broker. */
   const unknownCaller = (c: HandlerContext) => {
     const member = lifecycleKey(c.caller);
     const refusal = no('unauthenticated', `${member} is not a lifecycle of this space`);
     return late.unlessKnown(c, member, () => p.rights.rowOf(member) !== undefined, refusal);
+  };
+  const walked = new Allowance(ROWS_PER_S);
+  /** For what goes through the caller's memberships. It does not wait: a `detach` would overtake its `attach`. */
+  const refusalOfWalk = (c: HandlerContext): HandlerResult<never> | undefined => {
+    const [member, nowMs] = [lifecycleKey(c.caller), performance.now()];
+    if (!walked.take(member, 0, nowMs)) return no('resource-exhausted', 'too often in this second');
+    walked.take(member, concernedOf(p, c).length, nowMs);
+    return undefined;
   };
   return {
     join: async (c, a) => {
@@ -132,12 +142,11 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
     list: async (c) => {
       const unknown = await unknownCaller(c);
       if (unknown !== undefined) return unknown;
+      const ended = await whenAllowed(listed, c, listWeightOf(p, c));
+      if (ended !== undefined) return ended;
+      // After the wait: a join reads history up to it, and hears nothing live from before this answer.
       const frontier = await p.frontier();
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
-      const rows =
-        p.registry.list(c.caller).length + (readsByPattern(p, c) ? p.channels.view.size : 0);
-      const ended = await whenAllowed(listed, c, rows);
-      if (ended !== undefined) return ended;
       const own = {
         memberships: p.registry.list(c.caller).map(({ lost: _, ...m }) => m),
         gaps: p.gaps.gapsOf(lifecycleKey(c.caller), concernedOf(p, c)),
@@ -147,7 +156,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       return yes({ ...own, channels: firstThatFit(channels, room) });
     },
     'ack-gaps': async (c, a) => {
-      const unknown = await unknownCaller(c);
+      const unknown = (await unknownCaller(c)) ?? refusalOfWalk(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const noted = await p.gaps.acknowledge(member, concernedOf(p, c), a.upTo);
@@ -156,7 +165,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
         : no('unavailable', 'the acknowledgement was not stored', 'unknown');
     },
     attach: async (c, a) => {
-      const unknown = await unknownCaller(c);
+      const unknown = (await unknownCaller(c)) ?? refusalOfWalk(c);
       if (unknown !== undefined) return unknown;
       const member = lifecycleKey(c.caller);
       const forMs = ATTACH_RENEW_MS * ATTACH_RENEWALS;
@@ -205,6 +214,10 @@ const concernedOf = (p: HandlerParts, c: HandlerContext): Concerned[] => [
 /** Who does not can read no channel but those that its rights name. */
 const readsByPattern = (p: HandlerParts, c: HandlerContext): boolean =>
   p.rights.rowOf(lifecycleKey(c.caller))?.allowSubscribe.every(isChannel) === false;
+
+const listWeightOf = (p: HandlerParts, c: HandlerContext): number =>
+  MEMBERSHIP_ROWS * p.registry.list(c.caller).length +
+  (readsByPattern(p, c) ? p.channels.view.size : 0);
 
 /**
  * Channels with a name that the caller may read. First those that it is in or that its rights name:

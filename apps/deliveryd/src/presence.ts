@@ -27,7 +27,7 @@ export function withinAllowance(): typeof readPresence {
 }
 
 /** Only what is needed, and bounded: an agent's record of 1 MB can take 20 MB once it is parsed. */
-export function readPresence(bytes: Uint8Array, key: string): PresenceSeen | undefined {
+function readPresence(bytes: Uint8Array, key: string): PresenceSeen | undefined {
   const record = parseRecord(knownFields, bytes);
   if (record?.card.id !== key) return undefined;
   const { status, lifecycleUid, handOver } = record;

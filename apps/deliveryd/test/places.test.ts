@@ -7,7 +7,7 @@ test('who waits for the registry or the reader keeps no place of the endpoint fr
   const never = (): Promise<never> => new Promise(() => {});
   const handlers = deliveryHandlers({
     names: NAMES,
-    registry: { join: never, leave: never },
+    registry: { join: never, leave: never, membershipsOf: () => [], earlierOf: () => [] },
     reader: { attach: never, detach: never },
     rights: { rowOf: () => ({}) },
     settledRights: never,

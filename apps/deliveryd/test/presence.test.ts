@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readPresence, withinAllowance } from '../src/presence.ts';
+import { withinAllowance } from '../src/presence.ts';
 
 const KEY = 'local.bob';
 const card = { id: KEY, name: 'bob', kind: 'agent' };
 const row = { card, status: 'idle', lifecycleUid: 'b'.repeat(26), ts: 1, handOver: 'direct' };
-const read = (value: object) => readPresence(Buffer.from(JSON.stringify(value)), KEY);
+const read = (value: object) => withinAllowance()(Buffer.from(JSON.stringify(value)), KEY);
 const LONG = 'x'.repeat(10_000);
 
 test.each([

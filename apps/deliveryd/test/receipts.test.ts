@@ -7,7 +7,7 @@ const names = spaceNames('main');
 const uid = 'u'.repeat(26);
 
 /** Posts 1, 2, … of these senders, a copy of each, and a member store that answers when it is told. */
-function receiptsOf(senders: readonly string[], bytes = 300) {
+function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.length) {
   let answer = (): void => {};
   const asked = new Promise<void>((ok) => {
     answer = ok;
@@ -28,6 +28,10 @@ function receiptsOf(senders: readonly string[], bytes = 300) {
       }),
     ),
   });
+  const nextOf = vi.fn(async (_: string, subject: string, fromSeq: number) => {
+    const all = senders.map((actor, i) => ({ seq: i + 1, ...post(actor) }));
+    return done(all.find((m) => m.subject === subject && m.seq >= fromSeq));
+  });
   let passed: (at: object) => void = () => {};
   let stored: (copy: object) => void = () => {};
   const ignored = (): void => {};
@@ -42,7 +46,7 @@ function receiptsOf(senders: readonly string[], bytes = 300) {
       onDenied: ignored,
     },
     publisher: {},
-    chat: { atSeq: async (_: string, seq: number) => done(post(senders[seq - 1] ?? '')) },
+    chat: { nextOf },
     inbox: {
       batchOf: () => asked.then(() => done({ messages: [], complete: true })),
       nextOf: async () => done(undefined),
@@ -60,7 +64,7 @@ function receiptsOf(senders: readonly string[], bytes = 300) {
   };
   const receipts = new Receipts(parts as unknown as ReceiptParts);
   passed({ incarnation: 'c', seq: 0 });
-  for (const [i] of senders.entries()) {
+  for (const [i] of senders.slice(0, copied).entries()) {
     const entry = { member: `local.bob.${uid}`, incarnation: 'c', seq: i + 1, generation: 1 };
     stored({ entry, storeSeq: i + 1 });
   }
@@ -71,7 +75,7 @@ function receiptsOf(senders: readonly string[], bytes = 300) {
     const context = { caller, deadlineMs: 10_000, stepAside, signal } as unknown as HandlerContext;
     return receipts.answer(context, { channel: 'team', seq });
   };
-  return { ask, answer };
+  return { ask, answer, nextOf };
 }
 
 test('who asks about many posts at once keeps nobody else from an answer', async () => {
@@ -93,17 +97,26 @@ test('questions that wait for their turn hold no place of the endpoint', async (
   await queue.drain();
 });
 
-test.each([1, 2])(
-  'who has asked about a large post (%i) waits for the next second, and nobody else',
-  async (seq) => {
+test.each([
+  ['with copies', 2, 16],
+  ['without any, which has to be parsed,', 0, 1],
+])(
+  'who asks again and again about a large post %s waits, and nobody else',
+  async (_, copied, times) => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
-    const { ask, answer } = receiptsOf(['greedy', 'other'], 1 << 20);
+    const { ask, answer, nextOf } = receiptsOf(['other', 'greedy'], 1 << 20, copied);
     answer();
-    await ask('greedy', seq);
-    expect(await ask('greedy', 1)).toMatchObject({ code: 'resource-exhausted' });
-    expect(await ask('other', 2)).toMatchObject({ ok: true });
+    for (let n = 0; n < times; n++) expect(await ask('greedy', 2)).toMatchObject({ ok: true });
+    expect(await ask('greedy', 2)).toMatchObject({ code: 'resource-exhausted' });
+    expect(nextOf).toHaveBeenCalledTimes(times);
+    expect(await ask('other', 1)).toMatchObject({ ok: true });
     vi.advanceTimersByTime(1_000);
-    expect(await ask('greedy', 1)).toMatchObject({ ok: true });
+    expect(await ask('greedy', 2)).toMatchObject({ ok: true });
   },
 );
+
+test('the post of another costs nothing, however large: a wait would tell of it', async () => {
+  const { ask } = receiptsOf(['other'], 64 << 20);
+  for (let n = 0; n < 3; n++) expect(await ask('nosy', 1)).toMatchObject({ code: 'not-found' });
+});

@@ -4,13 +4,13 @@ import type { FanOut } from '@plane3/fan-out';
 import { type JetStreamApi, readPage, type StoredMessage } from '@plane3/link';
 import {
   Allowance,
+  chatSubject,
+  isChannel,
   judgePost,
   type LifecycleKey,
   lifecycleKey,
   OneAtATime,
-  parseChat,
   parseMemberSubject,
-  principalId,
   type SpaceNames,
 } from '@plane3/protocol';
 import {
@@ -34,8 +34,10 @@ const LOOK_MS = 3_000;
 const PAGE = { entries: 256, bytes: 1 << 20 };
 /** Questions that read the store at the same time, one of each caller; those beyond are refused. */
 const LOOKS_OPEN_MAX = 4;
-/** Of the posts that one caller asks about, so much is fetched and judged in a second. */
-const POST_BYTES_PER_S = 1 << 20;
+/** Once a caller's questions have fetched so much of posts in a second, its next ones wait (ADR 70). */
+const POST_BYTES_PER_S = 16 << 20;
+/** To parse a post can cost so many times what it does to fetch it. */
+const JUDGING_WEIGHT = 16;
 /** A removal whose answer is under way is in neither count; a second look finds it. */
 const SECOND_LOOK_MS = 50;
 
@@ -107,16 +109,25 @@ export class Receipts {
     c: HandlerContext,
     { channel, seq }: { readonly channel: string; readonly seq: number },
   ): Promise<HandlerResult<ReceiptData>> {
-    const untilMs = performance.now() + Math.min(LOOK_MS, c.deadlineMs - 2 * ANSWER_SLACK_MS);
-    const post = await this.#ownPost(c, channel, seq);
-    if (!post.ok) return post;
+    const lastMs = performance.now() + c.deadlineMs - 2 * ANSWER_SLACK_MS;
+    const stored = await this.#ownPost(c, channel, seq);
+    if (!stored.ok) return stored;
+    const incarnation = this.#p.fanOut.cursor()?.incarnation ?? '';
+    // Only what has no copies may be no post at all.
+    if (typeof this.#book.ledger.at({ incarnation, seq }) !== 'object') {
+      const { subject, body, bytes } = stored.data;
+      const ended = await whenAllowed(this.#allowance, c, JUDGING_WEIGHT * bytes);
+      if (ended !== undefined) return ended;
+      const { kind } = judgePost(this.#p.names.prefix, subject, body, stored.data.headerNames());
+      if (kind !== 'post') return noPost(channel, seq);
+    }
     if (seq > this.#book.passedSeq)
       return no('failed-precondition', 'not decided yet: its copies are still being made');
-    const incarnation = this.#p.fanOut.cursor()?.incarnation ?? '';
     const tally = this.#book.ledger.at({ incarnation, seq });
-    if (tally === 'expired' || Date.parse(post.data.time) + KEPT_MS < Date.now())
+    if (tally === 'expired' || Date.parse(stored.data.time) + KEPT_MS < Date.now())
       return no('expired', 'unknown: it is not counted any more');
     if (tally === undefined) return yes({ channel, seq, ...NOBODY, asOf: Date.now() });
+    const untilMs = Math.min(performance.now() + LOOK_MS, lastMs);
     const tallyNow = (): Readonly<Tally> => {
       const now = this.#book.ledger.at({ incarnation, seq });
       return typeof now === 'object' ? now : tally;
@@ -129,25 +140,21 @@ export class Receipts {
     return yes({ channel, seq, ...shown, asOf: Date.now() });
   }
 
+  /** Asks for the caller's own subject alone: what the post of another costs would tell of it. */
   async #ownPost(
     c: HandlerContext,
     channel: string,
     seq: number,
-  ): Promise<HandlerResult<Pick<StoredMessage, 'time'>>> {
+  ): Promise<HandlerResult<StoredMessage>> {
     const { chat, names } = this.#p;
-    const none = no('not-found', `no post of yours is kept as ${channel} ${seq}`);
-    const early = await whenAllowed(this.#allowance, c, 0);
-    if (early !== undefined) return early;
-    const stored = await chat.atSeq(names.streams.chat, seq);
-    if (stored.kind !== 'done') return no('unavailable', 'the channel stream did not answer');
-    if (stored.value === undefined) return none;
-    const { subject, body, time } = stored.value;
-    const late = await whenAllowed(this.#allowance, c, stored.value.bytes);
-    if (late !== undefined) return late;
-    const at = parseChat(names.prefix, subject);
-    if (at?.channel !== channel || principalId(at.from) !== principalId(c.caller)) return none;
-    const { kind } = judgePost(names.prefix, subject, body, stored.value.headerNames());
-    return kind === 'post' ? yes({ time }) : none;
+    if (!isChannel(channel)) return noPost(channel, seq);
+    const ended = await whenAllowed(this.#allowance, c, 0);
+    if (ended !== undefined) return ended;
+    const own = chatSubject(names.prefix, c.caller, channel);
+    const next = await chat.nextOf(names.streams.chat, own, seq);
+    if (next.kind !== 'done') return no('unavailable', 'the channel stream did not answer');
+    this.#allowance.take(lifecycleKey(c.caller), next.value?.bytes ?? 0, performance.now());
+    return next.value?.seq === seq ? yes(next.value) : noPost(channel, seq);
   }
 
   async #look(
@@ -229,6 +236,9 @@ export class Receipts {
     };
   }
 }
+
+const noPost = (channel: string, seq: number): HandlerResult<never> =>
+  no('not-found', `no post of yours is kept as ${channel} ${seq}`);
 
 const NOBODY: Shown = {
   stored: 0,
