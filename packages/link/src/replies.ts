@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Msg, MsgHdrs } from '@nats-io/nats-core';
+import { SeqMap } from '@plane3/protocol';
 import { numberBehind, sendFrame } from './client-internals.ts';
 import { FrameWriter, isPlainSubject } from './frame-writer.ts';
 import { asMsgHdrs, headerBlock, type MessageHeaders } from './header-block.ts';
@@ -84,7 +85,7 @@ export class Replies {
   readonly #link: Link;
   readonly #prefix: string;
   readonly #replyHead: Uint8Array;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new SeqMap<Waiting>();
   /** Inbox of requests that others hear, from the first of them on, and their numbers by secret. */
   #heardPrefix: string | undefined;
   readonly #heard = new Map<string, number>();

@@ -139,6 +139,7 @@ export {
   type TimerRequest,
   timerRequestSchema,
 } from './records.ts';
+export { SeqMap, SeqSet } from './seq-map.ts';
 export { SharedReads } from './shared-reads.ts';
 export {
   type AckSubject,

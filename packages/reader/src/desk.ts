@@ -1,4 +1,10 @@
-import { done, type LifecycleKey, type OneAtATime, type Outcome } from '@plane3/protocol';
+import {
+  done,
+  type LifecycleKey,
+  type OneAtATime,
+  type Outcome,
+  type SeqSet,
+} from '@plane3/protocol';
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
@@ -16,9 +22,9 @@ export interface Desk {
   /** Of those who wait for it to be in some state: called after each event of its machine. */
   readonly looks: Set<() => void>;
   /** Copies of entries that are on their way out of the store. */
-  readonly leavingCopies: Set<number>;
+  readonly leavingCopies: SeqSet;
   /** Copies without an entry any more, until their removal is answered. */
-  readonly spentCopies: Set<number>;
+  readonly spentCopies: SeqSet;
   /** Its store holds messages that are no entries: they stay, so nothing is purged around them. */
   hasForeign: boolean;
   /** Until when its last direct attachment holds; pulls of its durable do not count before. */

@@ -1,4 +1,4 @@
-import { Fifo, type LifecycleKey } from '@plane3/protocol';
+import { Fifo, type LifecycleKey, SeqMap, SeqSet } from '@plane3/protocol';
 import { Burier } from './burying.ts';
 import type { Charges } from './charges.ts';
 import { Cleaner } from './cleaning.ts';
@@ -32,7 +32,7 @@ interface Parked {
 export class Leaver {
   readonly #term: Term;
   /** Not yet allowed, or not answered: asked again when the cursor moves and at each sweep. */
-  readonly #parked = new Map<number, Parked>();
+  readonly #parked = new SeqMap<Parked>();
   /** Called when something has to wait. */
   onParked: () => void = () => {};
   /** Called when something has left the store. */
@@ -40,14 +40,14 @@ export class Leaver {
   /** Called for each entry that is out of the store, whoever took it out. */
   onLeft: (storeSeq: number) => void = () => {};
   /** Parked, waiting or under way. */
-  readonly #known = new Map<number, Departure>();
+  readonly #known = new SeqMap<Departure>();
   readonly #storeSeqs = new SeqsBy<LifecycleKey>();
   /** Of those, what a disposal has taken out and counted already. */
   readonly #takenOut = new Set<number>();
   /** Sums of the confirmed ones: asked for at each copy of a full member. */
   readonly #confirmed = new Map<LifecycleKey, Amount>();
   /** A purge does not say which entries it found, so whoever else removed one at that time claims it too. */
-  readonly #counted = new Set<number>();
+  readonly #counted = new SeqSet();
   readonly #countedInOrder = new Fifo<number>();
   readonly #watches = new Set<{ readonly member: LifecycleKey; readonly leftSeqs: Set<number> }>();
   readonly #remover: Remover;
@@ -170,9 +170,9 @@ export class Leaver {
 
   /** The fan-out cursor moved, or some time passed. */
   retry(): void {
-    for (const [storeSeq, { departure: d }] of this.#parked) {
+    for (const { departure: d } of this.#parked.values()) {
       if (!this.#term.ports.progress.mayLeaveStore(d.facts)) continue;
-      this.#parked.delete(storeSeq);
+      this.#parked.delete(d.facts.storeSeq);
       this.#remover.remove(d);
     }
   }

@@ -1,4 +1,4 @@
-import type { LifecycleKey } from '@plane3/protocol';
+import { type LifecycleKey, SeqMap } from '@plane3/protocol';
 import { acked, burnt, late, learnt, leaving, left, notPublished, published } from './answers.ts';
 import { condemn, mayTry, released, wakeAtMs } from './attempts.ts';
 import {
@@ -84,8 +84,8 @@ export function initial(
     readTo: Number.POSITIVE_INFINITY,
     queue: [],
     queueBytes: 0,
-    held: new Map(),
-    byCopy: new Map(),
+    held: new SeqMap(),
+    byCopy: new SeqMap(),
     issuing: 0,
     openEntries: 0,
     openBytes: 0,

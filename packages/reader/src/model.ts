@@ -1,4 +1,4 @@
-import type { EntryKind, EntryRef, LifecycleKey } from '@plane3/protocol';
+import type { EntryKind, EntryRef, LifecycleKey, SeqMap } from '@plane3/protocol';
 import type { Disposal, Doubt, Verdict, Withholding } from './release-policy.ts';
 
 /** An entry of the member store without its content. */
@@ -172,8 +172,8 @@ export interface MemberState {
   readonly leftMeanwhile: Set<number>;
   queue: StoredEntry[];
   queueBytes: number;
-  readonly held: Map<number, Held>;
-  readonly byCopy: Map<number, number>;
+  readonly held: SeqMap<Held>;
+  readonly byCopy: SeqMap<number>;
   issuing: number;
   openEntries: number;
   openBytes: number;

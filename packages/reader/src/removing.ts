@@ -1,4 +1,4 @@
-import { Fifo } from '@plane3/protocol';
+import { Fifo, SeqMap, SeqSet } from '@plane3/protocol';
 import type { Desk, Term } from './desk.ts';
 import type { EntryFacts, LeaveCause, MemberState } from './model.ts';
 
@@ -20,7 +20,7 @@ export interface Removed {
 /** Departures of one member that may leave the store now. */
 interface Batch {
   readonly desk: Desk;
-  readonly waiting: Map<number, { readonly departure: Departure; readonly sinceMs: number }>;
+  readonly waiting: SeqMap<{ readonly departure: Departure; readonly sinceMs: number }>;
   purging: boolean;
 }
 
@@ -48,7 +48,7 @@ export class Remover {
   readonly #batches = new Map<Desk, Batch>();
   readonly #alone = new Fifo<Departure>();
   /** Sequences of those, until their removal is answered. */
-  readonly #goingAlone = new Set<number>();
+  readonly #goingAlone = new SeqSet();
   #open = 0;
   #ticking = false;
   #isLast = false;
@@ -84,7 +84,7 @@ export class Remover {
   #batchOf(desk: Desk): Batch {
     const known = this.#batches.get(desk);
     if (known !== undefined) return known;
-    const batch: Batch = { desk, waiting: new Map(), purging: false };
+    const batch: Batch = { desk, waiting: new SeqMap(), purging: false };
     this.#batches.set(desk, batch);
     return batch;
   }
@@ -197,7 +197,7 @@ export class Remover {
  */
 function keptOf(
   { desk, waiting }: Batch,
-  goingAlone: ReadonlySet<number>,
+  goingAlone: SeqSet,
 ): { readonly staysFrom: number; readonly goingFrom: number } {
   const s: MemberState = desk.state;
   let goingFrom = Number.POSITIVE_INFINITY;

@@ -1,15 +1,17 @@
+import { SeqSet } from '@plane3/protocol';
+
 /** Which sequences are a member's or an entry's, so that nobody has to look through those of all. */
 export class SeqsBy<Key> {
-  readonly #seqs = new Map<Key, Set<number>>();
+  readonly #seqs = new Map<Key, SeqSet>();
 
   of(key: Key): Iterable<number> {
     return this.#seqs.get(key) ?? [];
   }
 
   add(key: Key, seq: number): void {
-    const of = this.#seqs.get(key);
-    if (of === undefined) this.#seqs.set(key, new Set([seq]));
-    else of.add(seq);
+    const of = this.#seqs.get(key) ?? new SeqSet();
+    if (of.size === 0) this.#seqs.set(key, of);
+    of.add(seq);
   }
 
   delete(key: Key, seq: number): void {

@@ -1,4 +1,11 @@
-import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
+import {
+  done,
+  type LifecycleKey,
+  OneAtATime,
+  type Outcome,
+  SeqSet,
+  unknown,
+} from '@plane3/protocol';
 import { adoptAll } from './adopting.ts';
 import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
@@ -299,8 +306,8 @@ export class ReaderTerm implements Term {
       recalls: Promise.resolve(done(0)),
       recallOwed: false,
       looks: new Set(),
-      leavingCopies: new Set(),
-      spentCopies: new Set(),
+      leavingCopies: new SeqSet(),
+      spentCopies: new SeqSet(),
       hasForeign: false,
       directUntilMs: 0,
       isRenewedUnsaid: false,
