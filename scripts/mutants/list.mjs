@@ -68,6 +68,14 @@ export const MUTANTS = [
     ],
     ['a purge takes what is held', 'if (waiting.has(storeSeq)) continue', 'if (true) continue'],
   ]),
+  ...of('reader', 'cleaning.ts', [
+    ['copies are purged before all are adopted', '|| !ready', ''],
+    ['an unanswered copy is purged', 'issuer.openFromSeq', 'Number.POSITIVE_INFINITY'],
+    ['an unconfirmed copy is purged', 'of state.byCopy.keys()', 'of []'],
+    ['the proof of a confirmation is purged', 'of leavingCopies', 'of []'],
+    ['copies of other shards are purged', '!settings.purgesCopies ||', ''],
+    ['a member stays held after a purge', 'of this.#held', 'of []'],
+  ]),
   ...of('fan-out', 'decide.ts', [
     ['senders get their own posts', 'if (isOwn(member, post.from)) continue;', ''],
     [

@@ -50,7 +50,7 @@ export function readerOf(p: EngineParts, n: ReaderNeeds): Reader {
     detachGraceMs: settings.detachGraceMs,
     attemptsMax: settings.attemptsMax,
     ...(p.mesh.syncsAlways ? READER_ON_SYNCING_BROKER : {}),
-    ...(goesInStep(p) ? READER_IN_STEP : {}),
+    ...(goesInStep(p) ? { purgesCopies: true, ...READER_IN_STEP } : {}),
   });
 }
 

@@ -14,6 +14,7 @@ export const HARD_CASES = [
   'right taken away',
   'ceiling lowered',
   'copies purged',
+  'spent copies purged',
   'said busy',
   'member died',
   'asked who listens after a disconnect',

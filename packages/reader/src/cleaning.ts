@@ -1,22 +1,37 @@
 import { type Desk, eachOf, pause, type Term } from './desk.ts';
+import { isDirectCopy } from './direct/tokens.ts';
 
 /** They are collected for this long: what members wait for goes first, and many share a write. */
 const COLLECT_MS = 100;
 /** Of the removals that may be open, and of the entries that may wait for theirs, copies get so much. */
 const PART = 1 / 4;
 const AGAIN_AFTER_MS = 200;
+/** They wait so long at most for a purge, and a member may have so many times its share for that. */
+const PURGE_WAIT_MS = 1_500;
+const SHARES_FOR_A_PURGE = 4;
+/** After a purge the broker counts anew what each durable has pending. That costs as much as so many removals. */
+const COPIES_PER_DURABLE = 2;
+
+interface Spent {
+  readonly desk: Desk;
+  readonly copySeq: number;
+}
 
 /**
  * Takes away copies that have no entry behind them any more. One that stays is found by the next start
  * or expires. A member that has more than its share of them is handed nothing until half are gone: else
  * they pile up under a load that lasts, and its leave would have to wait for all of them.
  *
- * Each goes alone. After a purge the broker counts anew what every consumer of the stream has
- * pending, and that stream has one for each member: a thousand of them stopped it for a minute.
+ * Where many lie below the first copy that stays, one purge takes those of all members (ADR 72). Else
+ * each goes alone: a purge for each of a thousand members stopped the broker for a minute.
  */
 export class Cleaner {
   readonly #term: Term;
-  #waiting: { readonly desk: Desk; readonly copySeq: number }[] = [];
+  #waiting: Spent[] = [];
+  /** When the first of them came, or the last purge left them behind. */
+  #waitingSinceMs = 0;
+  /** The first copy that stayed when they last had to go alone: nobody waits for it a second time. */
+  #obstacleSeq = 0;
   readonly #held = new Set<Desk>();
   #cleaning = false;
   #endCollecting: () => void = () => {};
@@ -27,7 +42,7 @@ export class Cleaner {
 
   add(desk: Desk, copySeq: number): void {
     desk.spentCopies.add(copySeq);
-    this.#waiting.push({ desk, copySeq });
+    if (this.#waiting.push({ desk, copySeq }) === 1) this.#waitingSinceMs = this.#term.nowMs();
     if (desk.spentCopies.size >= this.#share() && !this.#held.has(desk)) {
       this.#held.add(desk);
       this.#term.tell(desk, { kind: 'hold' });
@@ -43,10 +58,11 @@ export class Cleaner {
 
   #share(): number {
     const { settings, desks } = this.#term;
-    return Math.max(
-      settings.turnEntries,
-      (PART * settings.sharedEntriesMax) / Math.max(1, desks.size),
-    );
+    const ofAll = PART * settings.sharedEntriesMax;
+    const share = Math.max(settings.turnEntries, ofAll / Math.max(1, desks.size));
+    return settings.purgesCopies
+      ? Math.max(share, Math.min(SHARES_FOR_A_PURGE * share, ofAll))
+      : share;
   }
 
   /** Its member refused it: it goes without waiting for others. */
@@ -57,18 +73,51 @@ export class Cleaner {
 
   async #clean(): Promise<void> {
     this.#cleaning = true;
-    const openMax = Math.ceil(PART * this.#term.settings.removalsOpenMax);
     while (this.#waiting.length > 0 && !this.#term.ended) {
       if (!this.isBehind)
         await new Promise<void>((end) => {
           this.#endCollecting = end;
           this.#term.ports.timers.after(COLLECT_MS, end);
         });
-      const copies = this.#waiting;
-      this.#waiting = [];
-      await eachOf(this.#term, copies, openMax, (c) => this.#remove(c.desk, c.copySeq));
+      await this.#removeSome();
     }
     this.#cleaning = false;
+  }
+
+  async #removeSome(): Promise<void> {
+    const { settings, keeper, desks, ready } = this.#term;
+    const durables = Math.max(keeper.counted, desks.size);
+    const worth = Math.max(settings.purgeFrom, COPIES_PER_DURABLE * durables);
+    const waitedMs = Math.min(this.#term.nowMs() - this.#waitingSinceMs, PURGE_WAIT_MS);
+    const comeEnough = this.#waiting.length * PURGE_WAIT_MS >= worth * waitedMs;
+    // Until the term is ready there are copies of which no desk knows.
+    if (!settings.purgesCopies || !ready || !comeEnough)
+      return this.#removeEach(this.#waiting.splice(0));
+    const staying = stayingOf(this.#term);
+    const below = this.#waiting.filter((c) => c.copySeq < staying.fromSeq);
+    // For that count the broker looks through those that stay, once for each durable.
+    if (below.length >= Math.max(worth, staying.count)) {
+      this.#waiting = this.#waiting.filter((c) => c.copySeq >= staying.fromSeq);
+      this.#waitingSinceMs = this.#term.nowMs();
+      return this.#purge(below);
+    }
+    if (waitedMs < PURGE_WAIT_MS && !this.isBehind && staying.fromSeq !== this.#obstacleSeq) return;
+    if (below.length < this.#waiting.length) this.#obstacleSeq = staying.fromSeq;
+    return this.#removeEach(this.#waiting.splice(0));
+  }
+
+  async #purge(copies: readonly Spent[]): Promise<void> {
+    const lastSeq = copies.reduce((most, c) => Math.max(most, c.copySeq), 0);
+    const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1);
+    if (o.kind !== 'done') return this.#removeEach(copies);
+    this.#term.counters.spentPurged += o.value;
+    for (const { desk, copySeq } of copies) desk.spentCopies.delete(copySeq);
+    for (const desk of this.#held) this.#resume(desk);
+  }
+
+  #removeEach(copies: readonly Spent[]): Promise<void> {
+    const openMax = Math.ceil(PART * this.#term.settings.removalsOpenMax);
+    return eachOf(this.#term, copies, openMax, (c) => this.#remove(c.desk, c.copySeq));
   }
 
   async #remove(desk: Desk, copySeq: number): Promise<void> {
@@ -79,7 +128,29 @@ export class Cleaner {
       // Left behind it would come again to the member once its durable is made anew.
       else void pause(this.#term, AGAIN_AFTER_MS).then(() => this.add(desk, copySeq));
     }
+    this.#resume(desk);
+  }
+
+  #resume(desk: Desk): void {
     if (desk.spentCopies.size <= this.#share() / 2 && this.#held.delete(desk))
       this.#term.tell(desk, { kind: 'resume' });
   }
+}
+
+/**
+ * Copies that are of use: unconfirmed ones, and those that prove a confirmation until their entry is gone.
+ * None of them lies below `fromSeq`, nor any whose publish is not answered.
+ */
+function stayingOf({ desks, issuer }: Term): { readonly fromSeq: number; readonly count: number } {
+  let fromSeq = issuer.openFromSeq;
+  let count = 0;
+  for (const { state, leavingCopies } of desks.values()) {
+    for (const copySeq of state.byCopy.keys()) {
+      fromSeq = Math.min(fromSeq, copySeq);
+      if (!isDirectCopy(copySeq)) count++;
+    }
+    for (const copySeq of leavingCopies) fromSeq = Math.min(fromSeq, copySeq);
+    count += leavingCopies.size;
+  }
+  return { fromSeq, count };
 }

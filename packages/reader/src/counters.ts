@@ -25,6 +25,8 @@ export interface Counters {
   orphansRemoved: number;
   /** Copies that lay within a member's reach although nobody knew of them. */
   straysRemoved: number;
+  /** Spent copies that left the hand-over stream together with others, by a purge. */
+  spentPurged: number;
   /** Acks that confirm nothing, by why. */
   readonly acksIgnored: Record<string, number>;
   busy: number;
@@ -70,6 +72,7 @@ export const newCounters = (): Counters => ({
   adopted: 0,
   orphansRemoved: 0,
   straysRemoved: 0,
+  spentPurged: 0,
   acksIgnored: { foreign: 0, 'unknown-copy': 0, 'another-copy': 0, 'vanished-copy': 0 },
   busy: 0,
   refusedByMember: 0,

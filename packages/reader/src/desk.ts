@@ -85,11 +85,15 @@ export interface Term {
   readonly desks: Map<LifecycleKey, Desk>;
   readonly charges: KnownCharges;
   readonly leaver: KnownDepartures;
+  readonly issuer: { readonly openFromSeq: number };
+  readonly keeper: { readonly counted: number };
   /** Who leaves many channels at once has its whole store read for each: never side by side. */
   readonly disposals: OneAtATime<LifecycleKey>;
   readonly judge: Judge;
   /** Nothing may be written or answered any more. */
   readonly ended: boolean;
+  /** What an earlier daemon left is adopted, and members are being served. */
+  readonly ready: boolean;
   nowMs(): number;
   tell(desk: Desk, event: Event): void;
   emit(event: ReaderEvent): void;

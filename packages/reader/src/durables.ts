@@ -60,6 +60,11 @@ export class DurableKeeper {
     return off;
   }
 
+  /** Durables of the hand-over stream, as last counted. */
+  get counted(): number {
+    return this.#most;
+  }
+
   get unfit(): string[] {
     return Array.from(this.#unfit.values(), (u) => u.why);
   }

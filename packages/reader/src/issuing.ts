@@ -1,6 +1,7 @@
-import { CongestionWindow } from '@plane3/protocol';
+import { CongestionWindow, SeqMap } from '@plane3/protocol';
 import type { CrashWatch } from './crashes.ts';
 import { type Desk, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
+import { isDirectCopy } from './direct/tokens.ts';
 import type { StoredEntry } from './model.ts';
 import type { HandOverAnswer } from './ports.ts';
 
@@ -18,7 +19,10 @@ export class Issuer {
   /** Called when the window of all members has room again. */
   readonly #onRoom: () => void;
   readonly #congestion = new CongestionWindow(BYTES_OPEN_MAX, () => this.#term.nowMs());
-  #open = 0;
+  /** Publishes without an answer, by store sequence: the first place where each copy may lie. */
+  readonly #open = new SeqMap<number>();
+  /** Behind the last copy that is known to lie in the hand-over stream. */
+  #nextCopySeq = 1;
   #bytes = 0;
   /** Of a careful daemon: the hand-over before the next one, and who waits for its end. */
   #alone: Promise<void> = Promise.resolve();
@@ -32,17 +36,22 @@ export class Issuer {
   }
 
   get open(): number {
-    return this.#open;
+    return this.#open.size;
+  }
+
+  /** No copy whose publish is not answered lies below this. */
+  get openFromSeq(): number {
+    return this.#open.values().next().value ?? Number.POSITIVE_INFINITY;
   }
 
   get hasRoom(): boolean {
     return (
-      this.#open < this.#term.settings.publishesOpenMax && this.#bytes < this.#congestion.bytesMax
+      this.open < this.#term.settings.publishesOpenMax && this.#bytes < this.#congestion.bytesMax
     );
   }
 
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {
-    this.#open++;
+    this.#open.set(entry.storeSeq, this.#nextCopySeq);
     this.#bytes += entry.body.length;
     if (!this.#crashes.isCareful) this.#attempt(desk, entry, handOver, 0);
     else this.#alone = this.#alone.then(() => this.#publishAlone(desk, entry, handOver));
@@ -137,6 +146,7 @@ export class Issuer {
 
   #stored(desk: Desk, entry: StoredEntry, handOver: number, copySeq: number): void {
     const { counters, ports } = this.#term;
+    if (!isDirectCopy(copySeq)) this.#nextCopySeq = Math.max(this.#nextCopySeq, copySeq + 1);
     counters.handedOver++;
     if (handOver > 1) counters.redelivered++;
     this.#close(desk, entry, {
@@ -149,7 +159,7 @@ export class Issuer {
   }
 
   #close(desk: Desk, entry: StoredEntry, event: Parameters<Term['tell']>[1]): void {
-    this.#open--;
+    this.#open.delete(entry.storeSeq);
     this.#bytes -= entry.body.length;
     this.#term.tell(desk, event);
     this.#onRoom();

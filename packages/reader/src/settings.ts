@@ -33,6 +33,11 @@ export interface ReaderSettings {
   readonly removalsOpenMax: number;
   /** So many entries of a member that leave together are removed by one purge. */
   readonly purgeFrom: number;
+  /**
+   * Whether one purge may take the spent copies of all members. Only for a reader that has the hand-over
+   * stream to itself: it would take those of another shard, too.
+   */
+  readonly purgesCopies: boolean;
   /** How long those that leave wait for others of their member. */
   readonly collectMs: number;
   /** Hand-overs of one member before the next one's turn. */
@@ -67,6 +72,7 @@ const READER_DEFAULTS: ReaderSettings = {
   readsOpenMax: 16,
   removalsOpenMax: 256,
   purgeFrom: 8,
+  purgesCopies: false,
   collectMs: 20,
   turnEntries: 16,
   retractWaitMs: 10_000,

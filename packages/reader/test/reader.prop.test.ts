@@ -10,6 +10,7 @@ const SETTINGS = {
   windowBytes: 100,
   pageEntries: 4,
   purgeFrom: 2,
+  purgesCopies: true,
   ackWaitMs: 1_000,
   sweepMs: 100,
   refusedFirstMs: 200,
@@ -106,7 +107,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
 
 /** What really occurred over all runs: a law that nothing tries proves nothing. */
 const HARD_CASES = [
-  ...['redelivered', 'adopted', 'publishesRepeated', 'readsFailed'],
+  ...['redelivered', 'adopted', 'publishesRepeated', 'readsFailed', 'spentPurged'],
   ...['left', 'not-allowed', 'expired', 'detached', 'refused'],
 ];
 const occurred = new Map<string, number>();
@@ -178,6 +179,16 @@ class Auditor {
       for (const e of these) removing(e);
       purged += these.length;
       return removeBelow(member, below);
+    };
+    const removeCopiesBelow = w.handOver.removeCopiesBelow.bind(w.handOver);
+    w.handOver.removeCopiesBelow = (below) => {
+      for (const { copySeq, entryId, storeSeq = 0 } of w.handOver.copies.values()) {
+        const isNewest =
+          w.handOver.history.findLast((c) => c.entryId === entryId)?.copySeq === copySeq;
+        const isOfUse = isNewest && w.store.entries.has(storeSeq) && !this.refused.has(copySeq);
+        if (copySeq < below && isOfUse) this.violations.push(`purged the copy of ${entryId}`);
+      }
+      return removeCopiesBelow(below);
     };
   }
 

@@ -9,11 +9,14 @@ export class Ear {
   readonly #ledger: Ledger;
   /** How the subjects begin that each message is compared with. */
   readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease' | 'members', string>>;
+  /** How the subject ends of a purge of the hand-over stream. */
+  readonly #purge: string;
   /** By its subject: who wrote a shard's fence last. */
   readonly #fencers = new Map<string, Process | undefined>();
 
-  constructor({ prefix, buckets }: SpaceNames, ledger: Ledger) {
+  constructor({ prefix, buckets, streams }: SpaceNames, ledger: Ledger) {
     this.#ledger = ledger;
+    this.#purge = `.PURGE.${streams.dlv}`;
     this.#heads = {
       fence: `${prefix}.dinbox._fence.`,
       hand: `${prefix}.hand.`,
@@ -29,6 +32,7 @@ export class Ear {
     if (subject.startsWith(heads.fence)) this.#fencers.set(subject, lineOf()?.process);
     if (subject.startsWith(heads.lease)) ledger.leases.writing(lineOf()?.process, nowMs);
     if (subject.startsWith('$SYS.REQ.')) ledger.saw('asked who listens after a disconnect');
+    if (subject.endsWith(this.#purge)) ledger.saw('spent copies purged');
     const isDirect = subject.startsWith(heads.hand);
     const isUnfenced = isDirect || subject.startsWith(heads.members);
     const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;

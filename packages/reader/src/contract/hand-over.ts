@@ -246,6 +246,30 @@ export const handOverContract: readonly HandOverCase[] = [
   },
   {
     only: 'stored',
+    name: 'all copies below a sequence go at once, and the fence and what a durable has to give stay',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      const { handOver } = rig;
+      value(await handOver.ensureDurable(BOB));
+      const first = await stored(handOver, entryFor(BOB, 1));
+      await stored(handOver, entryFor(EVE, 1));
+      const stays = await stored(handOver, entryFor(BOB, 2));
+      assert.equal(value(await handOver.removeCopiesBelow(1)), 0);
+      assert.equal(value(await handOver.removeCopiesBelow(first)), 0);
+      await rig.ackNext(BOB, 1);
+      assert.equal(value(await handOver.removeCopiesBelow(stays)), 2);
+      const next = await stored(handOver, entryFor(EVE, 2));
+      const listed = value(await handOver.list())?.map((c) => c.copySeq);
+      assert.deepEqual(listed, [stays, next]);
+      const seen = value(await handOver.floorOf(BOB));
+      assert.ok(seen !== undefined && seen.floor < stays, `floor ${seen?.floor} of ${stays}`);
+      assert.equal(seen.unanswered + seen.unpulled, 1);
+      await handOver.close();
+    },
+  },
+  {
+    only: 'stored',
     name: 'where copies of a member lie is found from any place on, and all are listed once more',
     run: async (make) => {
       const rig = await make();

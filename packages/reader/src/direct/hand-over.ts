@@ -129,6 +129,10 @@ export class DirectHandOver implements HandOver {
     return done(false);
   }
 
+  async removeCopiesBelow(_copySeq: number): Promise<Outcome<number, StoreRefusal>> {
+    return done(0);
+  }
+
   async nextCopy(_member: LifecycleKey): Promise<Outcome<undefined, StoreRefusal>> {
     return done(undefined);
   }

@@ -87,6 +87,10 @@ export class ModalHandOver implements HandOver {
     return this.#ofCopy(copySeq).removeCopy(copySeq);
   }
 
+  removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
+    return this.#stream.removeCopiesBelow(copySeq);
+  }
+
   /** The stream's in either mode: a member that takes direct copies may still pull. */
   nextCopy(
     member: LifecycleKey,

@@ -100,6 +100,7 @@ export class MemoryHandOver implements HandOver {
       storedNs: (copySeq) => this.storedNs(copySeq),
       readCopy: (copySeq) => this.readCopy(copySeq),
       removeCopy: (copySeq) => this.removeCopy(copySeq),
+      removeCopiesBelow: (copySeq) => this.removeCopiesBelow(copySeq),
       followed: () => this.followed(),
       nextCopy: (member, fromSeq) => this.nextCopy(member, fromSeq),
       floorOf: (member) => this.floorOf(member),
@@ -160,6 +161,11 @@ export class MemoryHandOver implements HandOver {
 
   removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
     return this.#call('removeCopy', () => this.#gone(copySeq));
+  }
+
+  removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
+    const below = () => [...this.copies.keys()].filter((seq) => seq < copySeq);
+    return this.#call('removeCopiesBelow', () => below().filter((seq) => this.#gone(seq)).length);
   }
 
   followed(): Promise<Outcome<void, StoreRefusal>> {

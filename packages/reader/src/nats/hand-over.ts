@@ -290,6 +290,13 @@ export class NatsHandOver implements HandOver {
     );
   }
 
+  async removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
+    if (this.#closed) return unknown('closed');
+    if (copySeq <= 1) return done(0); // the broker would take that for no bound
+    const copies = { subject: `${this.#head}*.*.*`, upToSeq: copySeq };
+    return inOurWords(await this.#api.purge(this.#stream, copies));
+  }
+
   async nextCopy(
     member: LifecycleKey,
     fromSeq: number,
