@@ -2,7 +2,7 @@
 const [KEY, VALUE, NEXT, ORDINAL, CELLS] = [0, 1, 2, 3, 4];
 const NOWHERE = -1;
 /** Powers of two. An emptied table of more than `kept` places is given up. */
-const PLACES = { first: 4, kept: 32 };
+const PLACES = { first: 4, kept: 8 };
 /** 2^32 by the golden ratio: sequences at any fixed distance spread over the buckets. */
 const SPREAD = 0x9e3779b1 | 0;
 const NO_CELLS: unknown[] = [];
@@ -79,32 +79,24 @@ export class SeqMap<Value> {
   }
 
   keys(): IterableIterator<number> {
-    return this.walk(KEY);
+    return new Walk(this, KEY);
   }
 
   values(): IterableIterator<Value> {
-    return this.walk(VALUE);
+    return new Walk(this, VALUE);
   }
 
   *[Symbol.iterator](): IterableIterator<[number, Value]> {
     for (const key of this.keys()) yield [key, this.get(key) as Value];
   }
 
-  /** No generator: that would make an object for each step. */
-  private walk<T>(cell: number): IterableIterator<T> {
-    let at = NOWHERE;
-    let ordinal = 0;
-    const next = (): IteratorResult<T> => {
-      at = this.placeBehind(at, ordinal);
-      const done = at === NOWHERE;
-      ordinal = done ? Number.POSITIVE_INFINITY : (this.cells[at + ORDINAL] as number);
-      return { value: done ? undefined : this.cells[at + cell], done } as IteratorResult<T>;
-    };
-    return { next, [Symbol.iterator]: itself };
+  /** @internal */
+  cellAt(at: number): unknown {
+    return this.cells[at];
   }
 
-  /** Of the first entry that was inserted after the one of that ordinal, which lay at `last`. */
-  private placeBehind(last: number, ordinal: number): number {
+  /** @internal Of the first entry that was inserted after the one of that ordinal, which lay at `last`. */
+  placeBehind(last: number, ordinal: number): number {
     const { cells, end } = this;
     const isUnmoved = last !== NOWHERE && last < end && cells[last + ORDINAL] === ordinal;
     let at = isUnmoved ? last + CELLS : 0;
@@ -138,12 +130,12 @@ export class SeqMap<Value> {
     this.end += CELLS;
   }
 
-  /** Closes the gaps. Afterwards a third of the places at least is free, and an eighth taken. */
+  /** Closes the gaps. Afterwards a third of the places at least is free, and of a large table a quarter taken. */
   private makeRoom(): void {
     const { cells, end } = this;
     let places = Math.max(PLACES.first, cells.length / CELLS);
     if (3 * this.count > 2 * places) places *= 2;
-    while (places > PLACES.kept && 8 * this.count < places) places /= 2;
+    while (places > PLACES.kept && 4 * this.count < places) places /= 2;
     if (places * CELLS !== cells.length) {
       this.cells = new Array(places * CELLS).fill(undefined);
       this.buckets = new Array(places);
@@ -159,8 +151,32 @@ export class SeqMap<Value> {
   }
 }
 
-function itself<T>(this: T): T {
-  return this;
+/** One cell of each entry. A generator would make an object for each step. */
+class Walk<T> implements IterableIterator<T> {
+  private readonly map: SeqMap<unknown>;
+  private readonly cell: number;
+  private at = NOWHERE;
+  private ordinal = 0;
+  private done = false;
+
+  constructor(map: SeqMap<unknown>, cell: number) {
+    this.map = map;
+    this.cell = cell;
+  }
+
+  next(): IteratorResult<T> {
+    const { map } = this;
+    const at = this.done ? NOWHERE : map.placeBehind(this.at, this.ordinal);
+    const done = at === NOWHERE;
+    this.at = at;
+    this.done = done;
+    if (!done) this.ordinal = map.cellAt(at + ORDINAL) as number;
+    return { value: done ? undefined : map.cellAt(at + this.cell), done } as IteratorResult<T>;
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
 }
 
 /** The `Set` of a {@link SeqMap}. */
