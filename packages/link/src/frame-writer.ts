@@ -10,9 +10,9 @@ const CR = 0x0d;
 const LF = 0x0a;
 const BLANK = 0x20;
 const DIGIT_0 = 0x30;
-const PUB = Buffer.from('PUB ');
-const HPUB = Buffer.from('HPUB ');
-const COLON = Buffer.from(': ');
+const COLON = 0x3a;
+/** So many characters are copied here in less time than the call takes that would do it. */
+const SHORT_TEXT_MAX = 32;
 /** All that a frame has beside subject, reply, headers and body: verb, blanks, ends, three numbers. */
 const REST_BYTES_MAX = 64;
 
@@ -67,7 +67,7 @@ export class FrameWriter {
   ): void {
     const bytes = headers?.bytes ?? 0;
     this.#room(subject.length + replyHead.length + bytes + body.length);
-    this.#bytes(headers === undefined ? PUB : HPUB);
+    this.#text(headers === undefined ? 'PUB ' : 'HPUB ');
     this.#text(subject);
     this.#byte(BLANK);
     if (replyHead.length > 0) {
@@ -91,7 +91,8 @@ export class FrameWriter {
     for (let i = 0; i < own.length; i++) {
       const line = own[i] as readonly [string, string];
       this.#text(line[0]);
-      this.#bytes(COLON);
+      this.#byte(COLON);
+      this.#byte(BLANK);
       this.#text(line[1]);
       this.#end();
     }
@@ -121,7 +122,11 @@ export class FrameWriter {
 
   /** One byte a character. */
   #text(text: string): void {
-    this.#at += this.#slab.write(text, this.#at, 'latin1');
+    const slab = this.#slab;
+    const at = this.#at;
+    if (text.length > SHORT_TEXT_MAX) slab.write(text, at, 'latin1');
+    else for (let i = 0; i < text.length; i++) slab[at + i] = text.charCodeAt(i);
+    this.#at += text.length;
   }
 
   /** A whole number, not negative. */

@@ -4,6 +4,7 @@ import { HEADER } from '@plane3/protocol';
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 const START = 'NATS/1.0\r\n';
+const BEYOND_ASCII = /[\u0080-\uffff]/;
 const NAME = /^[!-9;-~]+$/;
 /** Names once found good. They are constants of ours, so the bound is never met in service. */
 const goodNames = new Set<string>();
@@ -34,7 +35,8 @@ export const expectedSubjectIn = (pairs: HeaderList): string | undefined =>
  * UTF-8, one character a byte. A small buffer is a part of Node's pool: whoever kept the headers of some
  * thousand posts so would keep their bodies too.
  */
-const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
+const bytesOf = (text: string): string =>
+  BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text;
 
 /** Header lines that many messages share, encoded once. */
 export class SharedHeaders {

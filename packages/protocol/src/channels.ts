@@ -19,10 +19,15 @@ export const isChannelPattern = (text: string): boolean =>
 /** Whether `pattern` covers the concrete `channel`; anything malformed covers nothing. */
 export const covers = (pattern: string, channel: string): boolean =>
   isChannel(channel) &&
-  (pattern === channel || (isChannelPattern(pattern) && patternContains(pattern, channel)));
+  (pattern === '>' ||
+    pattern === channel ||
+    (isChannelPattern(pattern) && patternContains(pattern, channel)));
 
-export const anyCovers = (patterns: readonly string[], channel: string): boolean =>
-  patterns.some((p) => covers(p, channel));
+/** A loop without a closure: it is asked four times for each copy. */
+export function anyCovers(patterns: readonly string[], channel: string): boolean {
+  for (const pattern of patterns) if (covers(pattern, channel)) return true;
+  return false;
+}
 
 /**
  * The channel `_` beside this one. A right that ends in `*` has the history of that channel alone, by

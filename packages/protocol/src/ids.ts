@@ -45,16 +45,19 @@ export const lifecycleKey = (l: Lifecycle): LifecycleKey => `${l.owner}.${l.acto
 export const lifecycleDash = (l: Lifecycle): string => `${l.owner}-${l.actor}-${l.uid}`;
 
 export function parsePrincipal(text: string): Principal | undefined {
-  const [owner, actor, ...rest] = text.split('.');
-  if (owner === undefined || actor === undefined || rest.length > 0) return undefined;
+  const dot = text.indexOf('.');
+  const owner = text.slice(0, Math.max(0, dot));
+  const actor = text.slice(dot + 1);
   return isOwner(owner) && isActor(actor) ? { owner, actor } : undefined;
 }
 
 export function parseLifecycle(text: string): Lifecycle | undefined {
-  const [owner, actor, uid, ...rest] = text.split('.');
-  if (owner === undefined || actor === undefined || uid === undefined || rest.length > 0)
-    return undefined;
-  return isOwner(owner) && isActor(actor) && isUid(uid) ? { owner, actor, uid } : undefined;
+  const dot = text.lastIndexOf('.');
+  const principal = parsePrincipal(text.slice(0, Math.max(0, dot)));
+  const uid = text.slice(dot + 1);
+  return principal && isUid(uid)
+    ? { owner: principal.owner, actor: principal.actor, uid }
+    : undefined;
 }
 
 export const samePrincipal = (a: Principal, b: Principal): boolean =>

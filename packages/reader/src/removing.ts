@@ -108,6 +108,7 @@ export class Remover {
    */
   #flush(batch: Batch): void {
     if (batch.purging || batch.waiting.size === 0 || this.#term.ended) return;
+    if (!this.#isDue(batch)) return;
     const { member } = batch.desk;
     const proved = this.#term.ports.progress.storedBelow?.(member) ?? 0;
     const { staysFrom, goingFrom } = keptOf(batch, this.#goingAlone);
@@ -125,6 +126,20 @@ export class Remover {
       batch.purging = false;
       if (this.#isLast || batch.waiting.size >= COLLECT_MAX) this.#flush(batch);
     });
+  }
+
+  /** Of a thousand members most have too few for a purge at each tick, and none that has waited its time. */
+  #isDue({ waiting }: Batch): boolean {
+    if (this.#isLast || waiting.size >= this.#term.settings.purgeFrom) return true;
+    const nowMs = this.#term.nowMs();
+    for (const { departure, sinceMs } of waiting.values())
+      if (nowMs - sinceMs >= Math.min(this.#collectMsOf(departure), ALONE_AFTER_MS)) return true;
+    return false;
+  }
+
+  #collectMsOf({ copySeq }: Departure): number {
+    const { collectMs } = this.#term.settings;
+    return copySeq === undefined ? collectMs : Math.max(COLLECT_STORED_MS, collectMs);
   }
 
   async #purge(batch: Batch, below: readonly Departure[]): Promise<void> {
@@ -151,13 +166,10 @@ export class Remover {
   /** Too few for a purge, or above something that stays: who waited for that would hold its member up. */
   #sendAlone(batch: Batch, purgedBelow: number, mayBePurged: (storeSeq: number) => boolean): void {
     const nowMs = this.#term.nowMs();
-    const directMs = this.#term.settings.collectMs;
-    const storedMs = Math.max(COLLECT_STORED_MS, directMs);
     for (const { departure, sinceMs } of batch.waiting.values()) {
       const { storeSeq } = departure.facts;
       if (storeSeq < purgedBelow) continue;
-      const collectMs = departure.copySeq === undefined ? directMs : storedMs;
-      const waitMs = mayBePurged(storeSeq) ? ALONE_AFTER_MS : collectMs;
+      const waitMs = mayBePurged(storeSeq) ? ALONE_AFTER_MS : this.#collectMsOf(departure);
       if (!this.#isLast && nowMs - sinceMs < waitMs) continue;
       batch.waiting.delete(storeSeq);
       this.#removeAlone(departure);

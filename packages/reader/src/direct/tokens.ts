@@ -8,9 +8,8 @@ export const DIRECT_COPY_FROM = 2 ** 52;
 
 export const isDirectCopy = (copySeq: number): boolean => copySeq >= DIRECT_COPY_FROM;
 
-/** Of the random part: 22 characters of base64url hold 128 bits. */
-const SECRET = /^[A-Za-z0-9_-]{22,44}$/;
-const COUNT = /^(0|[1-9a-z][0-9a-z]{0,9})$/;
+/** Its number and its random part, of which 22 characters of base64url hold 128 bits. */
+const TOKEN = /^(?:0|[1-9a-z][0-9a-z]{0,9})\.[A-Za-z0-9_-]{22,44}$/;
 
 /**
  * What confirms one direct copy (wire contract section 5, opaque to the member): its number, so
@@ -21,10 +20,8 @@ export const tokenOf = (copySeq: number, secret: string): string =>
 
 /** The number in a token; `undefined` for every text that {@link tokenOf} would not have made. */
 export function copySeqOf(token: string): number | undefined {
-  const dot = token.indexOf('.');
-  const count = token.slice(0, Math.max(0, dot));
-  if (!COUNT.test(count) || !SECRET.test(token.slice(dot + 1))) return undefined;
-  const copySeq = DIRECT_COPY_FROM + Number.parseInt(count, 36);
+  if (!TOKEN.test(token)) return undefined;
+  const copySeq = DIRECT_COPY_FROM + Number.parseInt(token, 36); // up to the dot
   return Number.isSafeInteger(copySeq) ? copySeq : undefined;
 }
 

@@ -1,6 +1,7 @@
 import { type JetStreamApi, readPage, type StoredMessage, type StreamPage } from '@plane3/link';
 import {
   done,
+  entryId,
   HEADER,
   inboxSubject,
   isChannel,
@@ -19,7 +20,7 @@ import {
 import type { StoredEntry } from '../model.ts';
 import type { EntryStore, SharedPage, StorePage, StoreRefusal } from '../ports.ts';
 import { type MemberIn, membersIn } from './members-in.ts';
-import { ownText, sharedText } from './own-text.ts';
+import { sharedText } from './own-text.ts';
 import { inOurWords } from './refusals.ts';
 
 /**
@@ -139,17 +140,18 @@ export function entryOf(
   if (id === undefined || entry?.member !== member) return undefined;
   if (channel === undefined || !isChannel(channel)) return undefined;
   if (from === undefined || parsePrincipal(from) === undefined) return undefined;
+  const { incarnation, seq, generation } = entry;
   const signature = m.header(HEADER.keptSignature);
-  return {
-    entry: { ...entry, member, incarnation: sharedText(entry.incarnation) },
-    entryId: ownText(id),
+  const stored: StoredEntry = {
+    entry: { member, incarnation: sharedText(incarnation), seq, generation },
+    entryId: entryId(entry), // the same text, which does not keep the header block
     storeSeq: m.seq,
     channel: sharedText(channel),
-    kind: entry.generation === MENTION_GENERATION ? 'mention' : 'durable',
+    kind: generation === MENTION_GENERATION ? 'mention' : 'durable',
     from: sharedText(from),
     body,
     bodyBytes: body.length,
     storedAt: Date.parse(m.time),
-    ...(signature === undefined ? {} : { signature }),
   };
+  return signature === undefined ? stored : { signature, ...stored };
 }
