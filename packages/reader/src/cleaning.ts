@@ -11,6 +11,8 @@ const PURGE_WAIT_MS = 1_500;
 const SHARES_FOR_A_PURGE = 4;
 /** After a purge the broker counts anew what each durable has pending. That costs as much as so many removals. */
 const COPIES_PER_DURABLE = 2;
+/** After so many have gone alone a purge may be able to take the others. */
+const ALONE_AT_ONCE = 1_024;
 
 interface Spent {
   readonly desk: Desk;
@@ -73,40 +75,50 @@ export class Cleaner {
 
   async #clean(): Promise<void> {
     this.#cleaning = true;
-    while (this.#waiting.length > 0 && !this.#term.ended) {
-      if (!this.isBehind)
-        await new Promise<void>((end) => {
-          this.#endCollecting = end;
-          this.#term.ports.timers.after(COLLECT_MS, end);
-        });
-      await this.#removeSome();
+    for (let isCutShort = false; this.#waiting.length > 0 && !this.#term.ended; ) {
+      if (!this.isBehind && !isCutShort) await this.#collect();
+      const step = this.#nextStep();
+      isCutShort = step === 'some' && this.#waiting.length > ALONE_AT_ONCE;
+      if (step === 'all') await this.#removeEach(this.#waiting.splice(0));
+      else if (step === 'some') await this.#removeEach(this.#waiting.splice(0, ALONE_AT_ONCE));
+      else if (step !== 'none') await this.#purge(step.belowSeq);
     }
     this.#cleaning = false;
   }
 
-  async #removeSome(): Promise<void> {
+  #collect(): Promise<void> {
+    return new Promise((end) => {
+      this.#endCollecting = end;
+      this.#term.ports.timers.after(COLLECT_MS, end);
+    });
+  }
+
+  /** How many go alone now, or below which sequence a purge takes them. */
+  #nextStep(): 'all' | 'some' | 'none' | { readonly belowSeq: number } {
     const { settings, keeper, desks, ready } = this.#term;
+    // Until the term is ready there are copies of which no desk knows.
+    if (!settings.purgesCopies || !ready) return 'all';
     const durables = Math.max(keeper.counted, desks.size);
     const worth = Math.max(settings.purgeFrom, COPIES_PER_DURABLE * durables);
     const waitedMs = Math.min(this.#term.nowMs() - this.#waitingSinceMs, PURGE_WAIT_MS);
-    const comeEnough = this.#waiting.length * PURGE_WAIT_MS >= worth * waitedMs;
-    // Until the term is ready there are copies of which no desk knows.
-    if (!settings.purgesCopies || !ready || !comeEnough)
-      return this.#removeEach(this.#waiting.splice(0));
+    // At this pace they do not become enough in time.
+    if (this.#waiting.length * PURGE_WAIT_MS < worth * waitedMs) return 'all';
     const staying = stayingOf(this.#term);
-    const below = this.#waiting.filter((c) => c.copySeq < staying.fromSeq);
-    // For that count the broker looks through those that stay, once for each durable.
-    if (below.length >= Math.max(worth, staying.count)) {
-      this.#waiting = this.#waiting.filter((c) => c.copySeq >= staying.fromSeq);
-      this.#waitingSinceMs = this.#term.nowMs();
-      return this.#purge(below);
-    }
-    if (waitedMs < PURGE_WAIT_MS && !this.isBehind && staying.fromSeq !== this.#obstacleSeq) return;
-    if (below.length < this.#waiting.length) this.#obstacleSeq = staying.fromSeq;
-    return this.#removeEach(this.#waiting.splice(0));
+    let below = 0;
+    for (const { copySeq } of this.#waiting) if (copySeq < staying.fromSeq) below++;
+    // For its count the broker looks through those that stay, once for each durable.
+    if (below >= Math.max(worth, staying.count)) return { belowSeq: staying.fromSeq };
+    const isKnownObstacle = staying.fromSeq === this.#obstacleSeq;
+    if (waitedMs < PURGE_WAIT_MS && !this.isBehind && !isKnownObstacle) return 'none';
+    if (below < this.#waiting.length) this.#obstacleSeq = staying.fromSeq;
+    return 'some';
   }
 
-  async #purge(copies: readonly Spent[]): Promise<void> {
+  async #purge(belowSeq: number): Promise<void> {
+    const copies = this.#waiting.filter((c) => c.copySeq < belowSeq);
+    this.#waiting = this.#waiting.filter((c) => c.copySeq >= belowSeq);
+    this.#waitingSinceMs = this.#term.nowMs();
+    // Nothing may stay now, and new copies be stored before the broker comes to it.
     const lastSeq = copies.reduce((most, c) => Math.max(most, c.copySeq), 0);
     const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1);
     if (o.kind !== 'done') return this.#removeEach(copies);

@@ -77,6 +77,19 @@ test('behind a copy that stays they go alone, and nobody waits for that one a se
   expect(w.handOver.of(bob)).toHaveLength(1);
 });
 
+test('of many that go alone a purge takes the rest, as soon as what stayed is gone', async () => {
+  await post(bob, 1);
+  await spend(ann, 1_500);
+  const removeCopy = w.handOver.removeCopy.bind(w.handOver);
+  w.handOver.removeCopy = (seq) => {
+    for (const copy of w.handOver.of(bob)) w.handOver.ack(copy);
+    return removeCopy(seq);
+  };
+  await w.time.advance(1_500);
+  expect(removals).toEqual([...alone(1_024), 'removeCopiesBelow']);
+  expect(w.handOver.copies.size).toBe(0);
+});
+
 test('a member that has its share of them is not kept waiting for the copy of another', async () => {
   await begin({ sharedEntriesMax: 64 });
   await post(bob, 1);
