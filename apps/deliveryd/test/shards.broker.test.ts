@@ -29,6 +29,25 @@ const confirm = async (at: ForeignAgent, count: number): Promise<string[]> => {
   return texts(got);
 };
 
+test('however many copies a shard clears away, it takes none of another shard along', async () => {
+  const [busy, slow] = (await Promise.all(
+    ['much', 'little'].map(async (channel, shard) => {
+      const agent = await world.agent(namesIn(shard, channel).next().value, { read: [channel] });
+      await world.joinAs(agent, channel);
+      return world.foreign(agent);
+    }),
+  )) as [ForeignAgent, ForeignAgent];
+  const poster = await world.foreign(await world.agent('flooder', { read: ['much', 'little'] }));
+  await poster.post('little', 'in hand');
+  const [inHand] = await slow.take(1);
+  await Promise.all(Array.from({ length: 60 }, (_, n) => poster.post('much', `${n}`)));
+  await Promise.all((await busy.take(60)).map((f) => f.ack()));
+  const copies = async () => (await world.footprint()).copies;
+  await eventually(async () => (await copies()) <= 1);
+  expect(await copies()).toBe(1);
+  await inHand?.ack();
+});
+
 test('two daemons serve one space, and one takes the shard of the other over without a loss', async () => {
   const agents = await Promise.all(
     [0, 1].map((shard) => world.agent(namesIn(shard, 'member').next().value)),
