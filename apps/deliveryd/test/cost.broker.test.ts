@@ -131,13 +131,14 @@ async function costOfCopy(members: number, mode: Mode | 'absent'): Promise<Cost>
 
 /**
  * The most that a copy may cost. Counts tell more on a busy machine than times: each number is what was
- * measured there and less than half a message more. Whoever makes a copy cheaper lowers it; whoever
+ * measured there and less than half a message more; by the durable less than the one more that it takes
+ * where copies do not leave by a purge (ADR 72). Whoever makes a copy cheaper lowers it; whoever
  * has to raise one says why: signatures are 114 bytes of an entry, and 101 of a copy on the durable, which
  * is sent and heard (ADR 57). Those who are absent come last, for their entries stay.
  */
 test.each([
-  { members: 10, mode: 'dlv', most: { sent: 3.6, calls: 1.5, heard: 4.7, bytes: 3_166 } },
-  { members: 100, mode: 'dlv', most: { sent: 3.8, calls: 1.8, heard: 4.7, bytes: 3_216 } },
+  { members: 10, mode: 'dlv', most: { sent: 3, calls: 0.95, heard: 4.1, bytes: 3_166 } },
+  { members: 100, mode: 'dlv', most: { sent: 3, calls: 0.95, heard: 4.1, bytes: 3_216 } },
   { members: 10, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_564 } },
   { members: 100, mode: 'direct', most: { sent: 2.4, calls: 0.3, heard: 0.7, bytes: 1_564 } },
   { members: 10, mode: 'absent', most: { sent: 1.3, calls: 0.1, heard: 0.7, bytes: 864 } },
