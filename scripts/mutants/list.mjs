@@ -70,10 +70,12 @@ export const MUTANTS = [
   ]),
   ...of('reader', 'cleaning.ts', [
     ['copies are purged before all are adopted', '|| !ready', ''],
-    ['an unanswered copy is purged', 'issuer.openFromSeq', 'Number.POSITIVE_INFINITY'],
+    ['an unanswered copy is purged', 'fromSeq = openFromSeq', 'fromSeq = Number.POSITIVE_INFINITY'],
     ['an unconfirmed copy is purged', 'of state.byCopy.keys()', 'of []'],
     ['the proof of a confirmation is purged', 'of leavingCopies', 'of []'],
     ['copies of other shards are purged', '!settings.purgesCopies ||', ''],
+    ['a purge for one takes the copies of all', 'lastSeq + 1, member', 'lastSeq + 1'],
+    ['a purge for one passes its own unconfirmed copy', 'stayingOf([desk],', 'stayingOf([],'],
     ['a member stays held after a purge', 'of this.#held', 'of []'],
   ]),
   ...of('fan-out', 'decide.ts', [

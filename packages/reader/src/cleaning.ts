@@ -1,3 +1,4 @@
+import type { LifecycleKey } from '@plane3/protocol';
 import { type Desk, eachOf, pause, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 
@@ -19,13 +20,27 @@ interface Spent {
   readonly copySeq: number;
 }
 
+interface Purge {
+  /** Without one it takes the copies of all. */
+  readonly desk?: Desk;
+  readonly belowSeq: number;
+}
+
+/** `aloneMax`: of those that no purge takes; the others wait on. */
+interface Plan {
+  readonly purges: readonly Purge[];
+  readonly aloneMax: number;
+}
+const ALL_ALONE: Plan = { purges: [], aloneMax: Number.POSITIVE_INFINITY };
+const WAIT: Plan = { purges: [], aloneMax: 0 };
+
 /**
  * Takes away copies that have no entry behind them any more. One that stays is found by the next start
  * or expires. A member that has more than its share of them is handed nothing until half are gone: else
  * they pile up under a load that lasts, and its leave would have to wait for all of them.
  *
- * Where many lie below the first copy that stays, one purge takes those of all members (ADR 72). Else
- * each goes alone: a purge for each of a thousand members stopped the broker for a minute.
+ * Where many lie below the first copy that stays, one purge takes those of all members, or else those of
+ * one (ADR 72). Fewer go alone: a purge for each of a thousand members stopped the broker for a minute.
  */
 export class Cleaner {
   readonly #term: Term;
@@ -77,11 +92,12 @@ export class Cleaner {
     this.#cleaning = true;
     for (let isCutShort = false; this.#waiting.length > 0 && !this.#term.ended; ) {
       if (!this.isBehind && !isCutShort) await this.#collect();
-      const step = this.#nextStep();
-      isCutShort = step === 'some' && this.#waiting.length > ALONE_AT_ONCE;
-      if (step === 'all') await this.#removeEach(this.#waiting.splice(0));
-      else if (step === 'some') await this.#removeEach(this.#waiting.splice(0, ALONE_AT_ONCE));
-      else if (step !== 'none') await this.#purge(step.belowSeq);
+      const { purges, aloneMax } = this.#plan();
+      const purged = purges.map((p) => ({ member: p.desk?.member, copies: this.#takeOut(p) }));
+      const alone = this.#waiting.splice(0, aloneMax);
+      isCutShort = alone.length > 0 && this.#waiting.length > 0;
+      for (const { copies, member } of purged) await this.#purge(copies, member);
+      await this.#removeEach(alone);
     }
     this.#cleaning = false;
   }
@@ -93,34 +109,45 @@ export class Cleaner {
     });
   }
 
-  /** How many go alone now, or below which sequence a purge takes them. */
-  #nextStep(): 'all' | 'some' | 'none' | { readonly belowSeq: number } {
-    const { settings, keeper, desks, ready } = this.#term;
+  #plan(): Plan {
+    const { settings, keeper, desks, issuer, ready } = this.#term;
     // Until the term is ready there are copies of which no desk knows.
-    if (!settings.purgesCopies || !ready) return 'all';
+    if (!settings.purgesCopies || !ready) return ALL_ALONE;
+    const nowMs = this.#term.nowMs();
+    const waitedMs = Math.min(nowMs - this.#waitingSinceMs, PURGE_WAIT_MS);
     const durables = Math.max(keeper.counted, desks.size);
-    const worth = Math.max(settings.purgeFrom, COPIES_PER_DURABLE * durables);
-    const waitedMs = Math.min(this.#term.nowMs() - this.#waitingSinceMs, PURGE_WAIT_MS);
+    const least = Math.max(settings.purgeFrom, COPIES_PER_DURABLE * durables);
     // At this pace they do not become enough in time.
-    if (this.#waiting.length * PURGE_WAIT_MS < worth * waitedMs) return 'all';
-    const staying = stayingOf(this.#term);
-    let below = 0;
-    for (const { copySeq } of this.#waiting) if (copySeq < staying.fromSeq) below++;
+    if (this.#waiting.length * PURGE_WAIT_MS < least * waitedMs) return ALL_ALONE;
+    const staying = stayingOf(desks.values(), issuer.openFromSeq);
     // For its count the broker looks through those that stay, once for each durable.
-    if (below >= Math.max(worth, staying.count)) return { belowSeq: staying.fromSeq };
+    const worth = Math.max(least, staying.count);
+    const below = countOf(this.#waiting, { belowSeq: staying.fromSeq });
+    if (below >= worth) {
+      this.#waitingSinceMs = nowMs;
+      return { purges: [{ belowSeq: staying.fromSeq }], aloneMax: 0 };
+    }
     const isKnownObstacle = staying.fromSeq === this.#obstacleSeq;
-    if (waitedMs < PURGE_WAIT_MS && !this.isBehind && !isKnownObstacle) return 'none';
+    if (waitedMs < PURGE_WAIT_MS && !this.isBehind && !isKnownObstacle) return WAIT;
     if (below < this.#waiting.length) this.#obstacleSeq = staying.fromSeq;
-    return 'some';
+    const purges = [...desks.values()]
+      .filter((desk) => desk.spentCopies.size >= worth)
+      .map((desk) => ({ desk, belowSeq: stayingOf([desk], issuer.openFromSeq).fromSeq }))
+      .filter((purge) => countOf(this.#waiting, purge) >= worth);
+    return { purges, aloneMax: ALONE_AT_ONCE };
   }
 
-  async #purge(belowSeq: number): Promise<void> {
-    const copies = this.#waiting.filter((c) => c.copySeq < belowSeq);
-    this.#waiting = this.#waiting.filter((c) => c.copySeq >= belowSeq);
-    this.#waitingSinceMs = this.#term.nowMs();
-    // Nothing may stay now, and new copies be stored before the broker comes to it.
+  #takeOut(purge: Purge): Spent[] {
+    const taken = this.#waiting.filter((c) => takes(purge, c));
+    this.#waiting = this.#waiting.filter((c) => !takes(purge, c));
+    return taken;
+  }
+
+  /** Up to the last of them: where nothing stays now, new copies may lie before the broker comes to it. */
+  async #purge(copies: readonly Spent[], member: LifecycleKey | undefined): Promise<void> {
+    if (this.#term.ended) return;
     const lastSeq = copies.reduce((most, c) => Math.max(most, c.copySeq), 0);
-    const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1);
+    const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1, member);
     if (o.kind !== 'done') return this.#removeEach(copies);
     this.#term.counters.spentPurged += o.value;
     for (const { desk, copySeq } of copies) desk.spentCopies.delete(copySeq);
@@ -149,14 +176,23 @@ export class Cleaner {
   }
 }
 
+const takes = ({ desk, belowSeq }: Purge, c: Spent): boolean =>
+  c.copySeq < belowSeq && (desk ?? c.desk) === c.desk;
+
+const countOf = (copies: readonly Spent[], purge: Purge): number =>
+  copies.reduce((count, c) => count + Number(takes(purge, c)), 0);
+
 /**
  * Copies that are of use: unconfirmed ones, and those that prove a confirmation until their entry is gone.
  * None of them lies below `fromSeq`, nor any whose publish is not answered.
  */
-function stayingOf({ desks, issuer }: Term): { readonly fromSeq: number; readonly count: number } {
-  let fromSeq = issuer.openFromSeq;
+function stayingOf(
+  desks: Iterable<Desk>,
+  openFromSeq: number,
+): { readonly fromSeq: number; readonly count: number } {
+  let fromSeq = openFromSeq;
   let count = 0;
-  for (const { state, leavingCopies } of desks.values()) {
+  for (const { state, leavingCopies } of desks) {
     for (const copySeq of state.byCopy.keys()) {
       fromSeq = Math.min(fromSeq, copySeq);
       if (!isDirectCopy(copySeq)) count++;

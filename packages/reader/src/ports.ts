@@ -133,8 +133,8 @@ export interface HandOver {
   readCopy(copySeq: number): Promise<Outcome<StoredCopy | undefined, StoreRefusal>>;
   /** `false`: it was not there. */
   removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>>;
-  /** Removes all copies below the sequence, whoever they are for and whoever made them; answers how many. */
-  removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>>;
+  /** Removes the copies below the sequence, of one member or of all, whoever made them; answers how many. */
+  removeCopiesBelow(copySeq: number, member?: LifecycleKey): Promise<Outcome<number, StoreRefusal>>;
   /**
    * Leader read: where the first copy of the member at or above the sequence lies, whoever made it.
    * `undefined`: there is none.

@@ -66,23 +66,43 @@ test('those behind a copy that is still in work wait for it a while, and go by a
   expect(w.handOver.copies.size).toBe(0);
 });
 
-test('behind a copy that stays they go alone, and nobody waits for that one a second time', async () => {
+test('behind the copy of another, many of one member go by a purge of their own, and few alone', async () => {
   await post(bob, 1);
   await spend(ann, 20);
+  for (let n = 0; n < 2; n++) w.post(bob);
+  await w.time.settle();
+  for (const copy of w.handOver.of(bob).slice(1)) w.handOver.ack(copy);
+  await w.time.advance(1_500);
+  expect(removals).toEqual(['removeCopiesBelow', ...alone(2)]);
+  expect([...w.handOver.copies.values()]).toMatchObject([{ member: bob }]);
+});
+
+/** Ann keeps her first copy in hand, and confirms so many behind it. */
+async function spendBehindOwn(count: number): Promise<void> {
+  if (w.handOver.of(ann).length === 0) await post(ann, 1);
+  for (let n = 0; n < count; n++) {
+    await post(ann, 1);
+    for (const copy of w.handOver.of(ann).slice(1).slice(-1)) w.handOver.ack(copy);
+  }
+  await w.time.settle();
+}
+
+test('behind its own copy they go alone, and nobody waits for that one a second time', async () => {
+  await spendBehindOwn(20);
   await w.time.advance(1_500);
   expect(removals).toEqual(alone(20));
-  await spend(ann, 20);
+  await spendBehindOwn(20);
   await w.time.advance(100);
   expect(removals).toEqual(alone(40));
-  expect(w.handOver.of(bob)).toHaveLength(1);
+  expect(w.handOver.of(ann)).toHaveLength(1);
 });
 
 test('of many that go alone a purge takes the rest, as soon as what stayed is gone', async () => {
-  await post(bob, 1);
-  await spend(ann, 1_500);
+  await spendBehindOwn(1_100);
+  const [inHand] = w.handOver.of(ann);
   const removeCopy = w.handOver.removeCopy.bind(w.handOver);
   w.handOver.removeCopy = (seq) => {
-    for (const copy of w.handOver.of(bob)) w.handOver.ack(copy);
+    if (removals.length === 0 && inHand !== undefined) w.handOver.ack(inHand);
     return removeCopy(seq);
   };
   await w.time.advance(1_500);

@@ -181,14 +181,15 @@ class Auditor {
       return removeBelow(member, below);
     };
     const removeCopiesBelow = w.handOver.removeCopiesBelow.bind(w.handOver);
-    w.handOver.removeCopiesBelow = (below) => {
-      for (const { copySeq, entryId, storeSeq = 0 } of w.handOver.copies.values()) {
+    w.handOver.removeCopiesBelow = (below, of) => {
+      for (const { copySeq, entryId, member, storeSeq = 0 } of w.handOver.copies.values()) {
         const isNewest =
           w.handOver.history.findLast((c) => c.entryId === entryId)?.copySeq === copySeq;
         const isOfUse = isNewest && w.store.entries.has(storeSeq) && !this.refused.has(copySeq);
-        if (copySeq < below && isOfUse) this.violations.push(`purged the copy of ${entryId}`);
+        if (copySeq < below && (of ?? member) === member && isOfUse)
+          this.violations.push(`purged the copy of ${entryId}`);
       }
-      return removeCopiesBelow(below);
+      return removeCopiesBelow(below, of);
     };
   }
 

@@ -246,7 +246,7 @@ export const handOverContract: readonly HandOverCase[] = [
   },
   {
     only: 'stored',
-    name: 'all copies below a sequence go at once, and the fence and what a durable has to give stay',
+    name: 'copies below a sequence go at once, of all or of one, and the fence and what a durable has to give stay',
     run: async (make) => {
       const rig = await make();
       await ready(rig);
@@ -265,6 +265,9 @@ export const handOverContract: readonly HandOverCase[] = [
       const seen = value(await handOver.floorOf(BOB));
       assert.ok(seen !== undefined && seen.floor < stays, `floor ${seen?.floor} of ${stays}`);
       assert.equal(seen.unanswered + seen.unpulled, 1);
+      assert.equal(value(await handOver.removeCopiesBelow(next + 1, EVE)), 1);
+      assert.equal(value(await handOver.readCopy(stays))?.copySeq, stays);
+      assert.deepEqual(value(await handOver.floorOf(BOB)), seen);
       await handOver.close();
     },
   },

@@ -87,8 +87,11 @@ export class ModalHandOver implements HandOver {
     return this.#ofCopy(copySeq).removeCopy(copySeq);
   }
 
-  removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
-    return this.#stream.removeCopiesBelow(copySeq);
+  removeCopiesBelow(
+    copySeq: number,
+    member?: LifecycleKey,
+  ): Promise<Outcome<number, StoreRefusal>> {
+    return this.#stream.removeCopiesBelow(copySeq, member);
   }
 
   /** The stream's in either mode: a member that takes direct copies may still pull. */

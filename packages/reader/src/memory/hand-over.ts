@@ -100,7 +100,7 @@ export class MemoryHandOver implements HandOver {
       storedNs: (copySeq) => this.storedNs(copySeq),
       readCopy: (copySeq) => this.readCopy(copySeq),
       removeCopy: (copySeq) => this.removeCopy(copySeq),
-      removeCopiesBelow: (copySeq) => this.removeCopiesBelow(copySeq),
+      removeCopiesBelow: (copySeq, member) => this.removeCopiesBelow(copySeq, member),
       followed: () => this.followed(),
       nextCopy: (member, fromSeq) => this.nextCopy(member, fromSeq),
       floorOf: (member) => this.floorOf(member),
@@ -163,9 +163,14 @@ export class MemoryHandOver implements HandOver {
     return this.#call('removeCopy', () => this.#gone(copySeq));
   }
 
-  removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
-    const below = () => [...this.copies.keys()].filter((seq) => seq < copySeq);
-    return this.#call('removeCopiesBelow', () => below().filter((seq) => this.#gone(seq)).length);
+  removeCopiesBelow(
+    copySeq: number,
+    member?: LifecycleKey,
+  ): Promise<Outcome<number, StoreRefusal>> {
+    return this.#call('removeCopiesBelow', () => {
+      const copies = member === undefined ? [...this.copies.values()] : this.of(member);
+      return copies.filter((c) => c.copySeq < copySeq && this.#gone(c.copySeq)).length;
+    });
   }
 
   followed(): Promise<Outcome<void, StoreRefusal>> {

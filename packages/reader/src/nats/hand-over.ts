@@ -290,11 +290,15 @@ export class NatsHandOver implements HandOver {
     );
   }
 
-  async removeCopiesBelow(copySeq: number): Promise<Outcome<number, StoreRefusal>> {
+  async removeCopiesBelow(
+    copySeq: number,
+    member?: LifecycleKey,
+  ): Promise<Outcome<number, StoreRefusal>> {
     if (this.#closed) return unknown('closed');
     if (copySeq <= 1) return done(0); // the broker would take that for no bound
-    const copies = { subject: `${this.#head}*.*.*`, upToSeq: copySeq };
-    return inOurWords(await this.#api.purge(this.#stream, copies));
+    const subject = member === undefined ? `${this.#head}*.*.*` : this.#subjectOf(member);
+    if (subject === undefined) return refused('rejected', 'not a lifecycle');
+    return inOurWords(await this.#api.purge(this.#stream, { subject, upToSeq: copySeq }));
   }
 
   async nextCopy(
