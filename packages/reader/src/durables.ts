@@ -22,7 +22,7 @@ export type DurableWork = 'present' | 'made' | 'repaired' | undefined;
 type Answer = NonNullable<DurableWork> | { readonly detail: string };
 
 export interface KeeperParts {
-  /** Takes away what a durable that is made anew would give out although it is confirmed. */
+  /** Takes away what a durable that is made anew would give out although it is confirmed or taken back. */
   clear(member: LifecycleKey): Promise<boolean>;
   /** As an attachment port would tell it. */
   present(member: LifecycleKey, forMs: number): void;

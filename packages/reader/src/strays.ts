@@ -24,7 +24,7 @@ const MEMBERS_AT_ONCE = 8;
 
 /**
  * Copies that lie within a member's reach although the reader does not know of them: a broker that
- * lost power has forgotten that they were removed, or an older store was put back. Their entries
+ * lost power or was killed has forgotten that they were removed, or an older store was put back. Their entries
  * are in the store or owed no more, so that none is missed.
  */
 export class Strays {
@@ -57,6 +57,13 @@ export class Strays {
       term.ports.handOver.followed(member),
     );
     return followed.kind === 'done' ? gone : unknown('a replica may still have some');
+  }
+
+  /** As `takeAway`; a member for which nothing lies there is not held up. */
+  async areGone(member: LifecycleKey): Promise<boolean> {
+    const first = await this.#term.ports.handOver.nextCopy(member, 1);
+    if (first.kind === 'done' && first.value === undefined) return true;
+    return (await this.takeAway(member)).kind === 'done';
   }
 
   /** Answers how many there were, after the stream's leader has said that no more are there. */

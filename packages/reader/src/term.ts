@@ -322,7 +322,7 @@ export class ReaderTerm implements Term {
 
   async #clear(member: LifecycleKey): Promise<boolean> {
     const desk = this.desks.get(member);
-    return desk === undefined || this.leaver.clear(desk);
+    return (desk === undefined || (await this.leaver.clear(desk))) && this.strays.areGone(member);
   }
 
   #carryOut(desk: Desk, d: Decision): void {

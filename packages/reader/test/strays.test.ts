@@ -253,3 +253,28 @@ test('a daemon that was cut off and comes back leaves the copies of its successo
   expect(ids()).toEqual([e.entryId]);
   expect(w.handOver.history).toHaveLength(4);
 });
+
+test.each(['is there', 'is away'])(
+  'the durable of a member that %s is made anew only once what came back with the broker is gone',
+  async (how) => {
+    const world = new World();
+    world.looksAtDurables = true;
+    const ann = world.member('ann');
+    await world.boot();
+    await world.attach(ann);
+    for (let n = 0; n < 300; n++) world.post(ann);
+    await world.time.settle();
+    await world.confirmAll(ann);
+    await world.time.advance(1_000);
+    if (how === 'is away') await world.reader.detach(ann);
+    const { handOver } = world;
+    const list = handOver.list.bind(handOver);
+    handOver.list = () => new Promise<void>((ok) => world.time.after(3_000, ok)).then(list);
+    for (const copy of handOver.history) handOver.copies.set(copy.copySeq, copy);
+    handOver.loseDurables();
+    handOver.comesBack();
+    await world.time.advance(5_000);
+    expect(world.reader.status().counters.durables.made).toBe(2);
+    expect(handOver.givenAnew).toEqual([]);
+  },
+);

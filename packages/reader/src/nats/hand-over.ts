@@ -38,6 +38,7 @@ import { Barrier } from './barrier.ts';
 import { corrected, differenceOf } from './durable-config.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { keptAckOf } from './kept-acks.ts';
+import { LastingPurges } from './lasting-purges.ts';
 import { PostHeaders, type SignFrame } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
@@ -96,6 +97,7 @@ export class NatsHandOver implements HandOver {
   readonly #lane: Lane<Open>;
   readonly #posts: PostHeaders;
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
+  readonly #purges: LastingPurges;
   readonly #guard: EndGuard;
   /** They wait for the guard, in order; no more than the caller has publishes open. */
   readonly #held: Open[] = [];
@@ -115,6 +117,7 @@ export class NatsHandOver implements HandOver {
       api: this.#api,
       remove: (seq) => void this.removeCopy(seq),
     });
+    this.#purges = new LastingPurges({ ...o, api: this.#api, ttl: () => this.#ttl });
     this.#stream = o.names.streams.dlv;
     this.#guard = new EndGuard({
       link: o.link,
@@ -213,6 +216,7 @@ export class NatsHandOver implements HandOver {
     // Without these lines a stale holder's copy would be stored.
     if (shared === undefined) queueMicrotask(() => open.onAnswer(refused('rejected', 'a header')));
     else this.#lane.publish(`${this.#head}${entry.entry.member}`, entry.body, shared, own, open);
+    this.#purges.noteCopy(entry.body.length);
   }
 
   async #isProved(): Promise<boolean> {
@@ -294,11 +298,9 @@ export class NatsHandOver implements HandOver {
     copySeq: number,
     member?: LifecycleKey,
   ): Promise<Outcome<number, StoreRefusal>> {
-    if (this.#closed) return unknown('closed');
-    if (copySeq <= 1) return done(0); // the broker would take that for no bound
     const subject = member === undefined ? `${this.#head}*.*.*` : this.#subjectOf(member);
     if (subject === undefined) return refused('rejected', 'not a lifecycle');
-    return inOurWords(await this.#api.purge(this.#stream, { subject, upToSeq: copySeq }));
+    return this.#closed ? unknown('closed') : this.#purges.below(copySeq, subject);
   }
 
   async nextCopy(

@@ -1,0 +1,30 @@
+import { eventually } from '@plane3/testkit';
+import { expect, onTestFinished, test } from 'vitest';
+import { World } from './world.ts';
+
+/** Four blocks of the broker's store. */
+const ROUNDS = 32;
+const POSTS = 16;
+const TEXT = 'x'.repeat(60_000);
+
+test('spent copies that a purge took are not back after a kill -9 of the broker', async () => {
+  const world = await World.start({ leaseTtlMs: 30_000 });
+  onTestFinished(() => world.stop());
+  const daemon = await world.daemon({ ackWaitMs: 60_000 });
+  const agent = await world.agent('ann');
+  await world.joinAs(agent, 'team');
+  const ann = await world.foreign(agent);
+  const poster = await world.foreign(await world.agent('poster'));
+  for (let round = 0; round < ROUNDS; round++) {
+    await Promise.all(Array.from({ length: POSTS }, () => poster.post('team', TEXT)));
+    await Promise.all((await ann.take(POSTS)).map((f) => f.ack()));
+  }
+  const copies = async () => (await world.footprint()).copies;
+  await eventually(async () => (await copies()) === 0);
+  const { reader } = (await world.ask('status', {})).parts;
+  expect(reader?.counters?.['spent_purged']).toBeGreaterThan((ROUNDS * POSTS) / 2);
+
+  await daemon.stop(); // it would take them away again
+  await world.restartBroker('killed');
+  expect(await copies()).toBe(0);
+});

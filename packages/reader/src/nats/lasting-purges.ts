@@ -1,0 +1,62 @@
+import type { HeaderList, JetStreamApi, Link, PublishAnswer, Publisher } from '@plane3/link';
+import {
+  done,
+  handOverBlankSubject,
+  type Outcome,
+  refused,
+  type SpaceNames,
+} from '@plane3/protocol';
+import type { StoreRefusal } from '../ports.ts';
+import { inOurWords, notWritten } from './refusals.ts';
+
+/** A block of the broker's store has 8 MB, or 2 where it is encrypted. */
+const BLANK_EVERY_BYTES = 256 << 10;
+/** What a stored copy has beside its body, about: subject and headers. */
+const COPY_REST_BYTES = 512;
+const NOTHING = new Uint8Array(0);
+
+interface Options {
+  readonly link: Pick<Link, 'isClustered'>;
+  readonly publisher: Publisher;
+  readonly api: JetStreamApi;
+  readonly names: SpaceNames;
+  /** The header by which a copy expires; none where the stream does not allow it. */
+  readonly ttl: () => HeaderList;
+}
+
+/**
+ * Purges of the hand-over stream that outlast a `kill -9` of the broker. Where a purge has emptied a
+ * block of its store, most of that block is back afterwards. So each block gets a blank, which no purge
+ * takes and no durable gives out, and which expires like a copy (ADR 72).
+ */
+export class LastingPurges {
+  readonly #o: Options;
+  #sinceBlankBytes = 0;
+
+  constructor(o: Options) {
+    this.#o = o;
+  }
+
+  /** One with a body of that size was sent. */
+  noteCopy(bytes: number): void {
+    this.#sinceBlankBytes += bytes + COPY_REST_BYTES;
+    if (this.#sinceBlankBytes < BLANK_EVERY_BYTES || this.#o.link.isClustered) return;
+    if (this.#o.ttl().length > 0) void this.#blank();
+  }
+
+  /** Answers how many copies of `subject` lay below the sequence. */
+  async below(copySeq: number, subject: string): Promise<Outcome<number, StoreRefusal>> {
+    const { api, names, ttl } = this.#o;
+    if (copySeq <= 1) return done(0); // the broker would take that for no bound
+    if (ttl().length === 0) return refused('rejected', 'a blank would stay for ever');
+    const blank = await this.#blank(); // for the last block, which may have none yet
+    if (blank.kind !== 'done') return notWritten(blank);
+    return inOurWords(await api.purge(names.streams.dlv, { subject, upToSeq: copySeq }));
+  }
+
+  #blank(): Promise<PublishAnswer> {
+    const { publisher, names, ttl } = this.#o;
+    this.#sinceBlankBytes = 0;
+    return publisher.publish(handOverBlankSubject(names.prefix), NOTHING, ttl());
+  }
+}
