@@ -99,6 +99,9 @@ export class Strays {
         ),
       );
       if (answers.some((o) => o.kind !== 'done')) return unknown('a copy could not be removed');
+      // Two may have found the same ones.
+      if (removals > 0)
+        term.counters.straysRemoved += answers.filter((o) => o.kind === 'done' && o.value).length;
       for (const seq of useless) desk?.spentCopies.delete(seq);
       const found = await this.#find(member, this.#known(member, desk), deadlineMs);
       if (term.ended) return unknown('the term has ended');
@@ -112,7 +115,6 @@ export class Strays {
       if (mine.kind !== 'done') return unknown('they may be those of a successor');
       useless = found.value;
       count += useless.length;
-      term.counters.straysRemoved += useless.length;
     }
   }
 

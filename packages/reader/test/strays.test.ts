@@ -276,5 +276,6 @@ test.each(['is there', 'is away'])(
     await world.time.advance(5_000);
     expect(world.reader.status().counters.durables.made).toBe(2);
     expect(handOver.givenAnew).toEqual([]);
+    expect(world.reader.status().counters.straysRemoved).toBe(300);
   },
 );

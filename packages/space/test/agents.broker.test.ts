@@ -4,6 +4,7 @@ import {
   bucketStream,
   bucketSubject,
   chatSubject,
+  handOverDurable,
   handOverSubject,
   historyDurable,
   type Lifecycle,
@@ -170,6 +171,19 @@ test('a renewal keeps the user, ends nobody, and a narrowing later ends every ol
   const anew = value(await keeping.renew(local('gwen')));
   expect(anew.minted.userKey).not.toBe(first.minted.userKey);
   expect(await connects(anew.minted)).toBe(true);
+});
+
+test('a hand-over durable that went with the broker is not made anew over copies that lie there', async () => {
+  const { lifecycle } = value(await agents.add(ask('returned')));
+  const { prefix, streams } = links.names;
+  const remover = new JetStreamApi(await links.get('deprovisioner'));
+  value(await remover.consumerDelete(streams.dlv, handOverDurable(lifecycle)));
+  const daemon = new Publisher(await links.get('delivery'));
+  value(await daemon.publish(handOverSubject(prefix, lifecycle), Buffer.from('left'), undefined));
+  value(await agents.renew(local('returned')));
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const durable = value(await api.consumerInfo(streams.dlv, handOverDurable(lifecycle)));
+  expect(durable.num_pending).toBe(0);
 });
 
 test('a credential that was signed while the clock ran ahead is refused like any other', async () => {

@@ -26,8 +26,9 @@ interface Options {
 
 /**
  * Purges of the hand-over stream that outlast a `kill -9` of the broker. Where a purge has emptied a
- * block of its store, most of that block is back afterwards. So each block gets a blank, which no purge
- * takes and no durable gives out, and which expires like a copy (ADR 72).
+ * block of its store, most of that block is back afterwards. So blanks lie between the copies, which
+ * these purges leave and no durable gives out. They expire like copies: of a block that fills slowly the
+ * last few may still come back, as strays (ADR 72).
  */
 export class LastingPurges {
   readonly #o: Options;

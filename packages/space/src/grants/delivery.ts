@@ -63,7 +63,7 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     streamInfo(dlv, 'looks whether it is still the same one'),
     leaderRead(dlv, 'reads the fence and stored copies, and that nothing else lies there'),
     deleteBySequence(dlv, 'takes copies away'),
-    purge(dlv, 'takes blanks away; copies are removed by sequence'),
+    purge(dlv, 'takes blanks and spent copies away'),
     consumerCreate(
       dlv,
       '*',

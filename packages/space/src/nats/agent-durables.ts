@@ -150,7 +150,9 @@ async function clearWrong(
 ): Promise<Outcome<void, ApiRefusal>> {
   const { dlv } = links.names.streams;
   const found = await api.consumerInfo(dlv, wanted.durable_name);
-  if (found.kind !== 'done') return found.kind === 'unknown' ? found : done(undefined);
+  if (found.kind === 'unknown') return found;
+  if (found.kind === 'refused')
+    return found.reason === 'not-found' ? takeBackAny(links, api, member) : done(undefined);
   if (fixedDifferences(wanted, found.value.config, found.value.paused) === undefined)
     return done(undefined);
   const purged = await takeBack(links, member, 'deprovisioner');
@@ -158,6 +160,20 @@ async function clearWrong(
   const remover = new JetStreamApi(await links.get('deprovisioner'));
   const gone = await remover.consumerDelete(dlv, wanted.durable_name);
   return gone.kind === 'done' ? done(undefined) : gone;
+}
+
+/** For a durable that went with its broker, which may have brought back what was removed (ADR 72). */
+async function takeBackAny(
+  links: AdminLinks,
+  api: JetStreamApi,
+  member: Lifecycle,
+): Promise<Outcome<void, ApiRefusal>> {
+  const { prefix, streams } = links.names;
+  const subjectsFilter = handOverSubject(prefix, member);
+  const info = await api.streamInfo(streams.dlv, { subjectsFilter });
+  if (info.kind !== 'done') return info;
+  const isEmpty = info.value.state.subjects?.[subjectsFilter] === undefined;
+  return isEmpty ? done(undefined) : takeBack(links, member, 'deprovisioner');
 }
 
 /** Takes the unconfirmed hand-overs of a member back; its entries stay in the member store. */
