@@ -33,6 +33,8 @@ beforeAll(async () => {
   const all = await rowsAlone(world, 110, channels);
   poster = await world.foreign(await world.agent('poster', { read: channels }));
   daemon = await world.daemon({ ackWaitMs: 60_000, detachGraceMs: 100 });
+  // It serves while it still makes their durables, which is no cost of an idle minute.
+  await eventually(() => daemon.log.some((l) => l.event === 'reader.durables-corrected'));
   crowds.set(10, await Crowd.of(world, all.slice(0, 10)));
   crowds.set(100, await Crowd.of(world, all.slice(10)));
   for (const [members, crowd] of crowds) await crowd.join(CHANNELS.get(members) ?? '');
