@@ -35,6 +35,7 @@ import type {
   StoreRefusal,
 } from '../ports.ts';
 import { Barrier } from './barrier.ts';
+import { publishBlank } from './blanks.ts';
 import { corrected, differenceOf } from './durable-config.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { keptAckOf } from './kept-acks.ts';
@@ -54,8 +55,6 @@ const REMOVALS_OPEN_MAX = 1_024;
 /** For the proof of the stream's end. Brokers take four seconds to list consumers while one of them is gone. */
 const HELD_MS_MAX = 6_000;
 const BLANKS_AT_ONCE = 512;
-
-const NOTHING = new Uint8Array(0);
 
 export interface NatsHandOverOptions {
   /** The space account's connection. */
@@ -236,8 +235,7 @@ export class NatsHandOver implements HandOver {
    */
   async #burn(id: string, { onAnswer }: Open): Promise<void> {
     const headers: HeaderList = [[HEADER.msgId, id], ...this.#ttl];
-    const { publisher, names } = this.#o;
-    const o = await publisher.publish(handOverBlankSubject(names.prefix), NOTHING, headers);
+    const o = await publishBlank(this.#o, headers);
     if (o.kind !== 'done') return onAnswer(notWritten(o));
     if (!o.value.duplicate) void this.removeCopy(o.value.seq);
     onAnswer(done({ copySeq: o.value.seq, duplicate: true }));
@@ -246,7 +244,7 @@ export class NatsHandOver implements HandOver {
   /** With blanks, which go again at once: a durable repeats no message that is gone. */
   async #useUp(count: number): Promise<Outcome<void, string>> {
     const subject = handOverBlankSubject(this.#o.names.prefix);
-    const blank = () => this.#o.publisher.publish(subject, NOTHING, this.#ttl);
+    const blank = () => publishBlank(this.#o, this.#ttl);
     for (let left = count; left > 0; left -= BLANKS_AT_ONCE) {
       if (this.#closed) return unknown('closed');
       const all = await Promise.all(Array.from({ length: Math.min(left, BLANKS_AT_ONCE) }, blank));

@@ -1,19 +1,13 @@
 import type { HeaderList, JetStreamApi, Link, PublishAnswer, Publisher } from '@plane3/link';
-import {
-  done,
-  handOverBlankSubject,
-  type Outcome,
-  refused,
-  type SpaceNames,
-} from '@plane3/protocol';
+import { done, type Outcome, refused, type SpaceNames } from '@plane3/protocol';
 import type { StoreRefusal } from '../ports.ts';
+import { publishBlank } from './blanks.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 
 /** A block of the broker's store has 8 MB, or 2 where it is encrypted. */
 const BLANK_EVERY_BYTES = 256 << 10;
 /** What a stored copy has beside its body, about: subject and headers. */
 const COPY_REST_BYTES = 512;
-const NOTHING = new Uint8Array(0);
 
 interface Options {
   readonly link: Pick<Link, 'isClustered'>;
@@ -56,8 +50,7 @@ export class LastingPurges {
   }
 
   #blank(): Promise<PublishAnswer> {
-    const { publisher, names, ttl } = this.#o;
     this.#sinceBlankBytes = 0;
-    return publisher.publish(handOverBlankSubject(names.prefix), NOTHING, ttl());
+    return publishBlank(this.#o, this.#o.ttl());
   }
 }
