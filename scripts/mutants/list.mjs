@@ -68,6 +68,13 @@ export const MUTANTS = [
     ],
     ['a purge takes what is held', 'if (waiting.has(storeSeq)) continue', 'if (true) continue'],
   ]),
+  ...of('reader', 'strays.ts', [
+    ['a survey outlasts a return', 'this.#survey = undefined;', ''],
+    ['a survey from before a return is taken', 'if (returns !== this.#returns) return;', ''],
+    ['no answer is an empty survey', 'if (isClear) this.#survey', 'this.#survey'],
+    ['a survey holds for ever', '&& this.#term.nowMs() < survey.untilMs', ''],
+    ['a survey forgets who still has strays', 'if (isClear) survey?.', 'survey?.'],
+  ]),
   ...of('reader', 'cleaning.ts', [
     ['copies are purged before all are adopted', '|| !ready', ''],
     ['an unanswered copy is purged', 'fromSeq = openFromSeq', 'fromSeq = Number.POSITIVE_INFINITY'],

@@ -1,4 +1,4 @@
-import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
+import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
 import {
   allResolved,
   type Desk,
@@ -21,6 +21,15 @@ const FOUND_MAX = 256;
 const GAPS_AT_ONCE = 4;
 /** Members whose strays are taken away together once the connection is back. */
 const MEMBERS_AT_ONCE = 8;
+/** For the durables that went with the broker to be made. No longer: of a cluster only our broker is heard to return. */
+const SURVEY_HOLDS_MS = 10_000;
+
+/** What one list of all copies has shown. It spares a read for each copy that is known. */
+interface Survey {
+  readonly untilMs: number;
+  /** Members that may have strays; the others have none. */
+  readonly suspects: Set<LifecycleKey>;
+}
 
 /**
  * Copies that lie within a member's reach although the reader does not know of them: a broker that
@@ -32,6 +41,9 @@ export class Strays {
   readonly #leaver: Leaver;
   /** How often the connection came back. */
   #returns = 0;
+  /** Never one from before the last of them. */
+  #survey: Survey | undefined;
+  readonly #clearing = new OneAtATime<LifecycleKey>();
 
   constructor(term: Term, leaver: Leaver) {
     this.#term = term;
@@ -59,11 +71,22 @@ export class Strays {
     return followed.kind === 'done' ? gone : unknown('a replica may still have some');
   }
 
-  /** As `takeAway`; a member for which nothing lies there is not held up. */
+  /** Before a durable is made. A member for which nothing unknown lies there is not held up. */
   async areGone(member: LifecycleKey): Promise<boolean> {
     const first = await this.#term.ports.handOver.nextCopy(member, 1);
-    if (first.kind === 'done' && first.value === undefined) return true;
-    return (await this.takeAway(member)).kind === 'done';
+    return (first.kind === 'done' && first.value === undefined) || this.#clear(member);
+  }
+
+  /** One at a time: after a return its durable and the look at all wait for the same. */
+  #clear(member: LifecycleKey): Promise<boolean> {
+    return this.#clearing.run(member, async () => {
+      const survey = this.#survey;
+      const holds = survey !== undefined && this.#term.nowMs() < survey.untilMs;
+      if (holds && !survey.suspects.has(member)) return true;
+      const isClear = (await this.takeAway(member)).kind === 'done';
+      if (isClear) survey?.suspects.delete(member);
+      return isClear;
+    });
   }
 
   /** Answers how many there were, after the stream's leader has said that no more are there. */
@@ -171,20 +194,24 @@ export class Strays {
   async #lookAtAll(): Promise<void> {
     const term = this.#term;
     const returns = ++this.#returns;
+    this.#survey = undefined;
     for (let n = 0; !term.ended && returns === this.#returns; n++) {
+      const untilMs = term.nowMs() + SURVEY_HOLDS_MS;
       const listed = orWithoutStream(await term.ports.handOver.list(), []);
+      if (returns !== this.#returns) return;
       let isClear = listed.kind === 'done';
       const copies = listed.kind === 'done' ? listed.value : [];
-      const members = new Set(copies.filter((c) => !this.#isAtDesk(c)).map((c) => c.member));
-      await eachOf(term, [...members], MEMBERS_AT_ONCE, async (member) => {
-        if ((await this.takeAway(member)).kind !== 'done') isClear = false;
+      const suspects = new Set(copies.filter((c) => !this.#isAtDesk(c)).map((c) => c.member));
+      if (isClear) this.#survey = { untilMs, suspects };
+      await eachOf(term, [...suspects], MEMBERS_AT_ONCE, async (member) => {
+        if (!(await this.#clear(member))) isClear = false;
       });
       if (isClear) return;
       await pause(term, repeatDelayMs(n));
     }
   }
 
-  /** A guess: whoever takes it away looks closely. */
+  /** One that is not may be on its way there: whoever takes it away looks closely. */
   #isAtDesk({ member, copySeq }: StoredCopy): boolean {
     const desk = this.#term.desks.get(member);
     return (
