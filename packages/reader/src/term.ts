@@ -32,9 +32,8 @@ import { Reconciler } from './reconciling.ts';
 import { type Disposal, judgeRelease, type Verdict } from './release-policy.ts';
 import { limitsOf, type ReaderSettings } from './settings.ts';
 import { Strays } from './strays.ts';
+import { Turns } from './turns.ts';
 
-/** Members that get a turn before everything else of the process gets one. */
-const TURNS_AT_ONCE = 64;
 /** Sweeps between two looks at what is handed over. */
 const SWEEPS_PER_REJUDGE = 10;
 /** Of the members with half a window in hand so many are read on for; each may fill a window's bytes. */
@@ -79,11 +78,10 @@ export class ReaderTerm implements Term {
   /** Generations being disposed of: refused whatever the registry still says. */
   readonly barred = new Map<(e: EntryFacts) => boolean, Disposal>();
   readonly #emit: (event: ReaderEvent) => void;
-  readonly #ready = new Set<Desk>();
+  readonly #turns = new Turns(this, () => this.#reads.goOn());
   readonly #reads: StoreReads;
   readonly #laden = new Set<Desk>();
   readonly #closers: (() => void)[] = [];
-  #pumping = false;
   #ended = false;
   #adopted = false;
   #quiet = false;
@@ -100,12 +98,12 @@ export class ReaderTerm implements Term {
     this.#emit = o.emit;
     this.#reads = new StoreReads(this, {
       hasRoom: () => this.issuer.hasRoom,
-      isBehind: () => this.#ready.size > 0 || this.leaver.isBehind,
+      isBehind: () => this.#turns.isBehind || this.leaver.isBehind,
     });
     this.charges = new Charges(this);
     this.crashes = new CrashWatch(this, this.charges);
     this.issuer = new Issuer(this, this.crashes, () => {
-      this.#wake();
+      this.#turns.wake();
       this.#reads.goOn();
     });
     this.leaver = new Leaver(this, this.charges);
@@ -216,7 +214,7 @@ export class ReaderTerm implements Term {
     for (const close of this.#closers.splice(0)) close();
     for (const desk of this.desks.values()) for (const look of desk.looks) look();
     this.desks.clear();
-    this.#ready.clear();
+    this.#turns.clear();
     void this.ports.handOver.close();
   }
 
@@ -255,17 +253,8 @@ export class ReaderTerm implements Term {
     state.readsOn = this.#laden.has(desk);
     for (const d of decisions) this.#carryOut(desk, d);
     if (wakeAtMs(desk.state) !== desk.wakeAtMs) this.#wakeLater(desk);
-    if (!this.#ended && isReady(desk.state) && !this.#ready.has(desk)) this.#ask(desk, event);
+    if (!this.#ended && isReady(desk.state)) this.#turns.ask(desk, event.kind === 'turn');
     for (const look of desk.looks) look();
-  }
-
-  /** For a turn: at once where nobody else waits for one. */
-  #ask(desk: Desk, event: Event): void {
-    if (event.kind !== 'turn' && this.#ready.size === 0 && this.issuer.hasRoom) this.#turn(desk);
-    else {
-      this.#ready.add(desk);
-      this.#wake();
-    }
   }
 
   /** The one timer of a member: for what waits by itself. The sweep alone would be late. */
@@ -369,28 +358,6 @@ export class ReaderTerm implements Term {
       default:
         d satisfies never;
     }
-  }
-
-  // Turns go round: a member that has more to hand over goes to the end of the queue.
-
-  #wake(): void {
-    if (this.#pumping || this.#ended || this.#ready.size === 0) return;
-    this.#pumping = true;
-    this.ports.timers.soon(() => {
-      this.#pumping = false;
-      let turns = 0;
-      for (const desk of this.#ready) {
-        if (!this.issuer.hasRoom || turns++ >= TURNS_AT_ONCE) break;
-        this.#ready.delete(desk);
-        this.#turn(desk);
-      }
-      if (this.issuer.hasRoom) this.#wake();
-      this.#reads.goOn();
-    });
-  }
-
-  #turn(desk: Desk): void {
-    this.tell(desk, { kind: 'turn', nowMs: this.nowMs(), budget: this.settings.turnEntries });
   }
 
   /** Forgets a member that stayed away, once nothing of it lies within reach or is on its way out. */
