@@ -183,7 +183,7 @@ class DeliveryEngine implements Engine {
 
   async start(): Promise<void> {
     const { fence, incarnation, connections, names, shard } = this.#p;
-    const { rights, channels, presence, stream, gaps, holds, watch } = this.#stores;
+    const { rights, channels, presence, stream, gaps, holds, leaves, watch } = this.#stores;
     await this.#step('rights to send', () => proveSendRights(this.#p));
     await this.#step('flow control', () => proveFlowControl(this.#p));
     await this.#step('rights', () => rights.view.start());
@@ -194,6 +194,7 @@ class DeliveryEngine implements Engine {
     await this.#step('classes', async () => this.#classes.start(await stream.read()));
     await this.#step('notices', () => gaps.load());
     await this.#step('pauses', () => holds.load());
+    await this.#step('leaves', () => leaves.load());
     this.#serveKey = await this.#step('serve key', () =>
       loadServeKey({
         link: connections.vault,

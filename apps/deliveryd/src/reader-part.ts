@@ -22,6 +22,7 @@ import { failurePorts } from './failure-ports.ts';
 import type { HandOverFence } from './hand-over-fence.ts';
 import type { HoldList } from './holds.ts';
 import { goesInStep, READER_IN_STEP } from './in-step.ts';
+import type { LeftChannels } from './left-channels.ts';
 import { membershipState } from './membership-state.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { ServeKey } from './serve-key.ts';
@@ -34,6 +35,7 @@ export interface ReaderNeeds {
   readonly rights: RightsDirectory;
   readonly registry: Registry;
   readonly holds: HoldList;
+  readonly leaves: LeftChannels;
   readonly mayWrite: () => boolean;
   readonly sign: ServeKey['sign'];
   readonly renewFence: HandOverFence['renew'];
@@ -100,6 +102,7 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
         membershipState(n.registry.generationState(m.member, m.channel, m.generation)),
     },
     holds: n.holds,
+    leaves: n.leaves,
     progress: n.progress,
     ...p.time,
   };

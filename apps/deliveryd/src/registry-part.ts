@@ -7,6 +7,7 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { DeadLetterBook } from './dead-letters.ts';
 import type { EngineParts } from './engine.ts';
 import { catchUpJoin } from './join-catch-up.ts';
+import type { LeftChannels } from './left-channels.ts';
 import type { RightsDirectory } from './rights.ts';
 import { membershipsOfShard } from './shard-ports.ts';
 
@@ -15,6 +16,7 @@ export interface RegistryNeeds {
   readonly memberships: NatsMembershipStore;
   readonly rights: RightsDirectory;
   readonly gaps: GapLedger;
+  readonly leaves: LeftChannels;
   readonly stream: ChannelStream;
   readonly fanOut: () => FanOut;
   readonly reader: () => Reader;
@@ -37,7 +39,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       boundary: {
         close: ({ incarnation, leaveCursor: seq, ...membership }) =>
           closeBoundary(
-            { ...n, fanOut: n.fanOut(), letters: n.letters() },
+            { ...n, fanOut: n.fanOut(), letters: n.letters(), clock: p.time.clock },
             { ...membership, mentionsThrough: { incarnation, seq } },
           ),
       },
@@ -58,17 +60,30 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
 /** Nothing more is copied for the membership, and what waits beyond the boundary is taken away. */
 async function closeBoundary(
   p: {
-    readonly fanOut: Pick<FanOut, 'settle'>;
+    readonly fanOut: Pick<FanOut, 'settle' | 'decided' | 'cursor'>;
     readonly letters: DeadLetterBook;
+    readonly leaves: LeftChannels;
+    readonly clock: EngineParts['time']['clock'];
     readonly rights: RightsDirectory;
   },
-  b: Omit<Disposing, 'reason'>,
+  b: Required<Omit<Disposing, 'reason'>>,
 ): Promise<Outcome<{ readonly disposed: number }>> {
-  const settled = await p.fanOut.settle(b.member, b.channel);
+  const { member, channel, mentionsThrough } = b;
+  const decided = p.fanOut.decided() ?? 0;
+  const settled = await p.fanOut.settle(member, channel);
   if (settled.kind !== 'done') return settled;
-  const reason = p.rights.isLive(b.member) ? 'left' : 'retired';
+  const reason = p.rights.isLive(member) ? 'left' : 'retired';
   const disposed = await p.letters.dispose({ ...b, reason });
-  return disposed.kind === 'done' ? done({ disposed: disposed.value }) : disposed;
+  if (disposed.kind !== 'done') return disposed;
+  const cursor = p.fanOut.cursor();
+  if (reason === 'left' && cursor?.incarnation === mentionsThrough.incarnation) {
+    // No further than the disposal has met them all: one that is copied later is owed.
+    const seq = Math.min(mentionsThrough.seq, decided, cursor.seq);
+    const leave = { channel, incarnation: cursor.incarnation, seq, at: p.clock.wallMs() };
+    const noted = await p.leaves.note(member, leave);
+    if (noted.kind !== 'done') return noted;
+  }
+  return done({ disposed: disposed.value });
 }
 
 async function mayJoin(

@@ -6,6 +6,7 @@ import type { Registry } from '@plane3/registry';
 import type { NatsMembershipStore } from '@plane3/registry/nats';
 import type { DeadLetterBook } from './dead-letters.ts';
 import type { HoldList } from './holds.ts';
+import type { LeftChannels } from './left-channels.ts';
 import type { Logger } from './log.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { StateMarkers } from './state-markers.ts';
@@ -33,6 +34,7 @@ export interface SettlerParts {
   readonly registry: Registry;
   readonly gaps: GapLedger;
   readonly holds: Pick<HoldList, 'has' | 'forget'>;
+  readonly leaves: Pick<LeftChannels, 'has' | 'forget'>;
   readonly markers: Pick<StateMarkers, 'members' | 'expire'>;
   readonly memberships: Pick<NatsMembershipStore, 'expireMarkers'>;
   readonly fanOut: Pick<FanOut, 'settle' | 'forget'>;
@@ -65,7 +67,7 @@ export class RightsSettler {
    * revision of the rights when the reader began to judge what it found.
    */
   async start(judgedBy: number): Promise<Outcome<void>> {
-    const { rights, registry, gaps, holds, markers, entries, letters } = this.#p;
+    const { rights, registry, gaps, holds, leaves, markers, entries, letters } = this.#p;
     this.#off = rights.view.onChange((member) => this.#changed(member));
     const [stored, dead, marked] = await Promise.all([
       entries.members(),
@@ -80,7 +82,8 @@ export class RightsSettler {
       marked.has(member) ||
       registry.hasRowOf(member) ||
       gaps.hasRowOf(member) ||
-      holds.has(member);
+      holds.has(member) ||
+      leaves.has(member);
     for (const [member, { value, revision }] of rights.view.entries())
       if (revision > judgedBy || (value.retiredAt !== undefined && isLeft(member)))
         this.#changed(member);
@@ -168,7 +171,7 @@ export class RightsSettler {
     const since = await this.#disposeOf(member);
     if (typeof since === 'string') return since;
     this.#p.fanOut.forget(member);
-    for (const rows of [this.#p.gaps, this.#p.holds]) {
+    for (const rows of [this.#p.gaps, this.#p.holds, this.#p.leaves]) {
       const forgotten = await rows.forget(member);
       if (forgotten.kind !== 'done')
         return forgotten.kind === 'unknown' ? forgotten.cause : forgotten.detail;

@@ -2,8 +2,9 @@ import { MEMBER_GAPS_PREFIX } from '@plane3/fan-out';
 import { Bucket, isMarker, JetStreamApi, type Link, type Publisher } from '@plane3/link';
 import { bucketSubject, type LifecycleKey } from '@plane3/protocol';
 import { CHARGES_PREFIX, MARKS_PREFIX } from '@plane3/reader/nats';
+import { LEFT_PREFIX } from './left-channels.ts';
 
-const PREFIXES = [CHARGES_PREFIX, MARKS_PREFIX, MEMBER_GAPS_PREFIX];
+const PREFIXES = [CHARGES_PREFIX, MARKS_PREFIX, MEMBER_GAPS_PREFIX, LEFT_PREFIX];
 /** Nobody follows these rows, so nobody has to see a marker. */
 const MARKER_SECONDS = 1;
 

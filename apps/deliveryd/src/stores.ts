@@ -9,6 +9,7 @@ import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import { HoldList } from './holds.ts';
+import { LeftChannels } from './left-channels.ts';
 import { presenceOf } from './presence.ts';
 import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
@@ -31,6 +32,7 @@ export interface Stores {
   readonly memberships: NatsMembershipStore;
   readonly markers: StateMarkers;
   readonly holds: HoldList;
+  readonly leaves: LeftChannels;
 }
 
 /** Asks the broker nothing: the engine starts each in its turn. */
@@ -75,5 +77,11 @@ export function storesOf(p: EngineParts): Stores {
     }),
     markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),
     holds: new HoldList({ ...vault, bucket: names.buckets.state }),
+    leaves: new LeftChannels({
+      link: connections.vault,
+      publisher: p.termWrites,
+      bucket: names.buckets.state,
+      serves: shard.serves,
+    }),
   };
 }

@@ -242,6 +242,11 @@ interface Holds {
   isOnHold(member: LifecycleKey, channel: string): boolean;
 }
 
+/** What the leaves of members have ended, in memory. Of a mention no membership says so. */
+interface Leaves {
+  isOver(mention: EntryFacts): boolean;
+}
+
 export interface Progress {
   /**
    * Whether the fan-out cursor has passed the entry's post (a catch-up copy: the membership is
@@ -377,6 +382,8 @@ export interface ReaderPorts {
   readonly memberships: Memberships;
   /** Absent: nothing can be paused. */
   readonly holds?: Holds;
+  /** Absent: a mention that the store brings back behind a leave is released. */
+  readonly leaves?: Leaves;
   readonly progress: Progress;
   readonly clock: Clock;
   readonly timers: Timers;

@@ -75,6 +75,8 @@ export interface ReleaseFacts {
   readonly membership: GenerationState;
   /** `hard`: nothing of a closed generation; `cursor`: what lies at or below its leave cursor. */
   readonly leaveBoundary: 'hard' | 'cursor';
+  /** Whether a leave of its channel has ended it. Looked at for mentions only. */
+  readonly isMentionOver?: boolean;
   /** Whether an operator paused the member, or the entry's channel for it. */
   readonly onHold?: boolean;
 }
@@ -92,7 +94,7 @@ export function judgeRelease(entry: JudgedEntry, facts: ReleaseFacts): Verdict {
   const { row, current } = facts.rights;
   if (isOwn(entry.entry.member, entry.from)) return dispose('own-post');
   if (row?.retiredAt !== undefined) return dispose('retired');
-  if (entry.kind === 'durable' && isPast(entry, facts)) return dispose('left');
+  if (entry.kind === 'durable' ? isPast(entry, facts) : facts.isMentionOver) return dispose('left');
   if (facts.onHold === true) return withhold('on-hold');
   if (!current) return cannotTell('rights-not-current');
   if (row === undefined) return cannotTell('rights-row-never-seen');

@@ -241,6 +241,7 @@ export class ReaderTerm implements Term {
               generation: e.entry.generation,
             }),
       leaveBoundary: this.settings.leaveBoundary,
+      isMentionOver: e.kind === 'mention' && (this.ports.leaves?.isOver(e) ?? false),
       onHold: this.ports.holds?.isOnHold(e.entry.member, e.channel) ?? false,
     });
   };

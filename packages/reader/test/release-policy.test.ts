@@ -144,6 +144,18 @@ test.each([
     disposed('left'),
   ],
   [
+    'a mention that a leave has ended goes, whatever else is known',
+    entry({ kind: 'mention' }),
+    { ...facts({ current: false }), onHold: true, isMentionOver: true },
+    disposed('left'),
+  ],
+  [
+    'that says nothing of a durable entry',
+    entry(),
+    { ...facts({}), isMentionOver: true },
+    { kind: 'allow' },
+  ],
+  [
     'an unproved registry cannot tell',
     entry(),
     facts({ membership: { kind: 'unknown' } }),

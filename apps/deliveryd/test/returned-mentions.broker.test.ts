@@ -1,0 +1,105 @@
+import { JetStreamApi, Publisher } from '@plane3/link';
+import { lifecycleKey } from '@plane3/protocol';
+import type { IssuedAgent } from '@plane3/space/nats';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { entriesOf } from './behind.ts';
+import type { ForeignAgent } from './foreign-agent.ts';
+import { retireWhile } from './retiring.ts';
+import type { RunningDaemon } from './running-daemon.ts';
+import { must, NAMES, World } from './world.ts';
+
+/** A killed broker forgets the removal that emptied a block of its store: no leave may rest on one (ADR 73). */
+
+const read = ['talk', 'other'];
+const FILLER = new Uint8Array(900_000);
+const FILLERS_A_BLOCK = 10;
+
+let world: World;
+let daemon: RunningDaemon;
+let bob: IssuedAgent;
+let poster: ForeignAgent;
+beforeEach(async () => {
+  world = await World.start({ leaseTtlMs: 30_000 });
+  for (const channel of read) await world.channel(channel, 'live');
+  daemon = await world.daemon({ attemptsMax: 1 });
+  bob = await world.agent('bob', { read });
+  poster = await world.foreign(await world.agent('poster', { read }));
+});
+afterEach(() => world.stop());
+
+const mention = async (text: string, channel = 'talk') =>
+  world.fannedOut(await poster.post(channel, text, { mentions: ['bob'] }));
+const leave = () => world.callAs(bob, 'leave', { channel: 'talk' });
+const letters = async () => (await world.ask('dead-letters', {})).letters;
+const next = async (count: number) => (await world.foreign(bob)).take(count);
+
+/** What `store` puts there lies alone in a block that also notes a removal from an earlier one. */
+async function aloneInABlock(stream: 'inbox' | 'dead', store: () => Promise<void>): Promise<void> {
+  const link = await world.links.get('delivery-vault');
+  const [api, publisher] = [new JetStreamApi(link), new Publisher(link)];
+  const subject = `${NAMES.prefix}.${stream === 'inbox' ? 'dinbox' : 'dead'}._fence.9`;
+  const seqs: number[] = [];
+  const fill = async () => {
+    for (let n = 0; n < FILLERS_A_BLOCK; n++)
+      seqs.push(must(await publisher.publish(subject, FILLER, [])).seq);
+  };
+  const remove = async (seq = 0) => must(await api.deleteSeq(NAMES.streams[stream], seq));
+  await fill();
+  await remove(seqs.shift());
+  await store();
+  await fill();
+  await world.fannedOut(await poster.post('talk', 'takes the cursor to the next block'));
+  for (const seq of seqs) await remove(seq);
+}
+
+async function killBroker(): Promise<void> {
+  await daemon.stop();
+  await world.restartBroker('killed');
+}
+
+test.each(['waited', 'was confirmed'])(
+  'I1 a mention that %s before a leave does not surface behind it; other mentions do',
+  async (how) => {
+    await aloneInABlock('inbox', () => mention('before'));
+    await mention('elsewhere', 'other');
+    if (how === 'was confirmed') {
+      for (const frame of await next(1)) await frame.ack();
+      await expect.poll(() => entriesOf(world, bob)).toBe(1);
+    }
+    await leave();
+    await mention('after');
+    await killBroker();
+    expect(await entriesOf(world, bob), 'the broker has brought it back').toBe(3);
+
+    await world.daemon();
+    expect((await next(2)).map((f) => f.text)).toEqual(['elsewhere', 'after']);
+    await expect.poll(() => entriesOf(world, bob)).toBe(2);
+  },
+);
+
+test('I1 nor by a retry of its dead letter', async () => {
+  await aloneInABlock('dead', async () => {
+    await mention('before');
+    for (const frame of await next(1)) await frame.term('no');
+    await expect.poll(letters).toHaveLength(1);
+  });
+  await leave();
+  await killBroker();
+  await world.daemon();
+  const ids = (await letters()).map((l) => l.id);
+  expect(ids, 'the broker has brought it back').toHaveLength(1);
+  const { results } = await world.ask('dead-letter-retry', { ids });
+  expect(results).toMatchObject([{ result: 'owed-no-more' }]);
+});
+
+test.each(['serves', 'is away'])(
+  'I7 what is noted of leaves goes with the retirement, when the daemon %s',
+  async (when) => {
+    const isNoted = () => world.stateRow(`left.${lifecycleKey(bob.lifecycle)}`);
+    await mention('before');
+    await leave();
+    expect(await isNoted()).toBe(true);
+    await retireWhile(world, bob, daemon, when);
+    expect(await isNoted()).toBe(false);
+  },
+);
