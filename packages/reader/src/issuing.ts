@@ -7,6 +7,16 @@ import type { HandOverAnswer } from './ports.ts';
 
 /** Bodies on their way to the broker, of all members together: a single larger one goes all the same. */
 const BYTES_OPEN_MAX = 16 << 20;
+/** So long an unanswered try is reckoned with while its repeats are refused. Its member's leave waits for that. */
+const LATE_MS_MAX = 30_000;
+
+/** The tries of one copy that came to nothing. */
+interface Tries {
+  readonly count: number;
+  /** Until then one of them may still be stored. */
+  readonly lateUntilMs: number;
+}
+const NONE: Tries = { count: 0, lateUntilMs: Number.NEGATIVE_INFINITY };
 
 /**
  * Publishes copies and sees each through to an answer. A publish nobody can answer for is
@@ -53,7 +63,7 @@ export class Issuer {
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {
     this.#open.set(entry.storeSeq, this.#nextCopySeq);
     this.#bytes += entry.body.length;
-    if (!this.#crashes.isCareful) this.#attempt(desk, entry, handOver, 0);
+    if (!this.#crashes.isCareful) this.#attempt(desk, entry, handOver, NONE);
     else this.#alone = this.#alone.then(() => this.#publishAlone(desk, entry, handOver));
   }
 
@@ -71,18 +81,18 @@ export class Issuer {
     }
     await new Promise<void>((closed) => {
       this.#onClosed = closed;
-      this.#attempt(desk, entry, handOver, 0);
+      this.#attempt(desk, entry, handOver, NONE);
     });
   }
 
-  #attempt(desk: Desk, entry: StoredEntry, handOver: number, attempt: number): void {
+  #attempt(desk: Desk, entry: StoredEntry, handOver: number, tries: Tries): void {
     const { ports, incarnation } = this.#term;
     const onPassed = this.#congestion.time(entry.body.length, this.#bytes);
     ports.handOver.publish(
       { entry, handOver, incarnation, isAllowed: this.#isAllowed },
       (answer) => {
         if (answer.kind === 'done') onPassed?.();
-        if (!this.#term.ended) this.#answered(desk, entry, handOver, attempt, answer);
+        if (!this.#term.ended) this.#answered(desk, entry, handOver, tries, answer);
       },
     );
   }
@@ -91,17 +101,22 @@ export class Issuer {
     desk: Desk,
     entry: StoredEntry,
     handOver: number,
-    attempt: number,
+    tries: Tries,
     answer: HandOverAnswer,
   ): void {
     if (answer.kind === 'unknown') {
-      this.#repeat(desk, entry, handOver, attempt);
+      this.#repeat(desk, entry, handOver, this.#unanswered(tries));
     } else if (answer.kind === 'refused') {
       if (answer.reason === 'fence-lost') {
         this.#term.endAtOnce({ kind: 'fence-lost', detail: answer.detail });
         return;
       }
       this.#term.counters.publishesRefused++;
+      // A refusal uses no id up, and says nothing of an earlier try that is held up on its way.
+      if (answer.reason !== 'too-large' && this.#term.nowMs() < tries.lateUntilMs) {
+        this.#repeat(desk, entry, handOver, tries);
+        return;
+      }
       this.#close(desk, entry, {
         kind: 'not-published',
         storeSeq: entry.storeSeq,
@@ -109,16 +124,21 @@ export class Issuer {
         ...(answer.reason === 'too-large' ? { hopeless: 'too-large' as const } : {}),
       });
     } else if (answer.value.duplicate) {
-      void this.#proveDuplicate(desk, entry, handOver, attempt, answer.value.copySeq);
+      void this.#proveDuplicate(desk, entry, handOver, tries, answer.value.copySeq);
     } else {
       this.#stored(desk, entry, handOver, answer.value.copySeq);
     }
   }
 
-  #repeat(desk: Desk, entry: StoredEntry, handOver: number, attempt: number): void {
+  #unanswered({ count }: Tries): Tries {
+    return { count, lateUntilMs: this.#term.nowMs() + LATE_MS_MAX };
+  }
+
+  #repeat(desk: Desk, entry: StoredEntry, handOver: number, tries: Tries): void {
     this.#term.counters.publishesRepeated++;
-    this.#term.ports.timers.after(repeatDelayMs(attempt), () => {
-      if (!this.#term.ended) this.#attempt(desk, entry, handOver, attempt + 1);
+    this.#term.ports.timers.after(repeatDelayMs(tries.count), () => {
+      if (!this.#term.ended)
+        this.#attempt(desk, entry, handOver, { ...tries, count: tries.count + 1 });
     });
   }
 
@@ -127,13 +147,13 @@ export class Issuer {
     desk: Desk,
     entry: StoredEntry,
     handOver: number,
-    attempt: number,
+    tries: Tries,
     copySeq: number,
   ): Promise<void> {
     const o = await readCopyOf(this.#term, copySeq, entry);
     if (this.#term.ended) return;
     if (o.kind !== 'done') {
-      this.#repeat(desk, entry, handOver, attempt);
+      this.#repeat(desk, entry, handOver, this.#unanswered(tries));
       return;
     }
     if (o.value?.handOver === handOver && o.value.member === desk.member) {

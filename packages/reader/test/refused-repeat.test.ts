@@ -1,0 +1,73 @@
+import { refused, unknown } from '@plane3/protocol';
+import { beforeEach, expect, test } from 'vitest';
+import type { HandOverAnswer } from '../src/ports.ts';
+import { World } from './world.ts';
+
+/** That a repeat is refused, as by a full store, says nothing of the try before it: that may land later (ADR 44). */
+
+let w: World;
+let bob: string;
+let refusal: HandOverAnswer | undefined;
+let land: () => void;
+
+beforeEach(async () => {
+  w = new World();
+  bob = w.member('bob');
+  await w.boot();
+  await w.attach(bob);
+  const publish = w.handOver.publish.bind(w.handOver);
+  let isFirst = true;
+  w.handOver.publish = (copy, onAnswer, fence) => {
+    if (isFirst) land = () => publish({ ...copy, isAllowed: () => true }, () => {}, fence);
+    const answer = isFirst ? unknown('disconnected') : refusal;
+    isFirst = false;
+    if (answer === undefined) publish(copy, onAnswer, fence);
+    else queueMicrotask(() => onAnswer(answer));
+  };
+});
+
+function leave(): { isDone: boolean } {
+  const left = { isDone: false };
+  void w.reader
+    .dispose({ member: bob, channel: 'general', generation: 1, reason: 'left' })
+    .then((o) => {
+      left.isDone = o.kind === 'done';
+    });
+  return left;
+}
+
+test.each(['rejected', 'missing', 'permission-denied'] as const)(
+  'a leave is not answered while repeats are refused as %s, and nothing lands behind it',
+  async (reason) => {
+    refusal = refused(reason, '');
+    w.post(bob);
+    await w.time.advance(1_000);
+    const left = leave();
+    await w.time.advance(3_000);
+    expect(left.isDone).toBe(false);
+    refusal = undefined;
+    await w.time.advance(3_000);
+    expect(left.isDone).toBe(true);
+    land();
+    await w.time.settle();
+    expect(w.handOver.history).toEqual([]);
+  },
+);
+
+test('a store that goes on refusing does not hold it up for ever', async () => {
+  refusal = refused('rejected', 'store-full');
+  w.post(bob);
+  await w.time.advance(35_000);
+  const left = leave();
+  await w.time.advance(1_000);
+  expect(left.isDone).toBe(true);
+});
+
+test('nor a copy that is too large for every try', async () => {
+  refusal = refused('too-large', '');
+  w.post(bob);
+  await w.time.advance(1_000);
+  const left = leave();
+  await w.time.advance(1_000);
+  expect(left.isDone).toBe(true);
+});
