@@ -253,13 +253,16 @@ export class Leaver {
     this.onGone();
   }
 
-  /** `false`: it was counted before. */
+  /** `false`: it was counted before. If a broker has brought it back since, it has taken room again. */
   #count(facts: EntryFacts, cause: LeaveCause): boolean {
-    if (this.#counted.has(facts.storeSeq)) return false;
+    const { ports, counters } = this.#term;
+    if (this.#counted.has(facts.storeSeq)) {
+      ports.progress.missed?.(facts);
+      return false;
+    }
     this.#counted.add(facts.storeSeq);
     this.#countedInOrder.push(facts.storeSeq);
     if (this.#counted.size > COUNTED_MAX) this.#counted.delete(this.#countedInOrder.shift() ?? 0);
-    const { ports, counters } = this.#term;
     ports.progress.removed?.(facts, cause);
     if (cause === 'confirmed') counters.confirmed++;
     else if (cause !== 'dead-letter') add(counters.disposed, cause);

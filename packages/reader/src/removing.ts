@@ -150,8 +150,13 @@ export class Remover {
     if (this.#term.ended) return;
     for (const d of below) batch.waiting.delete(d.facts.storeSeq);
     if (o.kind === 'done') {
-      // More than was leaving: somebody else wrote to the store behind our back.
-      if (o.value > below.length) counters.removedUnknown += o.value - below.length;
+      // More than was leaving: somebody wrote behind our back, or a killed broker has brought some back.
+      // Their room is free too; what they weighed is guessed.
+      const [like] = below;
+      for (let n = below.length; like !== undefined && n < o.value; n++) {
+        counters.removedUnknown++;
+        ports.progress.missed?.(like.facts);
+      }
       for (const d of below) this.#told.done(d, true);
       return;
     }

@@ -131,6 +131,15 @@ describe('the room of a confirmed entry (seed 100178895)', () => {
     expect([w.reader.confirmedOf(bob), w.missed]).toEqual([undefined, []]);
   });
 
+  test('is told when a killed broker had brought it back, though it is counted once', async () => {
+    const stored = w.store.of(bob);
+    w.handOver.ack(copyInHand());
+    await w.time.advance(2_000);
+    for (const entry of stored) w.store.entries.set(entry.storeSeq, entry);
+    await Promise.all([w.reader.dispose({ member: bob, reason: 'left' }), w.time.advance(2_000)]);
+    expect([w.store.of(bob).length, w.removed.length, w.missed.length]).toEqual([0, 1, 1]);
+  });
+
   test('is told when somebody else has removed it', async () => {
     w.store.removeBelow = async () => refused('permission-denied');
     for (const { storeSeq } of w.store.of(bob)) await w.store.remove(storeSeq);

@@ -389,6 +389,20 @@ test('removing many takes no entry that the reader was not told of yet', async (
   expect(counters()).toMatchObject({ removedUnknown: 0, confirmed: 12 });
 });
 
+test('the room of entries that a killed broker brought back, and that go with others, is told', async () => {
+  w = new World({ windowEntries: 16 });
+  w.removesMany = true;
+  bob = w.member('bob');
+  await w.boot();
+  await w.attach(bob);
+  for (let n = 0; n < 3; n++) w.put(bob);
+  for (let i = 0; i < 12; i++) w.post(bob);
+  await w.time.settle();
+  await w.confirmAll(bob);
+  await w.time.advance(1_000);
+  expect([w.store.of(bob).length, w.removed.length, w.missed.length]).toEqual([0, 12, 3]);
+});
+
 test.each(['drains', 'stops'])('nor one that it is told of while it %s', async (how) => {
   w = new World({ windowEntries: 16 });
   w.removesMany = true;
