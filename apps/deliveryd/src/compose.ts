@@ -176,6 +176,7 @@ class DeliveryEngine implements Engine {
       registry: this.#registry,
       fanOut: this.#fanOut,
       serves: shard.serves,
+      onRestored: (listener) => connections.vault.onRestored(listener),
       log: p.log,
     });
     this.#connect();

@@ -41,6 +41,8 @@ export interface SettlerParts {
   readonly entries: Pick<EntryStore, 'members'>;
   /** Of all others the daemon of their shard takes care. */
   readonly serves: (member: LifecycleKey) => boolean;
+  /** Of the connection to the member store; answers how to stop listening. */
+  readonly onRestored: (listener: () => void) => () => void;
   readonly log: Logger;
 }
 
@@ -54,7 +56,9 @@ export class RightsSettler {
   readonly #open = new Map<LifecycleKey, Promise<void>>();
   readonly #window = new OpenWindow(OPEN_MAX);
   readonly #secondLooks = new Map<LifecycleKey, NodeJS.Timeout>();
-  #off: () => void = () => {};
+  readonly #offs: (() => void)[] = [];
+  /** How often the connection came back. */
+  #returns = 0;
   #stopped = false;
 
   constructor(p: SettlerParts) {
@@ -67,18 +71,15 @@ export class RightsSettler {
    * revision of the rights when the reader began to judge what it found.
    */
   async start(judgedBy: number): Promise<Outcome<void>> {
-    const { rights, registry, gaps, holds, leaves, markers, entries, letters } = this.#p;
-    this.#off = rights.view.onChange((member) => this.#changed(member));
-    const [stored, dead, marked] = await Promise.all([
-      entries.members(),
-      letters.members(),
-      markers.members(),
-    ]);
-    if (stored.kind !== 'done') return stored;
-    if (dead.kind !== 'done') return dead;
+    const { rights, registry, gaps, holds, leaves, markers } = this.#p;
+    this.#offs.push(
+      rights.view.onChange((member) => this.#changed(member)),
+      this.#p.onRestored(() => void this.#lookAgain()),
+    );
+    const [owners, marked] = await Promise.all([this.#owners(), markers.members()]);
+    if (owners.kind !== 'done') return owners;
     const isLeft = (member: LifecycleKey): boolean =>
-      stored.value.has(member) ||
-      dead.value.has(member) ||
+      owners.value.has(member) ||
       marked.has(member) ||
       registry.hasRowOf(member) ||
       gaps.hasRowOf(member) ||
@@ -93,9 +94,31 @@ export class RightsSettler {
     return done(undefined);
   }
 
+  /** Those who have entries or dead letters. */
+  async #owners(): Promise<Outcome<ReadonlySet<LifecycleKey>>> {
+    const { entries, letters } = this.#p;
+    const [stored, dead] = await Promise.all([entries.members(), letters.members()]);
+    if (stored.kind !== 'done') return stored;
+    return dead.kind === 'done' ? done(new Set([...stored.value.keys(), ...dead.value])) : dead;
+  }
+
+  /** A broker that was killed may have brought back what the retired had (ADR 73). */
+  async #lookAgain(): Promise<void> {
+    const returns = ++this.#returns;
+    while (!this.#stopped && returns === this.#returns) {
+      const owners = await this.#owners();
+      if (owners.kind === 'done') {
+        for (const member of owners.value)
+          if (this.#p.rights.rowOf(member)?.retiredAt !== undefined) this.#changed(member);
+        return;
+      }
+      await new Promise((ok) => setTimeout(ok, RETRY_MS).unref());
+    }
+  }
+
   stop(): void {
     this.#stopped = true;
-    this.#off();
+    for (const off of this.#offs.splice(0)) off();
     for (const timer of this.#secondLooks.values()) clearTimeout(timer);
   }
 

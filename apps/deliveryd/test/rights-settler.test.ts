@@ -1,11 +1,13 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import { done, type LifecycleKey } from '@plane3/protocol';
+import { done, type LifecycleKey, unknown } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
 const memberships = { expireMarkers: async () => {} };
 const markers = { members: async () => new Set(), expire: async () => {} };
+const leaves = { forget: async () => done(undefined) };
+const onRestored = () => () => {};
 const nobody = async () => done(new Map());
 
 // Each asks the broker: all at once kept everybody else waiting for ten seconds.
@@ -37,6 +39,8 @@ test('of ten thousand rights that change at once some are applied at a time, and
     entries: { members: nobody },
     letters: { members: nobody },
     markers,
+    leaves,
+    onRestored,
     memberships,
     serves: () => true,
   };
@@ -70,6 +74,8 @@ test('rights that changed while the reader started are applied before they are c
     entries: { members: nobody },
     letters: { members: nobody },
     markers,
+    leaves,
+    onRestored,
     memberships,
     serves: () => true,
   };
@@ -122,6 +128,8 @@ test('what waits for a member that is retired goes before its memberships end, a
     holds: { forget: async () => done(false) },
     entries: { members: nobody },
     markers,
+    leaves,
+    onRestored,
     memberships,
     serves: () => true,
     log: { info: (line: object) => told.push(line) },
@@ -133,12 +141,13 @@ test('what waits for a member that is retired goes before its memberships end, a
   expect(told).toMatchObject([{ event: 'member.disposed', disposed: 2_001 }]);
 });
 
-test('a copy that lands behind a retirement, from a connection that broke, goes with one second look', async () => {
+/** A settler that has cleaned up after a retired member, in simulated time. */
+async function afterRetirement() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const mia: LifecycleKey = `local.mia.${'u'.repeat(26)}`;
   const row = { retiredAt: 1 };
-  let waiting = 1;
+  const store = { waiting: 1, isAnswering: true, comesBack: () => {} };
   const parts = {
     rights: {
       view: { entries: () => [[mia, { value: row }]], onChange: () => () => {} },
@@ -148,8 +157,8 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
     letters: {
       members: nobody,
       dispose: async () => {
-        const count = waiting;
-        waiting = 0;
+        const count = store.waiting;
+        store.waiting = 0;
         return done(count);
       },
     },
@@ -157,17 +166,40 @@ test('a copy that lands behind a retirement, from a connection that broke, goes 
     fanOut: { forget: () => {}, settle: async () => done(undefined) },
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
-    entries: { members: async () => done(new Map([[mia, 1]])) },
+    entries: {
+      members: async () => (store.isAnswering ? done(new Map([[mia, 1]])) : unknown('not yet')),
+    },
     markers,
+    leaves,
+    onRestored: (listener: () => void) => {
+      store.comesBack = listener;
+      return () => {};
+    },
     memberships,
     serves: () => true,
     log: { info: () => {} },
   };
   await new RightsSettler(parts as unknown as SettlerParts).start(0);
   await vi.advanceTimersByTimeAsync(5_000);
-  expect(waiting).toBe(0);
-  waiting = 1;
+  expect(store.waiting).toBe(0);
+  return store;
+}
+
+test('a copy that lands behind a retirement, from a connection that broke, goes with one second look', async () => {
+  const store = await afterRetirement();
+  store.waiting = 1;
   await vi.advanceTimersByTimeAsync(60_000);
-  expect(waiting).toBe(0);
+  expect(store.waiting).toBe(0);
   expect(vi.getTimerCount()).toBe(0);
+});
+
+test('what a killed broker brings back of a retired member goes as soon as it answers', async () => {
+  const store = await afterRetirement();
+  await vi.advanceTimersByTimeAsync(60_000);
+  Object.assign(store, { waiting: 1, isAnswering: false });
+  store.comesBack();
+  await vi.advanceTimersByTimeAsync(3_000);
+  store.isAnswering = true;
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(store.waiting).toBe(0);
 });
