@@ -110,6 +110,19 @@ test('nor an old one: of the brokers of a cluster only ours is heard to come bac
   expectOnlyUnconfirmedAgain();
 });
 
+test('nor that of a term which has ended, and hears of no return any more (seed 3288)', async () => {
+  const ensureDurable = w.handOver.ensureDurable.bind(w.handOver);
+  w.handOver.ensureDurable = (...asked) =>
+    new Promise<void>((ok) => w.time.after(4_000, ok)).then(() => ensureDurable(...asked));
+  restart();
+  await w.time.advance(3_500);
+  await w.reader.stop({ retract: false });
+  forgetRemovals();
+  restart();
+  await w.time.advance(5_000);
+  expect(w.handOver.givenAnew).toEqual([]);
+});
+
 test('strays that could not be removed are tried again', async () => {
   forgetRemovals();
   lost = 'removeCopy';
