@@ -47,7 +47,6 @@ export const hasEnded = (leave: Leave, { channel, entry, storedAt }: EntryFacts)
 export class LeftChannels {
   readonly #link: Link;
   readonly #bucket: Bucket;
-  readonly #serves: (member: LifecycleKey) => boolean;
   readonly #leaves = new Map<LifecycleKey, readonly Leave[]>();
   readonly #turns = new OneAtATime<LifecycleKey>();
 
@@ -55,21 +54,17 @@ export class LeftChannels {
     readonly link: Link;
     readonly publisher: Publisher;
     readonly bucket: string;
-    readonly serves: (member: LifecycleKey) => boolean;
   }) {
     this.#link = o.link;
     this.#bucket = new Bucket(o.link, o.publisher, o.bucket);
-    this.#serves = o.serves;
   }
 
   async load(): Promise<Outcome<void>> {
     const how = { parse: leavesIn, keyFilter: `${LEFT_PREFIX}>` };
     const rows = await readBucket(this.#link, this.#bucket.name, how);
     if (rows.kind !== 'done') return rows;
-    for (const [key, { value }] of rows.value) {
-      const member = key.slice(LEFT_PREFIX.length);
-      if (this.#serves(member)) this.#leaves.set(member, value);
-    }
+    for (const [key, { value }] of rows.value)
+      this.#leaves.set(key.slice(LEFT_PREFIX.length), value);
     return done(undefined);
   }
 

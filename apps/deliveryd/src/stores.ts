@@ -81,7 +81,6 @@ export function storesOf(p: EngineParts): Stores {
       link: connections.vault,
       publisher: p.termWrites,
       bucket: names.buckets.state,
-      serves: shard.serves,
     }),
   };
 }
