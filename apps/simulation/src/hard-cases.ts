@@ -41,6 +41,8 @@ export const HARD_CASES = [
   'last words late',
   'daemon stalled',
   'broker killed',
+  'removals forgotten',
+  'an entry is back',
   'power lost',
   'inbox lost its tail',
   'dlv lost its tail',

@@ -46,6 +46,8 @@ export class Shelf {
   last: number;
   bytes = 0;
   onRemoved: (m: Stored) => void = () => {};
+  /** What was removed, for whoever has asked for that by setting it. */
+  removed: Stored[] | undefined;
 
   constructor(last: number) {
     this.last = last;
@@ -116,6 +118,7 @@ export class Shelf {
     takeOut(ofSubject, seq);
     if (ofSubject.length === 0) this.#subjects.delete(m.subject);
     this.bytes -= storedBytes(m);
+    this.removed?.push(m);
     this.onRemoved(m);
     return true;
   }
@@ -156,7 +159,15 @@ export class Shelf {
     this.#subjects.clear();
     this.#order.length = 0;
     this.bytes = 0;
+    this.removed &&= [];
     this.restore(then.messages, then.last);
+  }
+
+  /** Answers what is back: a broker that is killed forgets some removals (ADR 72). */
+  forgetRemovals(isForgotten: (m: Stored) => boolean): Stored[] {
+    const back = this.removed?.splice(0).filter(isForgotten) ?? [];
+    this.restore(back, this.last);
+    return back;
   }
 
   /** As it was when it was written down. */

@@ -15,6 +15,8 @@ export class EntryLedger {
   readonly #first = new Map<string, number>();
   /** Store id → where it lies now. */
   readonly #inStore = new Map<string, number>();
+  /** Store id → where a killed broker has brought it back, as long as it lies there. A retry may have stored it besides. */
+  readonly #back = new Map<string, Set<number>>();
   /** By their sequences, which is what operators call them by. */
   readonly #letters = new Map<number, Letter>();
   /** `<post> <member>`: all three are about one copy at most. */
@@ -73,14 +75,22 @@ export class EntryLedger {
     const storeSeq = this.#inStore.get(id);
     const isTwice = [...this.#letters.values()].some((l) => l.id === id && l.storeSeq === storeSeq);
     this.#letters.set(seq, { id, storeSeq });
-    if (isTwice) return broken('one letter for a death', id);
+    if (isTwice && !this.#back.has(id)) return broken('one letter for a death', id);
     // Kills come at random, so one entry may be in hand at each of them.
     if (reason === 'crashed' || this.#refused.has(slotOf(id))) return undefined;
     return broken('only its own failures are charged', `${id} died as ${reason}`);
   }
 
-  entryRemoved(id: string): void {
-    this.#inStore.delete(id);
+  entryBack(id: string, storeSeq: number): void {
+    this.#back.set(id, (this.#back.get(id) ?? new Set<number>()).add(storeSeq));
+    this.#repeats.set(id, this.repeatsOf(id) + 1);
+  }
+  letterBack(id: string, seq: number): void {
+    this.#letters.set(seq, { id, storeSeq: undefined });
+  }
+
+  entryRemoved(id: string, storeSeq: number): void {
+    if (!this.#back.get(id)?.delete(storeSeq)) this.#inStore.delete(id);
   }
   letterRemoved(seq: number): void {
     this.#letters.delete(seq);
@@ -89,6 +99,7 @@ export class EntryLedger {
 
   /** Nowhere any more, and nobody asked for that. */
   isVanished(id: string): boolean {
+    if ((this.#back.get(id)?.size ?? 0) > 0) return false;
     if (this.#inStore.has(id) || this.#dropped.has(slotOf(id))) return false;
     return ![...this.#letters.values()].some((l) => l.id === id);
   }
@@ -97,6 +108,7 @@ export class EntryLedger {
   wentBack(entries: ReadonlyMap<string, number>, lastSeq: number): void {
     for (const [id, seq] of this.#first) if (seq > lastSeq) this.#first.delete(id); // owed again
     this.#inStore.clear();
+    for (const seqs of this.#back.values()) seqs.clear();
     for (const [id, seq] of entries) this.#inStore.set(id, seq);
   }
 }

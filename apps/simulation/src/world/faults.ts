@@ -127,6 +127,20 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     });
   },
   'broker killed': (world, chance) => killBroker(world, chance),
+  'removals forgotten': (world, chance) =>
+    killBroker(world, chance, () => {
+      const { inbox, dead, dlv } = world.names.streams;
+      for (const [account, name] of [
+        ['vault', inbox],
+        ['vault', dead],
+        ['space', dlv],
+      ] as const) {
+        const shelf = world.account(account).jetstream.streams.get(name)?.stream.shelf;
+        const share = world.isClustered || chance.often(0.3) ? 0 : chance.next() ** 2;
+        for (const m of shelf?.forgetRemovals(() => chance.often(share)) ?? [])
+          world.ledger.cameBack(name, m);
+      }
+    }),
   'power lost': (world, chance, { process }) => {
     // Of one of the two stores the disk has only what was there a moment ago.
     const store = chance.often(world.isClustered ? 0.5 : 0.7) ? 'inbox' : 'dlv';
@@ -262,6 +276,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 /** On a connection that stays. */
 const HINDER_ANSWERS = ['answers late', 'answers lost', 'requests lost', 'slow network'];
 
+/** Of the runs: those have three or four kinds of faults so often that they overlap. */
+const DENSE_SHARE = 0.3;
+
 /**
  * Plans all misfortune of a run: some kinds of faults, at random moments or at the next of
  * {@link MOMENTS}. A run with few kinds
@@ -269,8 +286,9 @@ const HINDER_ANSWERS = ['answers late', 'answers lost', 'requests lost', 'slow n
  */
 export function planFaults(world: World, untilMs: number): void {
   const chance = world.chanceOf('faults');
-  const kinds = Object.keys(FAULTS).filter(() => chance.often(0.35));
-  const everyMs = chance.between(1_500, 12_000);
+  const isDense = world.chanceOf('density').often(DENSE_SHARE);
+  const kinds = Object.keys(FAULTS).filter(() => chance.often(isDense ? 0.14 : 0.35));
+  const everyMs = isDense ? chance.between(700, 3_000) : chance.between(1_500, 12_000);
   if (kinds.length === 0) return;
   let atMs = 0;
   for (let n = 1; ; n++) {

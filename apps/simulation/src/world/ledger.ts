@@ -252,7 +252,7 @@ export class Ledger {
     if (stream === streams.timers) this.timers.removed(m);
     if (stream === streams.dlv) this.copies.removed(m.subject, id);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject)) {
-      this.entries.entryRemoved(id);
+      this.entries.entryRemoved(id, m.seq);
       this.losses.entryRemoved(id);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
       this.entries.letterRemoved(m.seq);
@@ -279,6 +279,20 @@ export class Ledger {
     if (stream !== dlv) return;
     this.copies.clear();
     for (const m of then.messages) this.#copyFault(m);
+  }
+
+  /** The broker has forgotten that it was removed. */
+  cameBack(stream: string, m: Stored): void {
+    const { streams, prefix } = this.#names;
+    const id = idOf(m);
+    if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject)) {
+      this.saw(
+        this.#leftMentions.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
+      );
+      this.entries.entryBack(id, m.seq);
+      this.losses.entryStored(id);
+    } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
+      this.entries.letterBack(id, m.seq);
   }
 
   handedOut(stream: string, consumer: string, m: Stored): void {

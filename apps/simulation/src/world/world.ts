@@ -316,7 +316,8 @@ export class World {
   #provision(): void {
     const settings = { leaseTtlMs: LEASE_TTL_MS, replicas: this.isClustered ? 3 : 1 };
     for (const { account, config } of streamSpecs(this.names, settings))
-      this.account(account).jetstream.add(config as unknown as StreamConfig);
+      this.account(account).jetstream.add(config as unknown as StreamConfig).stream.shelf.removed =
+        [];
     const { channels } = this.names.buckets;
     this.write(channels, '=defaults', { deliveryClass: 'durable' });
     this.write(channels, LIVE, { deliveryClass: 'live' });
