@@ -31,7 +31,8 @@ export const MUTANTS = [
     ['stale rights release', "if (!current) return cannotTell('rights-not-current');", ''],
     ['a retired member gets on', 'row?.retiredAt !== undefined', 'false'],
     ['< for <= at the join cursor', 'entry.seq <= m.joinCursor', 'entry.seq < m.joinCursor'],
-    ['a leave is no boundary', "entry.kind === 'durable' && isPast(entry, facts)", 'false'],
+    ['a leave is no boundary', '? isPast(entry, facts)', '? false'],
+    ['a leave ends no mention', ': facts.isMentionOver)', ': false)'],
     ['a join counts before it is active', "m.kind === 'joining'", 'false'],
     ['own posts come back', 'isOwn(entry.entry.member, entry.from)', 'false'],
   ]),
@@ -51,6 +52,11 @@ export const MUTANTS = [
     ['copies never get old', 'ageMs >= s.limits.copyAgeMs', 'false'],
   ]),
   ...of('reader', 'issuing.ts', [
+    [
+      'a refused repeat settles the try before it',
+      'this.#term.nowMs() < tries.lateUntilMs',
+      'false',
+    ],
     ['a repeat is not judged', 'isAllowed: this.#isAllowed', 'isAllowed: () => true'],
   ]),
   ...of('reader', 'window.ts', [
@@ -73,6 +79,7 @@ export const MUTANTS = [
     ['a survey from before a return is taken', 'if (returns !== this.#returns) return;', ''],
     ['no answer is an empty survey', 'if (isClear) this.#survey', 'this.#survey'],
     ['a survey holds for ever', '&& this.#term.nowMs() < survey.untilMs', ''],
+    ['an ended term goes by its survey', '&& !this.#term.ended', ''],
     ['a survey forgets who still has strays', 'if (isClear) survey?.', 'survey?.'],
   ]),
   ...of('reader', 'cleaning.ts', [
