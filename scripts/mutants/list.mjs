@@ -52,12 +52,13 @@ export const MUTANTS = [
     ['copies never get old', 'ageMs >= s.limits.copyAgeMs', 'false'],
   ]),
   ...of('reader', 'issuing.ts', [
+    ['a refused repeat of a direct copy is waited for', 'hasId && ', ''],
     [
       'a refused repeat settles the try before it',
       'this.#term.nowMs() < tries.lateUntilMs',
       'false',
     ],
-    ['a repeat is not judged', 'isAllowed: this.#isAllowed', 'isAllowed: () => true'],
+    ['a repeat is not judged', 'never : this.#isAllowed', 'never : () => true'],
   ]),
   ...of('reader', 'window.ts', [
     [

@@ -86,6 +86,7 @@ export interface Term {
   readonly charges: KnownCharges;
   readonly leaver: KnownDepartures;
   readonly issuer: { readonly openFromSeq: number; readonly hasRoom: boolean };
+  readonly modes: { modeOf(member: LifecycleKey): 'dlv' | 'direct' };
   readonly keeper: { readonly counted: number };
   /** Who leaves many channels at once has its whole store read for each: never side by side. */
   readonly disposals: OneAtATime<LifecycleKey>;

@@ -1,4 +1,4 @@
-import { CongestionWindow, SeqMap } from '@plane3/protocol';
+import { CongestionWindow, SeqMap, SeqSet } from '@plane3/protocol';
 import type { CrashWatch } from './crashes.ts';
 import { type Desk, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
@@ -17,6 +17,7 @@ interface Tries {
   readonly lateUntilMs: number;
 }
 const NONE: Tries = { count: 0, lateUntilMs: Number.NEGATIVE_INFINITY };
+const never = (): boolean => false;
 
 /**
  * Publishes copies and sees each through to an answer. A publish nobody can answer for is
@@ -31,6 +32,8 @@ export class Issuer {
   readonly #congestion = new CongestionWindow(BYTES_OPEN_MAX, () => this.#term.nowMs());
   /** Publishes without an answer, by store sequence: the first place where each copy may lie. */
   readonly #open = new SeqMap<number>();
+  /** Of those, the ones whose repeat was refused. Only blanks go for them, and they take no room of others. */
+  readonly #aside = new SeqSet();
   /** Behind the last copy that is known to lie in the hand-over stream. */
   #nextCopySeq = 1;
   #bytes = 0;
@@ -56,7 +59,8 @@ export class Issuer {
 
   get hasRoom(): boolean {
     return (
-      this.open < this.#term.settings.publishesOpenMax && this.#bytes < this.#congestion.bytesMax
+      this.open - this.#aside.size < this.#term.settings.publishesOpenMax &&
+      this.#bytes < this.#congestion.bytesMax
     );
   }
 
@@ -87,9 +91,10 @@ export class Issuer {
 
   #attempt(desk: Desk, entry: StoredEntry, handOver: number, tries: Tries): void {
     const { ports, incarnation } = this.#term;
-    const onPassed = this.#congestion.time(entry.body.length, this.#bytes);
+    const isAside = tries !== NONE && this.#aside.has(entry.storeSeq);
+    const onPassed = isAside ? undefined : this.#congestion.time(entry.body.length, this.#bytes);
     ports.handOver.publish(
-      { entry, handOver, incarnation, isAllowed: this.#isAllowed },
+      { entry, handOver, incarnation, isAllowed: isAside ? never : this.#isAllowed },
       (answer) => {
         if (answer.kind === 'done') onPassed?.();
         if (!this.#term.ended) this.#answered(desk, entry, handOver, tries, answer);
@@ -113,7 +118,10 @@ export class Issuer {
       }
       this.#term.counters.publishesRefused++;
       // A refusal uses no id up, and says nothing of an earlier try that is held up on its way.
-      if (answer.reason !== 'too-large' && this.#term.nowMs() < tries.lateUntilMs) {
+      // No broker holds a direct copy back, whatever is repeated.
+      const hasId = this.#term.modes.modeOf(desk.member) === 'dlv';
+      if (hasId && answer.reason !== 'too-large' && this.#term.nowMs() < tries.lateUntilMs) {
+        this.#setAside(entry);
         this.#repeat(desk, entry, handOver, tries);
         return;
       }
@@ -128,6 +136,13 @@ export class Issuer {
     } else {
       this.#stored(desk, entry, handOver, answer.value.copySeq);
     }
+  }
+
+  #setAside({ storeSeq, body }: StoredEntry): void {
+    if (this.#aside.has(storeSeq)) return;
+    this.#aside.add(storeSeq);
+    this.#bytes -= body.length;
+    this.#onRoom();
   }
 
   #unanswered({ count }: Tries): Tries {
@@ -180,7 +195,7 @@ export class Issuer {
 
   #close(desk: Desk, entry: StoredEntry, event: Parameters<Term['tell']>[1]): void {
     this.#open.delete(entry.storeSeq);
-    this.#bytes -= entry.body.length;
+    if (!this.#aside.delete(entry.storeSeq)) this.#bytes -= entry.body.length;
     this.#term.tell(desk, event);
     this.#onRoom();
     this.#onClosed();

@@ -71,3 +71,34 @@ test('nor a copy that is too large for every try', async () => {
   await w.time.advance(1_000);
   expect(left.isDone).toBe(true);
 });
+
+test('nor does it keep the room of other members, or send its body again and again', async () => {
+  w = new World({ publishesOpenMax: 2 });
+  const [full, direct] = [w.member('full'), w.member('direct')];
+  await w.boot();
+  await w.attach(full);
+  await w.reader.attach(direct, { mode: 'direct', forMs: 60_000 });
+  let bodies = 0;
+  refusal = unknown('timeout');
+  w.handOver.publish = (copy, onAnswer) => {
+    if (copy.isAllowed(copy.entry)) bodies++;
+    queueMicrotask(() => onAnswer(refusal ?? unknown('')));
+  };
+  w.post(full);
+  w.post(full);
+  await w.time.advance(10);
+  refusal = refused('rejected', 'store-full');
+  w.post(direct);
+  await w.time.advance(10_000);
+  expect([w.reader.status().counters.handedOver, bodies]).toEqual([1, 4]);
+});
+
+test('a direct copy has no id to use up: its refused repeat holds up no leave', async () => {
+  await w.reader.attach(bob, { mode: 'direct', forMs: 60_000 });
+  w.direct.send = () => unknown('disconnected');
+  w.post(bob);
+  await w.time.advance(1_000);
+  const left = leave();
+  await w.time.advance(3_000);
+  expect(left.isDone).toBe(true);
+});
