@@ -26,6 +26,11 @@ export class ChannelStream {
     return this.#incarnation;
   }
 
+  /** As it was read. */
+  get incarnation(): string {
+    return this.#incarnation;
+  }
+
   /** Sequence of the last post. */
   readonly frontier = async (): Promise<Outcome<number>> => {
     const info = await this.#api.streamInfo(this.#name);

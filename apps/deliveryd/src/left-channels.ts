@@ -1,90 +1,106 @@
-import { Bucket, type Link, type Publisher, readBucket } from '@plane3/link';
+import { type Bucket, type Link, readBucket } from '@plane3/link';
 import { done, type LifecycleKey, OneAtATime, type Outcome, parseRecord } from '@plane3/protocol';
 import type { EntryFacts } from '@plane3/reader';
 import * as z from 'zod';
+import { fingerprintOf } from './fingerprint.ts';
 
 /** Stands before the member in a key of the state bucket. */
 export const LEFT_PREFIX = 'left.';
-/** Of one member, and the characters of their names; the latest are kept. Anybody can leave ever new channels. */
-const LEAVES_MAX = 64;
-const CHARACTERS_MAX = 8_192;
+/** Of one member, the latest. Anybody can leave ever new channels, and a start reads the rows of all. */
+const LEAVES_MAX = 32;
+const DIGEST_CHARACTERS = 16;
 
-const leaveSchema = z.object({
-  channel: z.string(),
+export interface Leave {
+  readonly channel: string;
   /** Of the channel stream. */
-  incarnation: z.string(),
+  readonly incarnation: string;
   /** The mentions of posts up to this one are over. */
-  seq: z.number(),
+  readonly seq: number;
   /** Wall clock ms. What was stored later is of another post: after a power cut a sequence may be given again. */
-  at: z.number(),
-});
-const rowSchema = z.looseObject({ v: z.literal(1), leaves: z.array(leaveSchema).max(LEAVES_MAX) });
-export type Leave = z.infer<typeof leaveSchema>;
-
-const leavesIn = (bytes: Uint8Array) => parseRecord(rowSchema, bytes)?.leaves;
-
-/** The latest first. */
-export function withLeave(before: readonly Leave[], leave: Leave): Leave[] {
-  let characters = 0;
-  const fits = ({ channel }: Leave): boolean => {
-    characters += channel.length;
-    return characters <= CHARACTERS_MAX;
-  };
-  const others = before.filter((l) => l.channel !== leave.channel);
-  return [leave, ...others].slice(0, LEAVES_MAX).filter(fits);
+  readonly at: number;
 }
 
-export const hasEnded = (leave: Leave, { channel, entry, storedAt }: EntryFacts): boolean =>
-  channel === leave.channel &&
-  entry.incarnation === leave.incarnation &&
-  entry.seq <= leave.seq &&
-  storedAt <= leave.at;
+/** A leave, with a digest for its channel, whose name may have 4,096 characters. */
+type Note = readonly [digest: string, incarnation: string, seq: number, at: number];
+
+type StateBucket = Pick<Bucket, 'name' | 'put' | 'remove'>;
+
+const rowSchema = z.looseObject({
+  v: z.literal(1),
+  notes: z.array(z.tuple([z.string(), z.string(), z.number(), z.number()])).max(LEAVES_MAX),
+});
+
+const digestOf = (channel: string): string =>
+  fingerprintOf(Buffer.from(channel)).slice(0, DIGEST_CHARACTERS);
+
+/** A daemon that has just begun may not have come as far as the one that noted the last leave. */
+function withLeave(notes: readonly Note[], { channel, incarnation, seq, at }: Leave): Note[] {
+  const digest = digestOf(channel);
+  const before = notes.find(([d, of]) => d === digest && of === incarnation);
+  const [, , seqBefore = seq, atBefore = at] = before ?? [];
+  const note: Note = [digest, incarnation, Math.max(seq, seqBefore), Math.max(at, atBefore)];
+  return [note, ...notes.filter(([d]) => d !== digest)].slice(0, LEAVES_MAX);
+}
 
 /**
  * Up to where a member's leaves have taken its mentions away. No membership says so of a mention, and
- * a broker that is killed may bring it back (ADR 73). A row that nobody can read says nothing.
+ * a broker that is killed may bring it back (ADR 73). The removal comes first, so this holds nothing up:
+ * a row that nobody can read says nothing, and where the bucket refuses, as a full one does, only this term knows.
  */
 export class LeftChannels {
   readonly #link: Link;
-  readonly #bucket: Bucket;
-  readonly #leaves = new Map<LifecycleKey, readonly Leave[]>();
+  readonly #bucket: StateBucket;
+  readonly #present: () => string;
+  readonly #notes = new Map<LifecycleKey, readonly Note[]>();
   readonly #turns = new OneAtATime<LifecycleKey>();
 
   constructor(o: {
     readonly link: Link;
-    readonly publisher: Publisher;
-    readonly bucket: string;
+    readonly bucket: StateBucket;
+    /** The incarnation of the channel stream. */
+    readonly present: () => string;
   }) {
     this.#link = o.link;
-    this.#bucket = new Bucket(o.link, o.publisher, o.bucket);
+    this.#bucket = o.bucket;
+    this.#present = o.present;
   }
 
   async load(): Promise<Outcome<void>> {
-    const how = { parse: leavesIn, keyFilter: `${LEFT_PREFIX}>` };
-    const rows = await readBucket(this.#link, this.#bucket.name, how);
+    const rows = await readBucket(this.#link, this.#bucket.name, {
+      parse: (bytes) => parseRecord(rowSchema, bytes)?.notes,
+      keyFilter: `${LEFT_PREFIX}>`,
+    });
     if (rows.kind !== 'done') return rows;
     for (const [key, { value }] of rows.value)
-      this.#leaves.set(key.slice(LEFT_PREFIX.length), value);
+      this.#notes.set(key.slice(LEFT_PREFIX.length), value);
     return done(undefined);
   }
 
-  isOver(mention: EntryFacts): boolean {
-    return this.#leaves.get(mention.entry.member)?.some((l) => hasEnded(l, mention)) ?? false;
+  isOver({ entry, channel, storedAt }: EntryFacts): boolean {
+    const notes = this.#notes.get(entry.member);
+    if (notes === undefined) return false;
+    const digest = digestOf(channel);
+    const note = notes.find(([d]) => d === digest);
+    if (note === undefined) return false;
+    const [, incarnation, seq, at] = note;
+    // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
+    const isMeant =
+      entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present();
+    return isMeant && storedAt <= at;
   }
 
-  /** A bucket that refuses, as a full one does, holds up no leave: then only this term knows of it. */
   note(member: LifecycleKey, leave: Leave): Promise<Outcome<void, never>> {
     return this.#turns.run(member, async () => {
-      const leaves = withLeave(this.#leaves.get(member) ?? [], leave);
-      this.#leaves.set(member, leaves);
-      const bytes = new TextEncoder().encode(JSON.stringify({ v: 1, leaves }));
-      const o = await this.#bucket.put(LEFT_PREFIX + member, bytes);
+      const notes = withLeave(this.#notes.get(member) ?? [], leave);
+      this.#notes.set(member, notes);
+      const row = Buffer.from(JSON.stringify({ v: 1, notes }));
+      const o = await this.#bucket.put(LEFT_PREFIX + member, row);
       return o.kind === 'unknown' ? o : done(undefined);
     });
   }
 
   has(member: LifecycleKey): boolean {
-    return this.#leaves.has(member);
+    return this.#notes.has(member);
   }
 
   /** Of a retired member. One that has left nothing costs the broker nothing. */
@@ -92,8 +108,8 @@ export class LeftChannels {
     return this.#turns.run(member, async () => {
       if (!this.has(member)) return done(undefined);
       const o = await this.#bucket.remove(LEFT_PREFIX + member);
-      if (o.kind !== 'done') return o;
-      this.#leaves.delete(member);
+      if (o.kind === 'unknown') return o;
+      this.#notes.delete(member);
       return done(undefined);
     });
   }

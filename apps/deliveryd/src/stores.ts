@@ -1,6 +1,6 @@
 import { GapLedger } from '@plane3/fan-out';
 import { NatsGapStore } from '@plane3/fan-out/nats';
-import { type BucketView, JetStreamApi } from '@plane3/link';
+import { Bucket, type BucketView, JetStreamApi } from '@plane3/link';
 import { inboxCursorSubject } from '@plane3/protocol';
 import type { EntryStore } from '@plane3/reader';
 import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
@@ -58,10 +58,11 @@ export function storesOf(p: EngineParts): Stores {
     },
   });
   const rights = new RightsDirectory(connections.vault, names, freshnessMs);
+  const stream = new ChannelStream(chat, names.streams.chat, p.onFenceLost);
   return {
     chat,
     inbox,
-    stream: new ChannelStream(chat, names.streams.chat, p.onFenceLost),
+    stream,
     watch,
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
     rights,
@@ -79,8 +80,8 @@ export function storesOf(p: EngineParts): Stores {
     holds: new HoldList({ ...vault, bucket: names.buckets.state }),
     leaves: new LeftChannels({
       link: connections.vault,
-      publisher: p.termWrites,
-      bucket: names.buckets.state,
+      bucket: new Bucket(connections.vault, p.termWrites, names.buckets.state),
+      present: () => stream.incarnation,
     }),
   };
 }

@@ -1,44 +1,78 @@
+import type { Link, PublishRefusal } from '@plane3/link';
+import { done, type Outcome, refused, unknown } from '@plane3/protocol';
 import type { EntryFacts } from '@plane3/reader';
-import { expect, test } from 'vitest';
-import { hasEnded, type Leave, withLeave } from '../src/left-channels.ts';
+import { beforeEach, expect, test } from 'vitest';
+import { type Leave, LeftChannels } from '../src/left-channels.ts';
 
-const LEAVE: Leave = { channel: 'talk', incarnation: 'one', seq: 10, at: 5_000 };
-const mention = ({ channel, incarnation, seq, at }: Leave): EntryFacts => ({
-  entry: { member: 'local.bob.uid', incarnation, seq, generation: 0 },
-  entryId: 'id',
-  storeSeq: 1,
-  channel,
-  kind: 'mention',
-  from: 'local.ann',
-  storedAt: at,
-  bodyBytes: 1,
+const BOB = 'local.bob.uid';
+const LEAVE: Leave = { channel: 'talk', incarnation: 'dyq2h8kcv1ab', seq: 10, at: 5_000 };
+
+let leaves: LeftChannels;
+let present: string;
+let answer: Outcome<number, PublishRefusal>;
+let rowBytes: number;
+beforeEach(() => {
+  [present, answer] = [LEAVE.incarnation, done(1)];
+  const put = async (_key: string, row: Uint8Array) => {
+    rowBytes = row.length;
+    return answer;
+  };
+  const bucket = { name: 'state', put, remove: async () => answer };
+  leaves = new LeftChannels({ link: {} as Link, bucket, present: () => present });
 });
+
+const leave = (differs: Partial<Leave> = {}) => leaves.note(BOB, { ...LEAVE, ...differs });
+
+function isOver(differs: Partial<Leave> = {}, member = BOB): boolean {
+  const { channel, incarnation, seq, at } = { ...LEAVE, ...differs };
+  const entry = { member, incarnation, seq, generation: 0 };
+  return leaves.isOver({ entry, channel, storedAt: at } as EntryFacts);
+}
 
 test.each([
   ['of its last post, stored at its last moment', {}, true],
   ['of an earlier one', { seq: 1, at: 1 }, true],
+  ['of an earlier channel stream', { incarnation: 'earlier', seq: 99 }, true],
   ['of a later post, though the clock was set back', { seq: 11, at: 1 }, false],
   ['of a post that got the sequence again after a power cut', { at: 5_001 }, false],
   ['of another channel', { channel: 'talk.more' }, false],
-  ['of another channel stream', { incarnation: 'two' }, false],
-])('a leave and a mention %s', (_, differs, isOver) => {
-  expect(hasEnded(LEAVE, mention({ ...LEAVE, ...differs }))).toBe(isOver);
+])('a leave and a mention %s', async (_, differs, expected) => {
+  await leave();
+  expect([isOver(differs), isOver(differs, 'local.eve.uid')]).toEqual([expected, false]);
 });
 
-const after = (channels: readonly string[]): Leave[] =>
-  channels.reduce<Leave[]>((all, channel, seq) => withLeave(all, { ...LEAVE, channel, seq }), []);
-
-test('of each channel the last leave is kept', () => {
-  expect(after(['a', 'b', 'a'])).toMatchObject([
-    { channel: 'a', seq: 2 },
-    { channel: 'b', seq: 1 },
-  ]);
+test('it ends none of a later channel stream, though the clock was set back', async () => {
+  await leave();
+  present = 'later';
+  expect([isOver({ incarnation: present, seq: 1, at: 1 }), isOver()]).toEqual([false, true]);
 });
 
-test.each([
-  [4, 64],
-  [4_096, 2],
-])('of ever new channels with %i characters the latest %i are kept', (length, kept) => {
-  const channels = Array.from({ length: 100 }, (_, n) => String(n).padStart(length, 'c'));
-  expect(after(channels).map((l) => l.channel)).toEqual(channels.slice(-kept).reverse());
+test('a second leave takes nothing from the first', async () => {
+  await leave();
+  await leave({ seq: 0, at: 1 });
+  expect(isOver()).toBe(true);
+  await leave({ seq: 20, at: 6_000 });
+  expect(isOver({ seq: 20, at: 6_000 })).toBe(true);
+});
+
+test('nor does one of an earlier channel stream reach further for it', async () => {
+  await leave();
+  present = 'later';
+  await leave({ incarnation: present, seq: 2 });
+  expect([isOver({ incarnation: present, seq: 3 }), isOver()]).toEqual([false, true]);
+});
+
+test('of ever new channels the latest 32 are kept, in a row that stays small', async () => {
+  const channels = Array.from({ length: 100 }, (_, n) => String(n).padStart(4_096, 'c'));
+  for (const channel of channels) await leave({ channel, seq: 10 ** 9, at: Date.UTC(2030) });
+  expect(channels.filter((channel) => isOver({ channel }))).toEqual(channels.slice(-32));
+  expect(rowBytes).toBeLessThan(2_048);
+});
+
+test('a bucket that refuses holds up neither a leave nor a retirement; one that is silent does', async () => {
+  answer = unknown('timeout');
+  expect([await leave(), await leaves.forget(BOB)]).toEqual([answer, answer]);
+  answer = refused('store-full');
+  expect([await leave(), isOver()]).toEqual([done(undefined), true]);
+  expect([await leaves.forget(BOB), leaves.has(BOB)]).toEqual([done(undefined), false]);
 });
