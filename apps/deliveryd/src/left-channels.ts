@@ -44,7 +44,7 @@ function withLeave(notes: readonly Note[], { channel, incarnation, seq, at }: Le
 
 /**
  * Up to where a member's leaves have taken its mentions away. No membership says so of a mention, and
- * a broker that is killed may bring it back (ADR 73). The removal comes first, so this holds nothing up:
+ * a broker that is killed may bring it back (ADR 73). The removal comes first, so only a silent bucket holds a leave up:
  * a row that nobody can read says nothing, and where the bucket refuses, as a full one does, only this term knows.
  */
 export class LeftChannels {

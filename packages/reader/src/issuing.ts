@@ -143,6 +143,7 @@ export class Issuer {
     this.#aside.add(storeSeq);
     this.#bytes -= body.length;
     this.#onRoom();
+    this.#onClosed();
   }
 
   #unanswered({ count }: Tries): Tries {
@@ -195,9 +196,10 @@ export class Issuer {
 
   #close(desk: Desk, entry: StoredEntry, event: Parameters<Term['tell']>[1]): void {
     this.#open.delete(entry.storeSeq);
-    if (!this.#aside.delete(entry.storeSeq)) this.#bytes -= entry.body.length;
+    const wasAside = this.#aside.delete(entry.storeSeq);
+    if (!wasAside) this.#bytes -= entry.body.length;
     this.#term.tell(desk, event);
     this.#onRoom();
-    this.#onClosed();
+    if (!wasAside) this.#onClosed();
   }
 }

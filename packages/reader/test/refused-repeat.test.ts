@@ -93,6 +93,19 @@ test('nor does it keep the room of other members, or send its body again and aga
   expect([w.reader.status().counters.handedOver, bodies]).toEqual([1, 4]);
 });
 
+test('nor the turn of a daemon that hands over one entry at a time, after unclean ends', async () => {
+  const direct = w.member('direct');
+  for (let ends = 0; ends < 3; ends++) await w.boot();
+  await w.attach(bob);
+  await w.reader.attach(direct, { mode: 'direct', forMs: 60_000 });
+  refusal = refused('rejected', 'store-full');
+  w.post(bob);
+  await w.time.advance(10);
+  w.post(direct);
+  await w.time.advance(1_000);
+  expect(w.direct.frames).toHaveLength(1);
+});
+
 test('a direct copy has no id to use up: its refused repeat holds up no leave', async () => {
   await w.reader.attach(bob, { mode: 'direct', forMs: 60_000 });
   w.direct.send = () => unknown('disconnected');
