@@ -186,6 +186,9 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
     case 'left':
       left(s, e, out);
       return;
+    case 'acquit':
+      s.charges.delete(e.entryId);
+      return;
     case 'hold':
       s.holds++;
       return;

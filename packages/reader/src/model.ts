@@ -277,6 +277,8 @@ export type Event =
   | { readonly kind: 'leaving'; readonly facts: EntryFacts; readonly cause: LeaveCause }
   /** No further try can end otherwise. What the member has in hand is left to it. */
   | { readonly kind: 'condemn'; readonly facts: EntryFacts }
+  /** The entry whose failures were written down is not in the store: if it is put back, it begins anew. */
+  | { readonly kind: 'acquit'; readonly entryId: string }
   /** An operator wants it to be tried now, whatever it waits for by itself. */
   | { readonly kind: 'release'; readonly facts: EntryFacts }
   | { readonly kind: 'left'; readonly storeSeq: number; readonly entryId: string }

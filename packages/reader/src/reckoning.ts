@@ -34,12 +34,15 @@ async function reckonMember(
     return missing.size === 0 ? 'stop' : 'go-on';
   });
   if (walked.kind !== 'done') return; // the machine looks at each entry too, before it is tried
+  const desk = term.desks.get(member);
   for (const facts of condemned) {
-    const desk = term.desks.get(member);
     if (desk !== undefined) term.tell(desk, { kind: 'condemn', facts });
     else leaver.leave({ facts, cause: 'dead-letter', copySeq: undefined });
   }
-  for (const entryId of missing.keys()) charges.forget(member, entryId);
+  for (const entryId of missing.keys()) {
+    charges.forget(member, entryId);
+    if (desk !== undefined) term.tell(desk, { kind: 'acquit', entryId });
+  }
 }
 
 /** An entry that was refused for the first time: what is no frame nobody could ever read. */

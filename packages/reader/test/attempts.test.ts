@@ -381,3 +381,18 @@ test('S16 an entry behind a full window is not tried at all: it stays owed with 
   expect(tried(second)).toBe(1);
   expect(await why()).toMatchObject({ kind: 'handed-over' });
 });
+
+test('a letter that is retried has a clean record, also where the last daemon had left its failures written down (seed 100282127)', async () => {
+  await w.attach(bob);
+  w.post(bob); // by its copy the next daemon knows the member from the start
+  await w.time.settle();
+  const dead = w.put(bob);
+  await w.store.remove(dead.storeSeq);
+  const charge = { attempts: 10, reason: 'crashed', detail: '', firstAt: 1, lastAt: 1 } as const;
+  w.charges.rows.set(bob, [{ ...charge, entryId: dead.entryId, condemned: true }]);
+  await w.boot();
+  await w.attach(bob);
+  w.post(bob, { seq: dead.entry.seq });
+  await w.time.advance(1_000);
+  expect([ids(bob).includes(dead.entryId), w.dead.of(bob)]).toEqual([true, []]);
+});
