@@ -276,7 +276,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 /** On a connection that stays. */
 const HINDER_ANSWERS = ['answers late', 'answers lost', 'requests lost', 'slow network'];
 
-/** Of the runs: those have three or four kinds of faults so often that they overlap. */
+/** Of the runs: those have few kinds of faults, and so often that they overlap. */
 const DENSE_SHARE = 0.3;
 
 /**
