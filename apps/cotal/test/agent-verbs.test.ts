@@ -49,20 +49,46 @@ test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
   }
 });
 
+/** A root in which bob has just been issued a credential that is not written yet. */
+async function issued(daemon: () => unknown) {
+  const root = mkdtempSync(path.join(tmpdir(), 'issued-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const paths = spacePaths(root, 'main');
+  const lifecycle = { owner: 'local', actor: 'bob', uid: 'b'.repeat(26) };
+  const minted = { userKey: newUserKey().publicKey, creds: 'new' };
+  vi.spyOn(context, 'withAdmin').mockResolvedValue({ lifecycle, row: { keys: [] }, minted });
+  const trust = await new TrustStore(root).create('main');
+  return {
+    mesh: { ...answering(daemon).mesh, root, space: 'main', paths },
+    revoke: () => trust.revoke('space', minted.userKey, Date.now() + 60_000),
+    isWritten: () => existsSync(paths.agentCredential(lifecycle)),
+  };
+}
+
 test.each([
   ['set', setAgent],
   ['renew', renewAgent],
 ])('a %s that another has overtaken does not write its dead credential', async (_, verb) => {
-  const root = mkdtempSync(path.join(tmpdir(), 'overtaken-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const paths = spacePaths(root, 'main');
-  const lifecycle = { owner: 'local', actor: 'bob', uid: 'b'.repeat(26) };
-  const minted = { userKey: newUserKey().publicKey, creds: 'dead' };
-  vi.spyOn(context, 'withAdmin').mockResolvedValue({ lifecycle, row: { keys: [] }, minted });
-  (await new TrustStore(root).create('main')).revoke('space', minted.userKey, Date.now() + 60_000);
-  const mesh = { ...answering(() => yes({})).mesh, root, space: 'main', paths };
+  const { mesh, revoke, isWritten } = await issued(() => yes({}));
+  revoke();
   await expect(verb(mesh, 'bob', {})).rejects.toMatchObject({ code: 'conflict' });
-  expect(existsSync(paths.agentCredential(lifecycle))).toBe(false);
+  expect(isWritten()).toBe(false);
+});
+
+test('set keeps the agent out while the daemon puts purged copies in order, and not for a silent one', async () => {
+  let answer = (_: unknown): void => {};
+  const daemon = vi.fn(() => new Promise((ok) => (answer = ok)));
+  const { mesh, isWritten } = await issued(daemon);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const set = setAgent(mesh, 'bob', {}).catch(() => {});
+  await vi.advanceTimersByTimeAsync(1_400);
+  expect(daemon).toHaveBeenCalled();
+  expect(isWritten()).toBe(false);
+  await vi.advanceTimersByTimeAsync(200);
+  expect(isWritten()).toBe(true);
+  answer(yes({}));
+  await set;
 });
 
 test('evict --revoke fails where a connection had a key that is not refused', async () => {

@@ -104,6 +104,8 @@ export class Network {
   readonly lines = new Set<Line>();
   /** Processes whose dials are refused. */
   readonly refused = new Set<Process>();
+  /** Agents whose key is revoked, by the name of their processes. */
+  readonly #shutOut = new Set<string>();
   brokerIsDown = false;
   /** One message in so many takes `slowMs` longer. */
   slow = { oneIn: 0, maxMs: 0 };
@@ -119,13 +121,20 @@ export class Network {
     return undefined;
   }
 
+  /** Ends the connections of all processes of that name, and lets none in until the answer is called. */
+  shutOut(name: string): () => void {
+    this.#shutOut.add(name);
+    for (const line of [...this.lines]) if (line.process.name === name) line.cut();
+    return () => void this.#shutOut.delete(name);
+  }
+
   readonly connect = (_port: number, _host: string, connected: () => void): SimulatedSocket => {
     const { agenda } = this.#o;
     const owner = agenda.current;
     const socket = new SimulatedSocket();
     agenda.at(agenda.nowMs + this.#delayMs(), owner, () => {
       if (socket.destroyed) return;
-      if (this.brokerIsDown || this.refused.has(owner)) {
+      if (this.brokerIsDown || this.refused.has(owner) || this.#shutOut.has(owner.name)) {
         const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
         socket.emit('error', refusal);
         socket.emit('close');

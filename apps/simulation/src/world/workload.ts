@@ -26,6 +26,10 @@ import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
 
 const NS_PER_MS = 1_000_000;
+/** From the row to the purge of an operator that is slow. */
+const PURGE_MS_MAX = 300;
+/** As in `cotal agent set`: the new credential waits so long for the daemon's answer. */
+const CREDENTIAL_HELD_MS = 1_500;
 
 /** What people do in a run, until they are told to calm down. */
 export class Workload {
@@ -230,10 +234,19 @@ export class Workload {
       const left = CHANNELS.filter((c) => c !== channel);
       const byCeiling = chance.often(0.3);
       const row = byCeiling ? { issuedAllowSubscribe: left } : { allowSubscribe: left };
+      const how = chance.pick(['row alone', 'row alone', 'agent set', 'agent set', 'bare purge']);
+      const letIn = how === 'agent set' ? this.#shutOut(member) : undefined;
       const revision = this.#world.grant(actor, row);
       ledger.narrowing(member, channel, this.#world.agenda.nowMs);
-      if (chance.often(0.5)) this.#purgeCopies(actor);
-      if (await operator.settled('acl', revision)) {
+      // No publish can be made to depend on a purge: whoever pulls meanwhile may get a newer copy first.
+      if (how === 'bare purge') ledger.isDisturbed = true;
+      if (how !== 'row alone') {
+        await sleep(chance.next() ** 3 * PURGE_MS_MAX);
+        this.#purgeCopies(actor);
+      }
+      const settled = operator.settled('acl', revision);
+      if (letIn !== undefined) void Promise.race([settled, sleep(CREDENTIAL_HELD_MS)]).then(letIn);
+      if (await settled) {
         ledger.rights.narrowed(member, channel, this.#world.frontier());
         ledger.saw(byCeiling ? 'ceiling lowered' : 'right taken away');
         await sleep(chance.between(500, 5_000));
@@ -242,6 +255,12 @@ export class Workload {
       if (!this.#retired.has(member)) this.#world.grant(actor);
       this.#busy.delete(actor);
     }
+  }
+
+  /** As a revocation does, until the new credential is written. */
+  #shutOut(member: LifecycleKey): (() => void) | undefined {
+    const process = this.people.find((p) => p.member === member)?.process;
+    return process && this.#world.network.shutOut(process.name);
   }
 
   /** As `cotal agent set` does, for the case that no daemon runs. */
