@@ -129,14 +129,12 @@ export function boundOver(s: State, request: RequestId, out: Out): void {
   const why = t.why === '' ? '' : `: ${t.why}`;
   if (isAskedBy(t.asked, request)) {
     t.asked = undefined;
-    if (open || t.wrote) {
-      late('unknown', `not finished in time, it goes on${why}`);
-      yieldToQueue(s, t, out);
-      return;
-    }
-    if (t.mentions === undefined) late('not-executed', `could not be begun in time${why}`);
-    else late('unknown', `not finished in time${why}`);
-    takeNext(s, t, out);
+    // No row says of a leave which ends no membership that it was begun.
+    if (t.mentions !== undefined) late('unknown', `not finished in time, ask again${why}`);
+    else if (open || t.wrote) late('unknown', `not finished in time, it goes on${why}`);
+    else late('not-executed', `could not be begun in time${why}`);
+    if (open || t.wrote) yieldToQueue(s, t, out);
+    else takeNext(s, t, out);
     return;
   }
   removeFrom(t, request);

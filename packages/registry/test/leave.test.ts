@@ -166,6 +166,8 @@ describe('a leave that ends no membership', () => {
     if (how === 'given up') {
       p.timers.run(DEFAULT_SETTINGS.answerWithinMs);
       expect(codeOf(await left)).toBe('unavailable unknown');
+      // No row says that it was begun, so a step that fails is not taken again.
+      expect(await left).toMatchObject({ detail: expect.stringContaining('ask again') });
     }
     const joined = p.registry.join(team);
     await setImmediate();
