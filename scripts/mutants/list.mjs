@@ -80,9 +80,9 @@ export const MUTANTS = [
     ['a survey from before a return is taken', 'if (returns !== this.#returns) return;', ''],
     ['no answer is an empty survey', 'if (isClear) this.#survey', 'this.#survey'],
     ['a survey holds for ever', '&& this.#term.nowMs() < survey.untilMs', ''],
-    ['an ended term goes by its survey', '&& !this.#term.ended', ''],
     ['a survey forgets who still has strays', 'if (isClear) survey?.', 'survey?.'],
   ]),
+  ...of('reader', 'durables.ts', [['an ended term makes a durable', '&& !term.ended', '']]),
   ...of('reader', 'cleaning.ts', [
     ['copies are purged before all are adopted', '|| !ready', ''],
     ['an unanswered copy is purged', 'fromSeq = openFromSeq', 'fromSeq = Number.POSITIVE_INFINITY'],

@@ -74,7 +74,8 @@ export class DurableKeeper {
     const term = this.#term;
     // Its durable is taken away for good, also while this waits for an answer.
     const isRetired = () => term.ports.rights.rowOf(member)?.retiredAt !== undefined;
-    const beforeMade = async () => (await this.#parts.clear(member)) && !isRetired();
+    // A term that has ended hears of no return of the broker: what it found clear may be so no more.
+    const beforeMade = async () => (await this.#parts.clear(member)) && !isRetired() && !term.ended;
     const deadlineMs = term.nowMs() + term.settings.ackWaitMs;
     const o = await untilAnswered<Answer, string>(term, deadlineMs, async () => {
       if (isRetired()) return done('present');

@@ -81,9 +81,7 @@ export class Strays {
   #clear(member: LifecycleKey): Promise<boolean> {
     return this.#clearing.run(member, async () => {
       const survey = this.#survey;
-      // A term that has ended hears of no return.
-      const holds =
-        survey !== undefined && !this.#term.ended && this.#term.nowMs() < survey.untilMs;
+      const holds = survey !== undefined && this.#term.nowMs() < survey.untilMs;
       if (holds && !survey.suspects.has(member)) return true;
       const isClear = (await this.takeAway(member)).kind === 'done';
       if (isClear) survey?.suspects.delete(member);
