@@ -44,11 +44,11 @@ export async function play(o: RunOptions): Promise<RunResult> {
   }
   workload.start();
   planFaults(world, RESTLESS_MS);
-  await agenda.run(RESTLESS_MS);
+  await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();
   const endMs = agenda.nowMs + SETTLE_MAX_MS;
   while (world.violation === undefined) {
-    await agenda.run(agenda.nowMs + LOOK_EVERY_MS);
+    await agenda.run(agenda.nowMs + LOOK_EVERY_MS).catch(uncaught);
     const open = [
       ['every request is answered', workload.unsettled()],
       ['what is owed arrives', ledger.missing()],
