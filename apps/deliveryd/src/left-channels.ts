@@ -33,13 +33,15 @@ const rowSchema = z.looseObject({
 const digestOf = (channel: string): string =>
   fingerprintOf(Buffer.from(channel)).slice(0, DIGEST_CHARACTERS);
 
-/** A daemon that has just begun may not have come as far as the one that noted the last leave. */
+/**
+ * An earlier note of the channel stays where it reaches further: a daemon that has just begun may not have come as far
+ * as the last one. The two are not merged, for the sequence of one with the time of the other would end what neither has.
+ */
 function withLeave(notes: readonly Note[], { channel, incarnation, seq, at }: Leave): Note[] {
   const digest = digestOf(channel);
-  const before = notes.find(([d, of]) => d === digest && of === incarnation);
-  const [, , seqBefore = seq, atBefore = at] = before ?? [];
-  const note: Note = [digest, incarnation, Math.max(seq, seqBefore), Math.max(at, atBefore)];
-  return [note, ...notes.filter(([d]) => d !== digest)].slice(0, LEAVES_MAX);
+  const stays = ([d, of, seqBefore, atBefore]: Note): boolean =>
+    d !== digest || (of === incarnation && (seqBefore > seq || atBefore > at));
+  return [[digest, incarnation, seq, at] as const, ...notes.filter(stays)].slice(0, LEAVES_MAX);
 }
 
 /**
@@ -80,13 +82,11 @@ export class LeftChannels {
     const notes = this.#notes.get(entry.member);
     if (notes === undefined) return false;
     const digest = digestOf(channel);
-    const note = notes.find(([d]) => d === digest);
-    if (note === undefined) return false;
-    const [, incarnation, seq, at] = note;
-    // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
-    const isMeant =
-      entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present();
-    return isMeant && storedAt <= at;
+    return notes.some(([d, incarnation, seq, at]) => {
+      if (d !== digest || storedAt > at) return false;
+      // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
+      return entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present();
+    });
   }
 
   note(member: LifecycleKey, leave: Leave): Promise<Outcome<void, never>> {

@@ -55,6 +55,22 @@ test('a second leave takes nothing from the first', async () => {
   expect(isOver({ seq: 20, at: 6_000 })).toBe(true);
 });
 
+test.each([
+  ['a power cut gives sequences again', { seq: 2, at: 9_000 }, { seq: 3, at: 8_000 }],
+  ['the clock was set back', { seq: 20, at: 1_000 }, { seq: 15, at: 2_000 }],
+])('two leaves end nothing that neither of them ends, where %s', async (_, second, owed) => {
+  await leave();
+  await leave(second);
+  expect([isOver(), isOver(second), isOver(owed)]).toEqual([true, true, false]);
+});
+
+test('to leave one channel again and again pushes out the note of no other', async () => {
+  await leave({ channel: 'other' });
+  for (let n = 0; n < 40; n++) await leave({ seq: n, at: n });
+  for (let n = 0; n < 40; n++) await leave({ seq: 0, at: 100 + n });
+  expect(isOver({ channel: 'other' })).toBe(true);
+});
+
 test('nor does one of an earlier channel stream reach further for it', async () => {
   await leave();
   present = 'later';
