@@ -46,6 +46,7 @@ export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from 
 export { type ConsumerName, Puller } from './puller.ts';
 export { readBucket } from './read-bucket.ts';
 export type { StoredMessage } from './stored-message.ts';
+export { hasAckReply } from './stray-deliveries.ts';
 export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
 export type { ViewRow } from './view-rows.ts';

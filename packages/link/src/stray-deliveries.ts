@@ -16,10 +16,8 @@ export class StrayDeliveries {
 
   /** For what comes on a subject that is no inbox. Answers the consumer to tell of, if there is one. */
   flooderOf(m: Msg, nowMs: number): string | undefined {
-    const { reply } = m;
-    if (reply?.startsWith('$JS.ACK.') !== true || nowMs - this.#toldAtMs < TOLD_EVERY_MS)
-      return undefined;
-    const at = parseAck(reply);
+    if (!hasAckReply(m) || nowMs - this.#toldAtMs < TOLD_EVERY_MS) return undefined;
+    const at = parseAck(m.reply);
     // With its stream: on some of them a peer may give a consumer any name, that of another's too.
     const consumer = `${at?.stream}.${at?.consumer}`;
     if (at === undefined || this.#allowance.take(consumer, pulledBytesOf(m), nowMs))
@@ -28,3 +26,10 @@ export class StrayDeliveries {
     return consumer;
   }
 }
+
+/**
+ * No client may name such a reply, so the subject does not say who has sent this: a consumer delivers
+ * wherever it is asked to, and with such a reply a route gives a message any subject (ADR 37).
+ */
+export const hasAckReply = (m: Pick<Msg, 'reply'>): m is { readonly reply: string } =>
+  m.reply?.startsWith('$JS.ACK.') === true;

@@ -12,7 +12,10 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
 /** A link with one subscription, whose messages have no headers. */
-function oneEar(): { readonly link: Link; say(subject: string, body: unknown): void } {
+function oneEar(): {
+  readonly link: Link;
+  say(subject: string, body: unknown, reply?: string): void;
+} {
   let hear = (_: unknown): void => undefined;
   const subscribe = (_: string, callback: typeof hear) => {
     hear = callback;
@@ -20,8 +23,8 @@ function oneEar(): { readonly link: Link; say(subject: string, body: unknown): v
   };
   return {
     link: { subscribe } as unknown as Link,
-    say: (subject, body) =>
-      hear({ subject, data: Buffer.from(JSON.stringify(body)), _msg: { hdr: -1 } }),
+    say: (subject, body, reply) =>
+      hear({ subject, reply, data: Buffer.from(JSON.stringify(body)), _msg: { hdr: -1 } }),
   };
 }
 
@@ -29,14 +32,16 @@ test('of one member so many confirmations are read in a second, whatever others 
   const { link, say } = oneEar();
   const heard: AckSeen[] = [];
   await new NatsHandAcks({ link, names }).open((ack) => heard.push(ack));
-  const confirmed = (member: string, body: unknown, times = 1): number => {
-    for (let n = 0; n < times; n++) say(`${names.prefix}.hand-ack.${member}`, body);
+  const confirmed = (member: string, body: unknown, times = 1, reply?: string): number => {
+    for (let n = 0; n < times; n++) say(`${names.prefix}.hand-ack.${member}`, body, reply);
     return heard.splice(0).filter((ack) => ack.payload === 'ack').length;
   };
   const tokens = Array.from({ length: 1_000 }, () => `123.${'g'.repeat(22)}`);
   expect(confirmed(EVE, tokens, 200)).toBe(145_000);
   // As the broker answers where Eve has asked it to.
   expect(confirmed(BOB, { type: 'io.nats.x', tokens }, 200)).toBe(0);
+  // As a route of a cluster brings what Eve has sent on her own subject.
+  expect(confirmed(BOB, tokens, 200, '$JS.ACK.a.b.1.1.1.1.1')).toBe(0);
   expect(confirmed(BOB, tokens)).toBe(1_000);
   vi.advanceTimersByTime(1_000);
   expect(confirmed(EVE, tokens)).toBe(1_000);

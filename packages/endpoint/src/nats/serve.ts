@@ -1,5 +1,6 @@
 import {
   bearsBrokerHeader,
+  hasAckReply,
   headerBlockOf,
   type Link,
   type LinkSubscription,
@@ -211,8 +212,7 @@ export class EndpointServer {
 
   #arrived(m: Msg, onClassRail: boolean): void {
     this.#counts.received++;
-    // No client may name such a reply. With one, a route gives a message any subject (ADR 37).
-    if (m.reply?.startsWith('$JS.ACK.') === true) {
+    if (hasAckReply(m)) {
       this.#counts.ignored++;
       return;
     }

@@ -3,6 +3,7 @@ import {
   bearsBrokerHeader,
   CorePublisher,
   type HeaderList,
+  hasAckReply,
   type Link,
   type Msg,
   type SharedHeaders,
@@ -151,9 +152,9 @@ export class NatsHandAcks implements Confirmations {
     return o.kind === 'done' ? done(() => o.value.unsubscribe()) : o;
   }
 
-  /** What the broker can be made to send here is no list, and is not charged to the member. */
+  /** What others can have the broker send here is not charged to the member. */
   #isRead(member: LifecycleKey, m: Msg): boolean {
-    if (m.data[0] === OPENING_BRACE || bearsBrokerHeader(m)) return false;
+    if (m.data[0] === OPENING_BRACE || bearsBrokerHeader(m) || hasAckReply(m)) return false;
     return this.#allowance.take(member, m.data.length, performance.now());
   }
 
