@@ -66,6 +66,7 @@ export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
       'other machines reach this broker in clear: a mesh gets TLS when it is made, by --tls-cert, --tls-key, --tls-ca',
     );
   if (known !== undefined) return checkedMeshRecord(agreeing(ctx, known, flags));
+  if (flags.server === undefined && (flags.replicas ?? 1) > 1) throw noCluster();
   const port = flags.port ?? 0;
   // Checked before anything is started: a broker without a record is one that `down` cannot find.
   return checkedMeshRecord({
@@ -89,6 +90,12 @@ export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
     created: Date.now(),
   });
 }
+
+export const noCluster = (): Plane3Error =>
+  new Plane3Error('settings-invalid', {
+    detail: 'a single broker keeps one replica',
+    help: 'leave --replicas away, or make a cluster: cotal cluster-config --help',
+  });
 
 function transportFlags(flags: UpFlags): MeshRecord['transport'] {
   const { tlsCert, tlsKey, tlsCa } = flags;
@@ -134,7 +141,9 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
     clash('--tls-name', tls?.serverName ?? 'none');
   if (flags.tlsFirst === true && tls?.handshakeFirst !== true)
     clash('--tls-first', tls === undefined ? 'no TLS' : 'TLS after the greeting');
-  if (flags.replicas !== undefined && flags.replicas !== known.replicas)
+  const { replicas = known.replicas } = flags;
+  // Only brokers of somebody else can be a cluster, and no replica is ever taken away.
+  if (replicas < known.replicas || (replicas > known.replicas && known.broker === 'own'))
     clash('--replicas', known.replicas);
   const { leaseTtlMs = known.leaseTtlMs, credentialLifetimeMs = known.credentialLifetimeMs } =
     flags;
@@ -146,6 +155,7 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
     ...(listen === undefined ? {} : { listen }),
     ports: { client: port },
     leaseTtlMs,
+    replicas,
     sync: flags.sync ?? known.sync,
     ...(credentialLifetimeMs === undefined ? {} : { credentialLifetimeMs }),
   };
@@ -159,7 +169,11 @@ const addressOf = (r: MeshRecord) => ({
 /** What each reads at its start only. */
 const READ_ONCE = {
   broker: (r: MeshRecord) => ({ '--sync': r.sync, ...addressOf(r) }),
-  daemon: (r: MeshRecord) => ({ '--lease-ttl': `${r.leaseTtlMs}ms`, ...addressOf(r) }),
+  daemon: (r: MeshRecord) => ({
+    '--lease-ttl': `${r.leaseTtlMs}ms`,
+    '--replicas': r.replicas,
+    ...addressOf(r),
+  }),
   manager: addressOf,
 };
 

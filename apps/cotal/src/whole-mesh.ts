@@ -1,17 +1,18 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningOf } from '@plane3/broker';
-import { isPlane3Error } from '@plane3/protocol';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
   readMeshRecord,
   type StreamReport,
   streamSpecs,
   TrustStore,
+  writeMeshRecord,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
-import { type BrokerStep, ensureBroker } from './broker-step.ts';
+import { type BrokerStep, ensureBroker, noCluster } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
@@ -55,7 +56,7 @@ export async function ensureMesh(
   wanted: MeshRecord,
   o: DaemonWishes,
 ): Promise<WholeMesh> {
-  const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+  const before = readMeshRecord(ctx.root, ctx.space);
   if (!o.acceptRecreated) requireRootFinished(ctx.paths);
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
@@ -63,11 +64,15 @@ export async function ensureMesh(
   const broker = await ensureBroker(ctx, wanted, trust);
   const mesh = openMeshContext(ctx);
   ctx.out.step('looking at streams and buckets');
-  const repaired = await provision(mesh, o.acceptRecreated).catch((e: unknown) => {
-    // A mesh keeps its place and transport: what was mistyped for another broker is not kept.
-    if (isNew && wanted.broker === 'external') rmSync(ctx.paths.meshRecord, { force: true });
-    throw e;
-  });
+  const repaired = await requireReplicas(mesh)
+    .then(() => provision(mesh, o.acceptRecreated))
+    .catch((e: unknown) => {
+      // A mesh keeps its place, its transport and its replicas: what another broker has not taken is not kept.
+      if (wanted.broker !== 'external') throw e;
+      if (before === undefined) rmSync(ctx.paths.meshRecord, { force: true });
+      else writeMeshRecord(ctx.root, { ...broker.record, replicas: before.replicas });
+      throw e;
+    });
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
   await finishRotation(mesh);
@@ -89,6 +94,22 @@ async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
     await goOnBehindLostEnd(mesh);
     return ensureDaemon(mesh, o);
   }
+}
+
+/**
+ * Before any stream is made or changed (ADR 74). A single broker takes more replicas for a stream that
+ * is there, and makes no consumer of it afterwards.
+ */
+export async function requireReplicas(mesh: MeshContext): Promise<void> {
+  if (mesh.record.broker === 'own') return;
+  const { isClustered } = await withAdmin(mesh, (links) => links.get('provisioner'));
+  if (isClustered && mesh.record.replicas === 1)
+    throw new Plane3Error('settings-invalid', {
+      detail:
+        'on a cluster one replica is not enough: a broker that is killed can give out again what a leave took back',
+      help: 'add --replicas 3, or 2 for two brokers; where a daemon runs, first: cotal down',
+    });
+  if (!isClustered && mesh.record.replicas > 1) throw noCluster();
 }
 
 /** What a space consists of, made or repaired and read back; answers whether something was. */

@@ -44,6 +44,14 @@ describe('a mesh on a broker elsewhere', () => {
     rmSync(there.root, { recursive: true });
   });
 
+  it('gets no more replicas beside a daemon, nor from a single broker, which would take them', async () => {
+    const running = await mesh.run('up', '--replicas', '3');
+    expect([running.code, running.stderr]).toEqual([9, expect.stringContaining('cotal down')]);
+    await mesh.ok('down');
+    expect((await mesh.run('up', '--replicas', '3')).stderr).toContain('a single broker');
+    await mesh.ok('up');
+  });
+
   it('comes back from a backup into another folder', async () => {
     const folder = path.join(mesh.root, 'backup');
     await mesh.ok('backup', folder);

@@ -194,7 +194,8 @@ describe('a clumsy operator', () => {
   it.each([
     [['--lease-ttl', '1s'], 9],
     [['--port', '99999'], 2],
-    [['--replicas', '9'], 9],
+    [['--replicas', '3'], 9],
+    [['--replicas', '9', '--server', 'nats://127.0.0.1:1'], 9],
   ])('is refused before anything is started: up %j', async (flags, code) => {
     mesh = new Mesh();
     const up = await mesh.run('up', ...flags);

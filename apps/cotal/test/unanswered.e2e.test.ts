@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
-import { provision } from '../src/whole-mesh.ts';
+import { provision, requireReplicas } from '../src/whole-mesh.ts';
 import { Mesh } from './cli.ts';
 import { leaveForeignLease } from './foreign-lease.ts';
 
@@ -43,6 +43,16 @@ test.each([
 test('nor beside a lease that it cannot read', async () => {
   await leaveForeignLease(mesh);
   expect((await mesh.run('restore', folder, '--older')).stderr).toContain('[lease-held]');
+});
+
+test('ADR 74: on a cluster a start refuses one replica', async () => {
+  const here = openMeshContext(context());
+  await requireReplicas(here);
+  vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
+  const on = (replicas: number) =>
+    requireReplicas({ ...here, record: { ...here.record, broker: 'external', replicas } });
+  await expect(on(1)).rejects.toMatchObject({ help: expect.stringContaining('--replicas 3') });
+  await on(2);
 });
 
 test('a start asks a cluster again that is not ready, at each of its steps', async () => {

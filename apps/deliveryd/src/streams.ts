@@ -10,7 +10,7 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
   const specs = streamSpecs(names);
   for (const account of ['space', 'vault'] as const) {
     const own = deliverySpecs(specs, account);
-    const reports = await verifyStreams(account === 'space' ? c.space : c.vault, own);
+    const reports = await verifyStreams(c[account], own);
     if (reports.kind === 'unknown')
       throw new Plane3Error('broker-unreachable', { detail: reports.cause });
     if (reports.kind === 'refused') throw denied(reports.detail);
@@ -21,7 +21,18 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
     if (reports.value.some(isReplicated))
       (account === 'space' ? c.spaceWrites : c.vaultWrites).inTurns();
     requireWhole(reports.value.map(withoutChoices));
+    if (c[account].isClustered) requireReplicated(reports.value);
   }
+}
+
+/** The one broker of such a stream can be killed unnoticed, and bring back what was taken back (ADR 74). */
+function requireReplicated(reports: readonly StreamReport[]): void {
+  const lone = reports.filter((r) => !isReplicated(r)).map((r) => r.name);
+  if (lone.length === 0) return;
+  throw new Plane3Error('stream-mismatch', {
+    detail: `on a cluster one replica is not enough: ${lone.join(', ')}`,
+    help: 'cotal up --replicas 3',
+  });
 }
 
 /**

@@ -1,6 +1,6 @@
-import { JetStreamApi } from '@plane3/link';
+import { JetStreamApi, Link } from '@plane3/link';
 import { bucketStream } from '@plane3/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
 const HOUR_NS = 3_600e9;
@@ -24,5 +24,16 @@ test.each([
   await expect(world.daemon().then((d) => d.stop())).rejects.toMatchObject({
     code: 'stream-mismatch',
     message: expect.stringContaining(stream),
+  });
+});
+
+test('ADR 74: nor on a cluster where a stream has one replica', async () => {
+  await world.provision();
+  const clustered = vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
+  onTestFinished(() => clustered.mockRestore());
+  await expect(world.daemon().then((d) => d.stop())).rejects.toMatchObject({
+    code: 'stream-mismatch',
+    message: expect.stringContaining(streams.dlv),
+    help: expect.stringContaining('--replicas 3'),
   });
 });

@@ -39,7 +39,7 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
     )
     .option('--tls-first', 'TLS before the broker greets')
     .option('--listen <address>', 'where the broker listens (default: 127.0.0.1)')
-    .option('--replicas <n>', 'copies of each stream', whole(1))
+    .option('--replicas <n>', 'copies of each stream; on a cluster 2 or more', whole(1))
     .option('--shards <n>', 'of a new space: parts that daemons can share', whole(1, 64))
     .option('--server <url>', 'a broker that runs elsewhere', servers)
     .option('--accept-recreated', 'go on with what was made anew, or with rights that lost changes')

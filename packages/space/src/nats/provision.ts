@@ -189,6 +189,8 @@ export function requireWhole(reports: readonly StreamReport[]): void {
       (d) => `${r.name}.${d.field} is ${JSON.stringify(d.have)}, not ${JSON.stringify(d.want)}`,
     ),
   );
+  const refusal = wrong.find((r) => r.detail !== '')?.detail;
+  if (refusal !== undefined) text.unshift(`the broker does not change them: ${refusal}`);
   throw new Plane3Error('stream-mismatch', {
     detail: text.join('; '),
     context: { reports: wrong },
