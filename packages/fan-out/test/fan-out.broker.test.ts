@@ -51,6 +51,15 @@ test('two cursors lie in the store, not more: each message keeps a whole block o
   }
 });
 
+test('a broker that allows only small pulls does not stop it', async () => {
+  await mesh.stop();
+  mesh = await Mesh.start([], 'jetstream { limits { max_request_batch: 7 } }');
+  mesh.directory.join(peer('bob'), 'team', 0, 1);
+  for (let i = 0; i < 100; i++) await say();
+  await covered(await mesh.started());
+  expect(await mesh.copies()).toHaveLength(100);
+});
+
 describe('crashes', () => {
   test('a daemon killed in the middle of its copies is followed by one that stores the rest, each once', async () => {
     const to = await mesh.access();

@@ -23,7 +23,7 @@ async function runOf({ movedBy }: { readonly movedBy: number }) {
   const api = {
     consumerInfo: async () => {
       const delivered = { consumer_seq: handedOut, stream_seq: handedOut + movedBy };
-      return done({ created: 'then', delivered, num_pending: 0 });
+      return done({ created: 'then', config: {}, delivered, num_pending: 0 });
     },
     streamInfo: async () => done({ state: { last_seq: handedOut + 1 } }),
     nextOf: async (_: string, __: string, seq: number) => done({ seq }),

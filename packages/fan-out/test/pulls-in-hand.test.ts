@@ -50,7 +50,13 @@ class Consumer {
         this.soon(() => {
           const delivered = { consumer_seq: this.handedOut };
           const num_waiting = this.pulls.length;
-          const info = done({ created: CREATED, delivered, num_waiting, num_pending: 0 });
+          const info = done({
+            created: CREATED,
+            config: {},
+            delivered,
+            num_waiting,
+            num_pending: 0,
+          });
           this.soon(() => ok(info));
         });
       }),

@@ -61,6 +61,8 @@ export class NatsPostRun implements PostRun {
   /** Posts asked for and not come yet. */
   private owed = 0;
   private pulls: Pull[] = [];
+  /** A broker with `max_request_batch` refuses larger pulls. */
+  private batchMax = Number.POSITIVE_INFINITY;
   /** Handed out, and not covered by the cursor yet. */
   private readonly ahead = new Fifo<{
     readonly seq: number;
@@ -145,7 +147,8 @@ export class NatsPostRun implements PostRun {
 
   /** What is owed and no pull asks for. */
   private pull(): void {
-    const count = this.owed - this.pulls.reduce((sum, p) => sum + p.left, 0);
+    const asked = this.pulls.reduce((sum, p) => sum + p.left, 0);
+    const count = Math.min(this.owed - asked, this.batchMax);
     if (count <= 0 || this.bytesAhead >= BYTES_AHEAD_MAX) return;
     if (this.isEndedEarly && this.pulls.length >= LARGE_PULLS_MAX) return;
     this.pulls.push({ left: count, atMs: performance.now() });
@@ -246,6 +249,7 @@ export class NatsPostRun implements PostRun {
     }
     this.missing = handedOut > this.consumerSeq ? handedOut : undefined;
     this.reachedSeq = info.delivered.stream_seq;
+    this.batchMax = info.config.max_batch || Number.POSITIVE_INFINITY;
     this.renewPulls(info.num_waiting === 0);
     // One that was moved counts from 0 again.
     return info.num_pending === 0 && handedOut <= this.consumerSeq;
