@@ -196,6 +196,7 @@ class DeliveryEngine implements Engine {
     await this.#step('notices', () => gaps.load());
     await this.#step('pauses', () => holds.load());
     await this.#step('leaves', () => leaves.load());
+    await this.#step('forgotten leaves', () => this.#stores.forgotten.load());
     this.#serveKey = await this.#step('serve key', () =>
       loadServeKey({
         link: connections.vault,

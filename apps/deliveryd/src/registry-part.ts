@@ -1,7 +1,12 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { Disposing, Reader } from '@plane3/reader';
-import { Registry, type RegistryPorts, type RightAnswer } from '@plane3/registry';
+import {
+  type ForgottenLeaves,
+  Registry,
+  type RegistryPorts,
+  type RightAnswer,
+} from '@plane3/registry';
 import { NatsFrontier, type NatsMembershipStore } from '@plane3/registry/nats';
 import type { ChannelStream } from './channel-stream.ts';
 import type { DeadLetterBook } from './dead-letters.ts';
@@ -17,6 +22,7 @@ export interface RegistryNeeds {
   readonly rights: RightsDirectory;
   readonly gaps: GapLedger;
   readonly leaves: LeftChannels;
+  readonly forgotten: ForgottenLeaves;
   readonly stream: ChannelStream;
   readonly fanOut: () => FanOut;
   readonly reader: () => Reader;
@@ -44,6 +50,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
           ),
       },
       rights: { ask: (member, channel) => mayJoin(n.rights, member, channel) },
+      forgotten: n.forgotten,
       ...p.time,
       report: (r) => {
         log.info({ component: 'registry', ...r }, r.event);

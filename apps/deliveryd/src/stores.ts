@@ -8,6 +8,7 @@ import { NatsMembershipStore } from '@plane3/registry/nats';
 import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
+import { ForgottenLeaveRow } from './forgotten-leaves.ts';
 import { HoldList } from './holds.ts';
 import { LeftChannels } from './left-channels.ts';
 import { presenceOf } from './presence.ts';
@@ -33,6 +34,7 @@ export interface Stores {
   readonly markers: StateMarkers;
   readonly holds: HoldList;
   readonly leaves: LeftChannels;
+  readonly forgotten: ForgottenLeaveRow;
 }
 
 /** Asks the broker nothing: the engine starts each in its turn. */
@@ -59,6 +61,7 @@ export function storesOf(p: EngineParts): Stores {
   });
   const rights = new RightsDirectory(connections.vault, names, freshnessMs);
   const stream = new ChannelStream(chat, names.streams.chat, p.onFenceLost);
+  const state = new Bucket(connections.vault, p.termWrites, names.buckets.state);
   return {
     chat,
     inbox,
@@ -80,8 +83,9 @@ export function storesOf(p: EngineParts): Stores {
     holds: new HoldList({ ...vault, bucket: names.buckets.state }),
     leaves: new LeftChannels({
       link: connections.vault,
-      bucket: new Bucket(connections.vault, p.termWrites, names.buckets.state),
+      bucket: state,
       present: () => stream.incarnation,
     }),
+    forgotten: new ForgottenLeaveRow(state, shard.index),
   };
 }

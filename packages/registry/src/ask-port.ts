@@ -1,5 +1,5 @@
-import { done, type Outcome, SharedReads, unknown } from '@plane3/protocol';
-import type { Frontier, StoreRefusal } from './membership.ts';
+import { done, type Outcome, refused, SharedReads, unknown } from '@plane3/protocol';
+import type { Frontier, StoreRefusal, WriteRefusal } from './membership.ts';
 import type { Decision, Event, KeyEvent } from './model.ts';
 import type { RegistryPorts } from './ports.ts';
 
@@ -42,7 +42,7 @@ export class PortQuestions {
   constructor(ports: RegistryPorts) {
     const { frontier, store } = ports;
     this.#ports = ports;
-    this.#frontiers = new SharedReads(() => guarded(() => frontier.read(), unknown), 1);
+    this.#frontiers = new SharedReads(() => guarded(() => this.#frontier(), unknown), 1);
     this.#storeSeqs = new SharedReads(() => guarded(() => store.lastSeq(), unknown), 1);
     this.#ages = new SharedReads(
       (cursor) => guarded(() => frontier.ageBehind(cursor), unknown),
@@ -74,7 +74,7 @@ export class PortQuestions {
         return { kind: 'write-answered', ...at, outcome };
       }
       case 'remove-row': {
-        const outcome = await guarded(() => store.remove(d.key, d.expected), unknown);
+        const outcome = await guarded(() => this.#remove(d), unknown);
         return { kind: 'write-answered', ...at, outcome };
       }
       case 'read-row': {
@@ -95,6 +95,24 @@ export class PortQuestions {
         return { kind: 'boundary-closed', ...at, outcome };
       }
     }
+  }
+
+  async #frontier(): Promise<Outcome<Frontier>> {
+    const { frontier, forgotten } = this.#ports;
+    const read = await frontier.read();
+    if (read.kind !== 'done' || forgotten === undefined) return read;
+    return done({ ...read.value, forgottenSeq: forgotten.seqIn(read.value.incarnation) });
+  }
+
+  async #remove(
+    d: Extract<Question, { kind: 'remove-row' }>,
+  ): Promise<Outcome<number, WriteRefusal>> {
+    const { store, forgotten } = this.#ports;
+    if (d.forgets !== undefined && forgotten !== undefined) {
+      const noted = await forgotten.note(d.forgets);
+      if (noted.kind !== 'done') return refused('rejected', 'its leave could not be noted');
+    }
+    return store.remove(d.key, d.expected);
   }
 
   /** Rows that are not proved current are no ground to remove any. */

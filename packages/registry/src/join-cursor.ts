@@ -12,7 +12,7 @@ type Window = Pick<Settings, 'windowPosts' | 'windowAgeMs'>;
 
 /**
  * - `none`: no claim, or none that could be true. The frontier takes its place.
- * - `too-far`: more posts back than the window, or behind a loss of the stream's end.
+ * - `too-far`: more posts back than the window, or behind a loss of the stream's end or a forgotten leave.
  * - `by-age`: the age of what lies behind it decides.
  * - `holds`: nothing lies behind it.
  */
@@ -30,6 +30,8 @@ function claimOf(
     return 'none';
   // What is left of before the loss of the end may belong to an interval that a leave has ended.
   if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
+  // Rows are forgotten by the window of their time, which may have been narrower.
+  if (claimed < (frontier.forgottenSeq ?? 0)) return 'too-far';
   if (frontier.seq - claimed > window.windowPosts) return 'too-far';
   return claimed === frontier.seq ? 'holds' : 'by-age';
 }

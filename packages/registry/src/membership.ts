@@ -68,6 +68,13 @@ export interface Frontier {
   readonly seq: number;
   /** Each time that the stream lost its end, the latest first. Up to `lastSeq` its posts were left, and decided. */
   readonly earlier?: readonly { readonly incarnation: string; readonly lastSeq: number }[];
+  /** The latest leave of which no row is left. The registry puts it here, from its port `forgotten`. */
+  readonly forgottenSeq?: number;
+}
+
+export interface LeaveCursor {
+  readonly incarnation: string;
+  readonly seq: number;
 }
 
 export interface Decided {

@@ -3,6 +3,7 @@ import type {
   CursorSource,
   Decided,
   Frontier,
+  LeaveCursor,
   MembershipRow,
   PortRefusal,
   RightAnswer,
@@ -328,7 +329,12 @@ export type Decision =
             readonly row: MembershipRow;
             readonly expected: number;
           }
-        | { readonly kind: 'remove-row'; readonly expected: number }
+        | {
+            readonly kind: 'remove-row';
+            readonly expected: number;
+            /** To be noted first: the leave that nothing else tells of afterwards. */
+            readonly forgets?: LeaveCursor;
+          }
         | { readonly kind: 'read-row' }
         | { readonly kind: 'read-decided' }
         | {

@@ -2,6 +2,7 @@ import type { Lifecycle, LifecycleKey, Outcome } from '@plane3/protocol';
 import type {
   Decided,
   Frontier,
+  LeaveCursor,
   MembershipRow,
   RightAnswer,
   SeqRange,
@@ -124,6 +125,14 @@ export interface BoundaryCloser {
   close(boundary: Boundary): Promise<Outcome<{ readonly disposed: number }>>;
 }
 
+/** The latest leave whose closed row was removed. It has to outlast the process. */
+export interface ForgottenLeaves {
+  /** 0: none in that channel stream. */
+  seqIn(incarnation: string): number;
+  /** `done`: stored, or a later one is. */
+  note(leave: LeaveCursor): Promise<Outcome<void>>;
+}
+
 /** The caller's read right on a channel, asked at each join and never at a leave. */
 export interface MayRead {
   ask(member: LifecycleKey, channel: string): Promise<RightAnswer>;
@@ -146,6 +155,8 @@ export interface RegistryPorts {
   readonly catchUp: CatchUp;
   readonly boundary: BoundaryCloser;
   readonly rights: MayRead;
+  /** Without it the window must never be made wider: a claim could then reach behind a leave. */
+  readonly forgotten?: ForgottenLeaves;
   readonly clock: Clock;
   readonly timers: Timers;
   /** One line of the log each; never content. */

@@ -2,7 +2,7 @@ import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
-import type { Frontier, MembershipRow, StoredRow } from './membership.ts';
+import type { Frontier, LeaveCursor, MembershipRow, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
 import { NAME_MEAN_MAX } from './row-index.ts';
@@ -284,8 +284,15 @@ function write(s: State, t: Task, row: MembershipRow | undefined, out: Out): voi
   if (t.write === undefined) t.wrote = true;
   t.write ??= { row, expected };
   const at = ask(s, t, 'write');
-  if (row === undefined) out.push({ kind: 'remove-row', ...at, expected });
+  if (row === undefined) out.push({ kind: 'remove-row', ...at, expected, ...forgetsOf(s, t) });
   else out.push({ kind: 'write-row', ...at, row, expected });
+}
+
+/** The row of a retired member binds no claim, nor does one of an earlier channel stream. */
+function forgetsOf(s: State, t: Task): { readonly forgets?: LeaveCursor } {
+  const row = rowOf(s, t)?.row;
+  if (t.write?.expected !== t.compacting || row?.incarnation !== s.incarnation) return {};
+  return { forgets: { incarnation: row.incarnation, seq: row.leaveCursor ?? 0 } };
 }
 
 /** The goal is reached: answer, then the next in the queue. */

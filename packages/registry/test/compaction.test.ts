@@ -1,5 +1,5 @@
-import { lifecycleKey, refused, unknown } from '@plane3/protocol';
-import { DEFAULT_SETTINGS, type MembershipRow } from '@plane3/registry';
+import { done, lifecycleKey, refused, unknown } from '@plane3/protocol';
+import { DEFAULT_SETTINGS, type ForgottenLeaves, type MembershipRow } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
 import { alice, bob, lifecycle, ok, type Process, removing, Space, started } from './rig.ts';
 
@@ -53,6 +53,38 @@ describe('a closed row', () => {
     const back = ok(await p.registry.join({ ...team, joinCursor: 0 }));
     expect(back.generation).toBeGreaterThan(generation);
     expect(back).toMatchObject({ joinCursor: 4, cursorSource: 'frontier' });
+  });
+
+  it('goes only once its leave is noted, so that no wider window reaches behind it', async () => {
+    const space = new Space();
+    let [noted, isSilent] = [0, true];
+    const forgotten: ForgottenLeaves = {
+      seqIn: () => noted,
+      note: async ({ seq }) => {
+        if (isSilent) return unknown('timeout');
+        noted = seq;
+        return done(undefined);
+      },
+    };
+    const narrow = await started(space, { settings, ports: { forgotten } });
+    posts(space, 2);
+    await joinAndLeave(narrow);
+    posts(space, 4);
+    await sweep(narrow);
+    expect(space.rowOf(alice, 'team')?.state).toBe('closed');
+    isSilent = false;
+    await sweep(narrow);
+    expect([space.rowOf(alice, 'team'), noted]).toEqual([undefined, 2]);
+    await narrow.registry.stop();
+
+    const { registry } = await started(space, { ports: { forgotten } });
+    expect(ok(await registry.join({ ...team, joinCursor: 1 }))).toMatchObject({ joinCursor: 6 });
+    const other = { ...team, lifecycle: bob };
+    expect(ok(await registry.join({ ...other, joinCursor: 2 }))).toMatchObject({ joinCursor: 2 });
+    // A retirement removes rows too, however young their leave.
+    ok(await registry.leave(other));
+    ok(await registry.retire(bob));
+    expect(noted).toBe(2);
   });
 
   it('goes by the time that this process has seen it closed, not by that of another row', async () => {
