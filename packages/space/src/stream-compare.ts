@@ -33,8 +33,11 @@ export type StreamReport = {
 /** The incarnation of a stream until its restore is through. The next restore replaces it, so nobody may serve on it. */
 export const RESTORING = 'restoring';
 
+/** With one of these a stream acknowledges what it has not written, keeps it elsewhere, passes it on, or holds what nobody sent to it. */
+const UNSET = ['persist_mode', 'subject_transform', 'republish', 'sources'] as const;
+
 export interface Difference {
-  readonly field: keyof StreamConfig;
+  readonly field: keyof StreamConfig | (typeof UNSET)[number];
   readonly want: unknown;
   readonly have: unknown;
 }
@@ -86,6 +89,9 @@ export function compareStream(
     if (capability !== undefined) lacks.push(capability);
     else differences.push({ field, want, have: found ?? null });
   }
+  for (const field of UNSET)
+    if ((have[field] ?? 'default') !== 'default')
+      differences.push({ field, want: null, have: have[field] });
   return { differences, lacks };
 }
 

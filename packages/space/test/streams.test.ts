@@ -106,6 +106,20 @@ test('more room than needed is no difference, nor are more replicas; where one v
   expect(fields('acl', { max_msgs_per_subject: 2 })).toEqual(['max_msgs_per_subject']);
 });
 
+test.each([
+  ['persist_mode', 'async', ['persist_mode']],
+  ['persist_mode', 'default', []],
+  ['subject_transform', { src: '>', dest: 'x.>' }, ['subject_transform']],
+  ['republish', { src: '>', dest: 'x.>' }, ['republish']],
+  ['sources', [{ name: 'OTHER' }], ['sources']],
+  ['compression', 's2', []],
+])('a setting that we do not make: %s %j', (field, value, fields) => {
+  for (const spec of specs) {
+    const { differences } = compareStream(spec, { ...spec.config, [field]: value });
+    expect(differences.map((d) => d.field)).toEqual(fields);
+  }
+});
+
 test('the rights are made last of what can be lost: before, nobody can put anything beside it', () => {
   const truths = specs.filter((s) => s.truth).map((s) => s.role);
   expect(truths).toEqual(['members', 'inbox', 'acl']);
