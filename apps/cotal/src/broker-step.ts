@@ -66,7 +66,11 @@ export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
       'other machines reach this broker in clear: a mesh gets TLS when it is made, by --tls-cert, --tls-key, --tls-ca',
     );
   if (known !== undefined) return checkedMeshRecord(agreeing(ctx, known, flags));
-  if (flags.server === undefined && (flags.replicas ?? 1) > 1) throw noCluster();
+  if (flags.server === undefined && (flags.replicas ?? 1) > 1)
+    throw new Plane3Error('settings-invalid', {
+      detail: 'a single broker keeps one replica',
+      help: 'leave --replicas away, or make a cluster: cotal cluster-config --help',
+    });
   const port = flags.port ?? 0;
   // Checked before anything is started: a broker without a record is one that `down` cannot find.
   return checkedMeshRecord({
@@ -90,12 +94,6 @@ export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
     created: Date.now(),
   });
 }
-
-export const noCluster = (): Plane3Error =>
-  new Plane3Error('settings-invalid', {
-    detail: 'a single broker keeps one replica',
-    help: 'leave --replicas away, or make a cluster: cotal cluster-config --help',
-  });
 
 function transportFlags(flags: UpFlags): MeshRecord['transport'] {
   const { tlsCert, tlsKey, tlsCa } = flags;
@@ -142,8 +140,8 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
   if (flags.tlsFirst === true && tls?.handshakeFirst !== true)
     clash('--tls-first', tls === undefined ? 'no TLS' : 'TLS after the greeting');
   const { replicas = known.replicas } = flags;
-  // Only brokers of somebody else can be a cluster, and no replica is ever taken away.
-  if (replicas < known.replicas || (replicas > known.replicas && known.broker === 'own'))
+  // It is the least that a stream gets: none is ever taken away.
+  if (replicas !== known.replicas && (known.broker === 'own' || known.mode === 'open'))
     clash('--replicas', known.replicas);
   const { leaseTtlMs = known.leaseTtlMs, credentialLifetimeMs = known.credentialLifetimeMs } =
     flags;

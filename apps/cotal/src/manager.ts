@@ -2,6 +2,7 @@ import { removePidRecord } from '@plane3/broker';
 import { createFileLogger } from '@plane3/deliveryd';
 import { pause, racing } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
+import { keepRevoked } from './external-broker.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
 
@@ -15,7 +16,9 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
     detail: `the manager runs as process ${pid}`,
   }));
   log.info({ event: 'manager.started', component: 'manager' }, 'renews the standing credentials');
-  const renewal = new Renewal(openMeshContext(ctx), log);
+  const mesh = openMeshContext(ctx);
+  const renewal = new Renewal(mesh, log);
+  void keepRevoked(mesh, log, stop);
   const stopped = new Promise<number>((ok) => {
     stop.addEventListener('abort', () => ok(0), { once: true });
   });

@@ -38,6 +38,10 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
       const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
       const whole = await ensureMesh(ctx, wanted, asked);
       if (isFirst && !whole.daemon.started) await warnOfUnread(ctx);
+      if (isFirst && flags.sync === 'always' && wanted.broker === 'external')
+        ctx.out.warn(
+          '--sync always is taken on trust for a broker elsewhere: its own configuration has to say sync_interval: always',
+        );
       const { shards, status } = whole.daemon;
       // In the foreground no exit code hangs on it, and what ends meanwhile has to be started again.
       const looks = shards > 1 && status.state === 'serving' && flags.foreground !== true;

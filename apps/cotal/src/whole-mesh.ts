@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningOf } from '@plane3/broker';
-import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
   readMeshRecord,
@@ -12,10 +12,11 @@ import {
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
-import { type BrokerStep, ensureBroker, noCluster } from './broker-step.ts';
+import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
+import { awaitReplicas, requireFitBroker } from './external-broker.ts';
 import { exitReason } from './last-words.ts';
 import { goOnBehindLostEnd } from './lost-end.ts';
 import { requireSameMesh } from './made-before.ts';
@@ -28,6 +29,7 @@ import { finishRotation } from './system-rotation.ts';
 const MANAGER_TIMEOUT_MS = 10_000;
 /** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
 const OF_TIMERS: readonly StreamReport['role'][] = ['timer-requests', 'timers'];
+const REFUSED_BY_BROKER: readonly ErrorCode[] = ['failed-precondition', 'stream-mismatch'];
 const PROVISIONERS = [
   ['space', 'provisioner'],
   ['vault', 'provisioner-vault'],
@@ -61,18 +63,31 @@ export async function ensureMesh(
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   ctx.out.step('starting the broker, which reads its store first');
-  const broker = await ensureBroker(ctx, wanted, trust);
-  const mesh = openMeshContext(ctx);
+  // Other replicas are recorded once they are there: what is refused or cut off has changed no record.
+  const { replicas } = wanted;
+  const begun = await ensureBroker(
+    ctx,
+    { ...wanted, replicas: before?.replicas ?? replicas },
+    trust,
+  );
+  const broker = { ...begun, record: { ...begun.record, replicas } };
+  const mesh = { ...openMeshContext(ctx), record: broker.record };
   ctx.out.step('looking at streams and buckets');
-  const repaired = await requireReplicas(mesh)
+  const repaired = await requireFitBroker(mesh, o.acceptRecreated)
     .then(() => provision(mesh, o.acceptRecreated))
     .catch((e: unknown) => {
-      // A mesh keeps its place, its transport and its replicas: what another broker has not taken is not kept.
-      if (wanted.broker !== 'external') throw e;
-      if (before === undefined) rmSync(ctx.paths.meshRecord, { force: true });
-      else writeMeshRecord(ctx.root, { ...broker.record, replicas: before.replicas });
+      // A mesh keeps its place and transport: what was mistyped for another broker is not kept.
+      if (before === undefined && wanted.broker === 'external')
+        rmSync(ctx.paths.meshRecord, { force: true });
+      if (replicas > 1 && isPlane3Error(e) && REFUSED_BY_BROKER.includes(e.code))
+        ctx.out.note(
+          `${replicas} replicas take as many brokers; where there are fewer: cotal up --replicas N`,
+        );
       throw e;
     });
+  if (before !== undefined && replicas > 1 && (repaired || replicas > before.replicas))
+    await awaitReplicas(mesh);
+  if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
   await finishRotation(mesh);
@@ -94,22 +109,6 @@ async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
     await goOnBehindLostEnd(mesh);
     return ensureDaemon(mesh, o);
   }
-}
-
-/**
- * Before any stream is made or changed (ADR 74). A single broker takes more replicas for a stream that
- * is there, and makes no consumer of it afterwards.
- */
-export async function requireReplicas(mesh: MeshContext): Promise<void> {
-  if (mesh.record.broker === 'own') return;
-  const { isClustered } = await withAdmin(mesh, (links) => links.get('provisioner'));
-  if (isClustered && mesh.record.replicas === 1)
-    throw new Plane3Error('settings-invalid', {
-      detail:
-        'on a cluster one replica is not enough: a broker that is killed can give out again what a leave took back',
-      help: 'add --replicas 3, or 2 for two brokers; where a daemon runs, first: cotal down',
-    });
-  if (!isClustered && mesh.record.replicas > 1) throw noCluster();
 }
 
 /** What a space consists of, made or repaired and read back; answers whether something was. */

@@ -48,8 +48,8 @@ describe('a mesh on a broker elsewhere', () => {
     const running = await mesh.run('up', '--replicas', '3');
     expect([running.code, running.stderr]).toEqual([9, expect.stringContaining('cotal down')]);
     await mesh.ok('down');
-    expect((await mesh.run('up', '--replicas', '3')).stderr).toContain('a single broker');
-    await mesh.ok('up');
+    expect((await mesh.run('up', '--replicas', '3')).stderr).toContain('take as many brokers');
+    expect((await mesh.run('up')).stderr).not.toMatch(/error|repaired/);
   });
 
   it('comes back from a backup into another folder', async () => {

@@ -1,12 +1,12 @@
 // What could not be read, as during an election, is not taken for absent.
 import path from 'node:path';
 import { Bucket, BucketView, JetStreamApi, Link } from '@plane3/link';
-import { unknown } from '@plane3/protocol';
+import { done, refused, unknown } from '@plane3/protocol';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
-import { provision, requireReplicas } from '../src/whole-mesh.ts';
+import { provision } from '../src/whole-mesh.ts';
 import { Mesh } from './cli.ts';
 import { leaveForeignLease } from './foreign-lease.ts';
 
@@ -45,20 +45,14 @@ test('nor beside a lease that it cannot read', async () => {
   expect((await mesh.run('restore', folder, '--older')).stderr).toContain('[lease-held]');
 });
 
-test('ADR 74: on a cluster a start refuses one replica', async () => {
-  const here = openMeshContext(context());
-  await requireReplicas(here);
-  vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
-  const on = (replicas: number) =>
-    requireReplicas({ ...here, record: { ...here.record, broker: 'external', replicas } });
-  await expect(on(1)).rejects.toMatchObject({ help: expect.stringContaining('--replicas 3') });
-  await on(2);
-});
-
 test('a start asks a cluster again that is not ready, at each of its steps', async () => {
   vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
   const { call } = JetStreamApi.prototype;
-  const defaults = vi.spyOn(Bucket.prototype, 'get').mockResolvedValueOnce(unknown('no leader'));
+  const defaults = vi
+    .spyOn(Bucket.prototype, 'get')
+    .mockResolvedValueOnce(unknown('no leader'))
+    .mockResolvedValueOnce(done(undefined));
+  vi.spyOn(Bucket.prototype, 'put').mockResolvedValueOnce(refused('no-stream'));
   let asked = 0;
   vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
     this: JetStreamApi,
@@ -69,5 +63,5 @@ test('a start asks a cluster again that is not ready, at each of its steps', asy
   });
   await expect(provision(openMeshContext(context()), false)).resolves.toBeTypeOf('boolean');
   expect(asked).toBe(8);
-  expect(defaults).toHaveBeenCalledTimes(2);
+  expect(defaults).toHaveBeenCalledTimes(3);
 });

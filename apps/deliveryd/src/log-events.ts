@@ -92,5 +92,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.failing': 'credentials are not renewed, and why',
   'manager.renewed': 'credentials were signed again',
   'manager.adopted': 'the daemon has them in force',
+  'manager.revoked-again':
+    'a broker elsewhere did not refuse so many revoked keys, and was told them',
   'manager.exit': 'the manager ended',
 };

@@ -1,13 +1,18 @@
-import { JetStreamApi } from '@plane3/link';
+import { JetStreamApi, type Link } from '@plane3/link';
 import { bucketStream, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import { deliverySpecs, type StreamReport, streamSpecs } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import type { Connections } from './connections.ts';
 import { denied } from './must.ts';
 
+/** Nobody pulls from it, so the broker removes it after that. */
+const PROBE_LIVES_NS = 1e9;
+
 /** Every stream is there with the settings that peers and the promise rely on, or a refusal. */
 export async function requireStreams(c: Connections, names: SpaceNames): Promise<void> {
   const specs = streamSpecs(names);
+  /** The one broker of such a stream can be killed unnoticed, and bring back what was taken back (ADR 74). */
+  let lone: string | undefined;
   for (const account of ['space', 'vault'] as const) {
     const own = deliverySpecs(specs, account);
     const reports = await verifyStreams(c[account], own);
@@ -21,18 +26,30 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
     if (reports.value.some(isReplicated))
       (account === 'space' ? c.spaceWrites : c.vaultWrites).inTurns();
     requireWhole(reports.value.map(withoutChoices));
-    if (c[account].isClustered) requireReplicated(reports.value);
+    lone ??= reports.value.find((r) => !isReplicated(r))?.name;
   }
+  if (lone !== undefined && (await isStoreClustered(c.space, names)))
+    throw new Plane3Error('lone-replica', { detail: lone });
 }
 
-/** The one broker of such a stream can be killed unnoticed, and bring back what was taken back (ADR 74). */
-function requireReplicated(reports: readonly StreamReport[]): void {
-  const lone = reports.filter((r) => !isReplicated(r)).map((r) => r.name);
-  if (lone.length === 0) return;
-  throw new Plane3Error('stream-mismatch', {
-    detail: `on a cluster one replica is not enough: ${lone.join(', ')}`,
-    help: 'cotal up --replicas 3',
+/**
+ * A single broker may name a cluster in its greeting and in what it says of a stream. Only a real one
+ * says where a consumer lies.
+ */
+async function isStoreClustered(link: Link, names: SpaceNames): Promise<boolean> {
+  if (!link.isClustered) return false;
+  const api = new JetStreamApi(link);
+  const name = `probe_${crypto.randomUUID().replaceAll('-', '')}`;
+  const made = await api.consumerCreate(names.streams.chat, {
+    name,
+    deliver_policy: 'new',
+    ack_policy: 'none',
+    inactive_threshold: PROBE_LIVES_NS,
+    mem_storage: true,
   });
+  if (made.kind === 'unknown') throw new Plane3Error('broker-unreachable', { detail: made.cause });
+  if (made.kind === 'refused') throw denied(made.detail);
+  return made.value.cluster !== undefined;
 }
 
 /**

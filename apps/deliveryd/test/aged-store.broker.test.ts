@@ -27,13 +27,10 @@ test.each([
   });
 });
 
-test('ADR 74: nor on a cluster where a stream has one replica', async () => {
+test('ADR 74: a single broker that names a cluster is served with its one replica', async () => {
   await world.provision();
-  const clustered = vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
-  onTestFinished(() => clustered.mockRestore());
-  await expect(world.daemon().then((d) => d.stop())).rejects.toMatchObject({
-    code: 'stream-mismatch',
-    message: expect.stringContaining(streams.dlv),
-    help: expect.stringContaining('--replicas 3'),
-  });
+  const named = vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
+  onTestFinished(() => named.mockRestore());
+  await world.daemon();
+  await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
 });

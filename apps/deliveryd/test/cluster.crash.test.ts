@@ -16,6 +16,8 @@ import {
   spaceNames,
 } from '@plane3/protocol';
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
+import { streamSpec, streamSpecs } from '@plane3/space';
+import { provisionStreams } from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, startDelivery } from '../src/index.ts';
@@ -51,6 +53,25 @@ beforeAll(async () => {
     must(await api.consumerCreate(names.streams.dlv, handOverDurableConfig(names, member)));
 }, 180_000);
 afterAll(() => cluster.stop());
+
+test('ADR 74: no daemon starts beside a stream with one replica, which gets more in place', async () => {
+  const link = await cluster.links.get('provisioner');
+  const api = new JetStreamApi(link, PATIENT);
+  const spec = streamSpec(streamSpecs(names, { replicas: 3 }), 'contracts');
+  const { name } = spec.config;
+  const { config } = must(await api.streamInfo(name));
+  must(await api.call(`STREAM.UPDATE.${name}`, { ...config, num_replicas: 1 }));
+  const replicas = async () => (await answered(() => api.streamInfo(name))).config.num_replicas;
+  await expect.poll(replicas, ELECTED).toBe(1);
+  const refusal = async () =>
+    startDelivery({ settings: await cluster.settings(), log }).then(
+      (d) => d.close(),
+      (e: unknown) => e,
+    );
+  await expect.poll(refusal, ELECTED).toMatchObject({ code: 'lone-replica' });
+  await answered(() => provisionStreams(link, [spec]), PATIENT);
+  await expect.poll(replicas, ELECTED).toBe(3);
+}, 240_000);
 
 test('the daemon takes copies back, and no agent can aim the brokers at a stream', async () => {
   const { link: alice, lifecycle } = await cluster.present('alice', { broker: 'n2' });

@@ -325,6 +325,13 @@ export const ERRORS = {
     'a stream or bucket of the space is missing',
     'repair the space: cotal up',
   ),
+  'lone-replica': e(
+    'space',
+    'refuse',
+    3,
+    'on a cluster one replica is not enough: a killed broker gives out again what a leave took back',
+    'give the streams more: cotal up --replicas 3',
+  ),
   'stream-mismatch': e(
     'space',
     'refuse',

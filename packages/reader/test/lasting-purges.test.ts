@@ -6,14 +6,13 @@ import { LastingPurges } from '../src/nats/lasting-purges.ts';
 const TTL: HeaderList = [['Nats-TTL', '120s']];
 const STORED: PublishAnswer = done({ stream: 'DLV_main', seq: 1, duplicate: false });
 
-function rig({ ttl = TTL, isClustered = false, answer = STORED } = {}) {
+function rig({ ttl = TTL, answer = STORED } = {}) {
   const calls: string[] = [];
   const note = async <T>(call: string, result: T): Promise<T> => {
     calls.push(call);
     return result;
   };
   const purges = new LastingPurges({
-    link: { isClustered },
     names: spaceNames('main'),
     ttl: () => ttl,
     publisher: { publish: () => note('blank', answer) } as unknown as Publisher,
@@ -42,9 +41,8 @@ test('a purge comes behind a blank, and not without one', async () => {
   expect([sound.calls, silent.calls, lasting.calls]).toEqual([['blank', 'purge'], ['blank'], []]);
 });
 
-test('no blank where it would not expire, nor on a cluster', () => {
-  for (const { calls, purges } of [rig({ ttl: [] }), rig({ isClustered: true })]) {
-    purges.noteCopy(1 << 20);
-    expect(calls).toEqual([]);
-  }
+test('no blank where it would not expire', () => {
+  const { calls, purges } = rig({ ttl: [] });
+  purges.noteCopy(1 << 20);
+  expect(calls).toEqual([]);
 });

@@ -51,6 +51,7 @@ export function findingsOf(f: Facts): Finding[] {
     ...observerFindings(f),
     ...credentialFindings(f),
     ...keyFindings(f),
+    ...revocationFindings(f),
     // Without a broker nobody can hold a lease: one cause, one finding.
     ...(isFull || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
@@ -86,6 +87,19 @@ const keyFindings = ({ unrecorded = [] }: Facts): Finding[] =>
         : 'unless its row can be restored; what waits for it goes too',
     ),
   );
+
+function revocationFindings({ unrefused = 0, broker }: Facts): Finding[] {
+  if (unrefused === 0) return [];
+  const isElsewhere = 'external' in broker && broker.external;
+  return [
+    fault(
+      'revoked-let-in',
+      `the broker lets in ${unrefused} revoked keys, with the rights that they had`,
+      isElsewhere ? 'cotal up' : 'cotal down && cotal up',
+      isElsewhere ? 'and keep the folder of its resolver across its starts' : undefined,
+    ),
+  ];
+}
 
 /** No repair: only a person knows whether that agent is meant to send so much. */
 function floodFindings({ loudest }: Facts): Finding[] {

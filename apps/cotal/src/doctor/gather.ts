@@ -8,7 +8,13 @@ import {
   samePrincipal,
 } from '@plane3/protocol';
 import { fixedDifferences, streamSpecs } from '@plane3/space';
-import { type AdminLinks, type Agent, Agents, verifyStreams } from '@plane3/space/nats';
+import {
+  type AdminLinks,
+  type Agent,
+  Agents,
+  missedRevocations,
+  verifyStreams,
+} from '@plane3/space/nats';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { certificateTerm } from '../certificate.ts';
@@ -77,6 +83,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       streams: asked.streams,
       durables: asked.durables,
       unrecorded: asked.unrecorded,
+      unrefused: asked.streams && (await unrefusedKeys(links)),
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
       atBoot: supervised.at_boot,
@@ -102,6 +109,13 @@ const isSystemKeyRefused = (links: AdminLinks): Promise<boolean> =>
     () => false,
     (e: unknown) => isPlane3Error(e) && e.code === 'credential-refused',
   );
+
+async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
+  if (Object.keys(links.trust.revocations('space')).length === 0) return 0;
+  const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
+  const missed = link && (await missedRevocations(link, links.trust));
+  return missed?.kind === 'done' ? missed.value : undefined;
+}
 
 async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
   try {

@@ -1,4 +1,4 @@
-import type { HeaderList, JetStreamApi, Link, PublishAnswer, Publisher } from '@plane3/link';
+import type { HeaderList, JetStreamApi, PublishAnswer, Publisher } from '@plane3/link';
 import { done, type Outcome, refused, type SpaceNames } from '@plane3/protocol';
 import type { StoreRefusal } from '../ports.ts';
 import { publishBlank } from './blanks.ts';
@@ -10,7 +10,6 @@ const BLANK_EVERY_BYTES = 256 << 10;
 const COPY_REST_BYTES = 512;
 
 interface Options {
-  readonly link: Pick<Link, 'isClustered'>;
   readonly publisher: Publisher;
   readonly api: JetStreamApi;
   readonly names: SpaceNames;
@@ -35,8 +34,7 @@ export class LastingPurges {
   /** One with a body of that size was sent. */
   noteCopy(bytes: number): void {
     this.#sinceBlankBytes += bytes + COPY_REST_BYTES;
-    if (this.#sinceBlankBytes < BLANK_EVERY_BYTES || this.#o.link.isClustered) return;
-    if (this.#o.ttl().length > 0) void this.#blank();
+    if (this.#sinceBlankBytes >= BLANK_EVERY_BYTES && this.#o.ttl().length > 0) void this.#blank();
   }
 
   /** Answers how many copies of `subject` lay below the sequence. */

@@ -41,6 +41,22 @@ export async function pushAccount(
   return pushLatest(systemLink, trust, account);
 }
 
+/**
+ * How many revoked keys of agents the broker would let in. One that has lost its resolver's folder goes by the token
+ * in its configuration; {@link pushAccount} mends that. No answer comes from one whose resolver takes no token.
+ */
+export async function missedRevocations(
+  systemLink: Link,
+  trust: Trust,
+): Promise<Outcome<number, PushRefusal>> {
+  const known = Object.entries(trust.revocations('space'));
+  const held = await ask(systemLink, lookupSubject(trust), '');
+  if (held.kind !== 'done') return held;
+  const told = revocationsIn(held.value);
+  const matters = known.filter(([, untilS]) => untilS > nowS() + 1);
+  return done(matters.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
+}
+
 const nowS = (): number => Math.floor(Date.now() / 1000);
 
 /** Waits a second at most, whatever the clock has done. */

@@ -7,6 +7,7 @@ import {
   Plane3Error,
   refused,
   type SpaceNames,
+  unknown,
 } from '@plane3/protocol';
 import { compareStream, configBeside, RESTORING, type StreamReport } from '../stream-compare.ts';
 import type { StreamSpec } from '../streams.ts';
@@ -82,6 +83,8 @@ export async function writeDefaults(
     const put = await channels.put(CHANNEL_DEFAULTS_KEY, value, 0);
     if (put.kind === 'done') return done(true);
     if (put.kind === 'unknown') return put;
+    // It has just been read: a cluster routes to a new bucket a moment after it has made it.
+    if (put.reason === 'no-stream') return unknown(put.detail);
     // Somebody else wrote it between the look and the write: theirs stands.
     if (put.reason === 'wrong-sequence') return done(false);
     return refused(put.reason === 'permission-denied' ? put.reason : 'rejected', put.detail);
@@ -121,6 +124,14 @@ async function settle(
   const first = state && reportOf(spec, state, 'same', '');
   if (first?.kind === 'unfinished') return done(first);
   if (first?.kind === 'same' && first.lacks.length === 0) return done(first);
+  if (first !== undefined && spec.config.num_replicas > (first.replicas ?? 1)) {
+    // A single broker (2.14.0) takes more replicas by an update, and loads that stream no more. It refuses
+    // to make one so, where a cluster only finds the name in use.
+    const asked = await api.create(spec.config);
+    if (asked.kind === 'unknown') return asked;
+    if (asked.kind === 'refused' && asked.reason !== 'conflict')
+      return refused(narrow(asked.reason), `${spec.config.name}: ${asked.detail}`);
+  }
   const write =
     state === undefined
       ? await api.create(spec.config)

@@ -1,0 +1,93 @@
+import { existsSync } from 'node:fs';
+import type { Logger } from '@plane3/deliveryd';
+import { JetStreamApi, pause } from '@plane3/link';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { streamSpecs, TrustStore } from '@plane3/space';
+import { type AdminLinks, missedRevocations, pushAccount, verifyStreams } from '@plane3/space/nats';
+import { awaitFollowers } from './backup/cluster.ts';
+import { type MeshContext, withAdmin } from './context.ts';
+import { onceReady } from './once-ready.ts';
+import { proved } from './proved.ts';
+
+/** Of its own broker `up` writes the configuration and sees the folders. Any other has to be asked (ADR 74, 75). */
+
+/** For so long a revoked key can be used at a broker that has forgotten it. */
+const REVOCATIONS_LOOK_MS = 5_000;
+
+/** Before any stream is made or changed there. */
+export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<void> {
+  if (mesh.record.broker === 'own') return;
+  await withAdmin(mesh, async (links) => {
+    const missed = await revokeAgain(links);
+    if (missed > 0)
+      mesh.out.warn(
+        `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+      );
+    if (!giveUpLost) await requireStore(mesh, links);
+  });
+}
+
+/** Beside nothing at all no stream counts as lost. */
+async function requireStore(mesh: MeshContext, links: AdminLinks): Promise<void> {
+  // Standing credentials are written once everything is in the store.
+  if (!existsSync(mesh.paths.credential('delivery'))) return;
+  const link = await links.get('provisioner-vault');
+  const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
+  const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
+  if (found.every((r) => r.kind === 'missing'))
+    throw new Plane3Error('stream-missing', {
+      detail: `the store of the broker is empty: ${mesh.record.server}`,
+      help: 'is its disk mounted? Or bring back the last backup: cotal restore DIR; or give up what was in it: cotal up --accept-recreated',
+    });
+}
+
+/** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
+export async function awaitReplicas(mesh: MeshContext): Promise<void> {
+  mesh.out.step('waiting until the other brokers have all of it');
+  await withAdmin(mesh, async (links) => {
+    const api = {
+      space: new JetStreamApi(await links.get('provisioner')),
+      vault: new JetStreamApi(await links.get('provisioner-vault')),
+    };
+    const specs = streamSpecs(mesh.names);
+    await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
+  }).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    mesh.out.warn(
+      `not every replica is whole yet, so the loss of a broker may lose posts: ${e.message}`,
+    );
+  });
+}
+
+/** Answers how many keys the broker had forgotten. */
+async function revokeAgain(links: AdminLinks): Promise<number> {
+  const link = await links.get('claims-pusher');
+  const missed = await onceReady(link, () => missedRevocations(link, links.trust));
+  if (missed.kind === 'unknown')
+    throw new Plane3Error('broker-unreachable', {
+      detail: `it does not say whom it refuses: ${missed.cause}`,
+      help: 'no key can be revoked unless its configuration has: resolver { type: full }',
+    });
+  const count = proved(missed);
+  if (count > 0) proved(await pushAccount(link, links.trust, 'space'));
+  return count;
+}
+
+/** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again. */
+export async function keepRevoked(
+  mesh: MeshContext,
+  log: Logger,
+  stop: AbortSignal,
+): Promise<void> {
+  if (mesh.record.broker === 'own') return;
+  for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
+    try {
+      const trust = new TrustStore(mesh.root).open(mesh.space);
+      if (Object.keys(trust.revocations('space')).length === 0) continue;
+      const keys = await withAdmin(mesh, revokeAgain, trust);
+      if (keys > 0)
+        log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
+    } catch {
+      // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
+    }
+}

@@ -1,0 +1,76 @@
+// A broker that `up` does not start comes back with a part of its folders, as in a container (ADR 75).
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { Link } from '@plane3/link';
+import type { Plane3Error } from '@plane3/protocol';
+import { serverConfig, spacePaths, TrustStore } from '@plane3/space';
+import { type NatsProc, startNats } from '@plane3/testkit';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Mesh } from './cli.ts';
+
+const mesh = new Mesh();
+const paths = spacePaths(mesh.root, 'main');
+let nats: NatsProc;
+let config: string;
+let retired: Buffer;
+
+beforeAll(async () => {
+  config = await serverConfig(paths, await new TrustStore(mesh.root).create('main'), { port: -1 });
+  nats = await startNats({ config, jetstream: false });
+  await mesh.ok('up', '--server', nats.url);
+  await mesh.ok('agent', 'add', 'eve', '--read', 'team');
+  const folder = path.join(paths.credentialsFolder, 'agents');
+  retired = readFileSync(path.join(folder, readdirSync(folder)[0] as string));
+  await mesh.ok('agent', 'retire', 'eve');
+});
+afterAll(async () => {
+  await mesh.end();
+  await nats.stop();
+});
+
+async function backWithout(folder: string): Promise<void> {
+  await nats.kill('SIGTERM');
+  rmSync(folder, { recursive: true });
+  await nats.restart();
+}
+
+const eveDials = (): Promise<string> =>
+  Link.open({
+    name: 'eve',
+    servers: [nats.url],
+    transport: { kind: 'plain' },
+    credentials: () => retired,
+  }).then(
+    (link) => link.close().then(() => 'let in'),
+    (e: Plane3Error) => e.code,
+  );
+
+test('the manager tells it the revoked keys again', async () => {
+  await backWithout(paths.resolverFolder);
+  await expect.poll(eveDials, { interval: 250, timeout: 30_000 }).toBe('credential-refused');
+});
+
+test('without one the doctor finds that, and `up` mends it', async () => {
+  await mesh.ok('down');
+  await backWithout(paths.resolverFolder);
+  expect(await eveDials()).toBe('let in');
+  expect((await mesh.run('doctor')).stdout).toContain('[revoked-let-in]');
+  expect((await mesh.run('up')).stderr).toContain('had forgotten');
+  expect(await eveDials()).toBe('credential-refused');
+  await mesh.ok('down');
+});
+
+test('an empty store is not begun anew unasked', async () => {
+  await backWithout(paths.jetStreamFolder);
+  const up = await mesh.run('up');
+  expect([up.code, up.stderr]).toEqual([3, expect.stringContaining('is its disk mounted?')]);
+  await mesh.ok('up', '--accept-recreated');
+  await mesh.ok('down');
+});
+
+test('one that can be told no revocation is refused', async () => {
+  await nats.stop();
+  const forgets = config.replace(/resolver \{[^}]*\}/, 'resolver: MEMORY');
+  nats = await startNats({ config: forgets, jetstream: false, port: nats.port });
+  expect((await mesh.run('up')).stderr).toContain('resolver { type: full }');
+});
