@@ -14,31 +14,40 @@ import { proved } from './proved.ts';
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
 
-/** Before any stream is made or changed there. */
-export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<void> {
-  if (mesh.record.broker === 'own') return;
-  await withAdmin(mesh, async (links) => {
-    const missed = await revokeAgain(links);
-    if (missed > 0)
-      mesh.out.warn(
-        `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
-      );
-    if (!giveUpLost) await requireStore(mesh, links);
+/** Before any stream is made or changed there. Answers whether one that is there is to get more replicas. */
+export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
+  if (mesh.record.broker === 'own') return false;
+  return withAdmin(mesh, async (links) => {
+    await requireRevoked(mesh, links);
+    // Standing credentials are written once everything is in the store.
+    if (!existsSync(mesh.paths.credential('delivery'))) return false;
+    const link = await links.get('provisioner-vault');
+    const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
+    const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
+    // Beside nothing at all no stream counts as lost.
+    if (!giveUpLost && found.every((r) => r.kind === 'missing'))
+      throw new Plane3Error('stream-missing', {
+        detail: `the store of the broker is empty: ${mesh.record.server}`,
+        help: 'is its disk mounted? Or bring back the last backup: cotal restore DIR; or give up what was in it: cotal up --accept-recreated',
+      });
+    return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
   });
 }
 
-/** Beside nothing at all no stream counts as lost. */
-async function requireStore(mesh: MeshContext, links: AdminLinks): Promise<void> {
-  // Standing credentials are written once everything is in the store.
-  if (!existsSync(mesh.paths.credential('delivery'))) return;
-  const link = await links.get('provisioner-vault');
-  const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
-  const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
-  if (found.every((r) => r.kind === 'missing'))
-    throw new Plane3Error('stream-missing', {
-      detail: `the store of the broker is empty: ${mesh.record.server}`,
-      help: 'is its disk mounted? Or bring back the last backup: cotal restore DIR; or give up what was in it: cotal up --accept-recreated',
-    });
+async function requireRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
+  try {
+    const missed = await revokeAgain(links);
+    if (missed > 0)
+      out.warn(
+        `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+      );
+  } catch (e) {
+    if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+    // To deliver nothing would keep no revoked key out.
+    out.warn(
+      'the broker refuses the $SYS key of this root, so it may let revoked keys in: cotal doctor',
+    );
+  }
 }
 
 /** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
@@ -62,7 +71,9 @@ export async function awaitReplicas(mesh: MeshContext): Promise<void> {
 /** Answers how many keys the broker had forgotten. */
 async function revokeAgain(links: AdminLinks): Promise<number> {
   const link = await links.get('claims-pusher');
-  const missed = await onceReady(link, () => missedRevocations(link, links.trust));
+  const missed = await onceReady(link, () =>
+    missedRevocations(link, links.trust, { learns: true }),
+  );
   if (missed.kind === 'unknown')
     throw new Plane3Error('broker-unreachable', {
       detail: `it does not say whom it refuses: ${missed.cause}`,

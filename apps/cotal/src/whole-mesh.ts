@@ -73,20 +73,22 @@ export async function ensureMesh(
   const broker = { ...begun, record: { ...begun.record, replicas } };
   const mesh = { ...openMeshContext(ctx), record: broker.record };
   ctx.out.step('looking at streams and buckets');
-  const repaired = await requireFitBroker(mesh, o.acceptRecreated)
-    .then(() => provision(mesh, o.acceptRecreated))
-    .catch((e: unknown) => {
-      // A mesh keeps its place and transport: what was mistyped for another broker is not kept.
-      if (before === undefined && wanted.broker === 'external')
-        rmSync(ctx.paths.meshRecord, { force: true });
-      if (replicas > 1 && isPlane3Error(e) && REFUSED_BY_BROKER.includes(e.code))
-        ctx.out.note(
-          `${replicas} replicas take as many brokers; where there are fewer: cotal up --replicas N`,
-        );
-      throw e;
-    });
-  if (before !== undefined && replicas > 1 && (repaired || replicas > before.replicas))
-    await awaitReplicas(mesh);
+  const provided = async (): Promise<boolean> => {
+    const getsMore = await requireFitBroker(mesh, o.acceptRecreated);
+    const changed = await provision(mesh, o.acceptRecreated);
+    if (getsMore || replicas > begun.record.replicas) await awaitReplicas(mesh);
+    return changed;
+  };
+  const repaired = await provided().catch((e: unknown) => {
+    // A mesh keeps its place and transport: what was mistyped for another broker is not kept.
+    if (before === undefined && wanted.broker === 'external')
+      rmSync(ctx.paths.meshRecord, { force: true });
+    if (replicas > 1 && isPlane3Error(e) && REFUSED_BY_BROKER.includes(e.code))
+      ctx.out.note(
+        `${replicas} replicas take as many brokers; where there are fewer: cotal up --replicas N`,
+      );
+    throw e;
+  });
   if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });

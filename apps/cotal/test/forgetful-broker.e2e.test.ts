@@ -10,12 +10,15 @@ import { Mesh } from './cli.ts';
 
 const mesh = new Mesh();
 const paths = spacePaths(mesh.root, 'main');
+const ofBroker = spacePaths(`${mesh.root}.elsewhere`, 'main');
 let nats: NatsProc;
 let config: string;
 let retired: Buffer;
 
 beforeAll(async () => {
-  config = await serverConfig(paths, await new TrustStore(mesh.root).create('main'), { port: -1 });
+  config = await serverConfig(ofBroker, await new TrustStore(mesh.root).create('main'), {
+    port: -1,
+  });
   nats = await startNats({ config, jetstream: false });
   await mesh.ok('up', '--server', nats.url);
   await mesh.ok('agent', 'add', 'eve', '--read', 'team');
@@ -24,8 +27,9 @@ beforeAll(async () => {
   await mesh.ok('agent', 'retire', 'eve');
 });
 afterAll(async () => {
-  await mesh.end();
+  await mesh.run('down');
   await nats.stop();
+  await mesh.end();
 });
 
 async function backWithout(folder: string): Promise<void> {
@@ -46,13 +50,13 @@ const eveDials = (): Promise<string> =>
   );
 
 test('the manager tells it the revoked keys again', async () => {
-  await backWithout(paths.resolverFolder);
+  await backWithout(ofBroker.resolverFolder);
   await expect.poll(eveDials, { interval: 250, timeout: 30_000 }).toBe('credential-refused');
 });
 
 test('without one the doctor finds that, and `up` mends it', async () => {
   await mesh.ok('down');
-  await backWithout(paths.resolverFolder);
+  await backWithout(ofBroker.resolverFolder);
   expect(await eveDials()).toBe('let in');
   expect((await mesh.run('doctor')).stdout).toContain('[revoked-let-in]');
   expect((await mesh.run('up')).stderr).toContain('had forgotten');
@@ -60,17 +64,39 @@ test('without one the doctor finds that, and `up` mends it', async () => {
   await mesh.ok('down');
 });
 
+test('a root that lacks a revocation learns it, and so pushes no token without it', async () => {
+  const known = () => Object.keys(new TrustStore(mesh.root).open('main').revocations('space'));
+  const all = known();
+  rmSync(paths.revokedFolder, { recursive: true });
+  await mesh.ok('up');
+  await mesh.ok('down');
+  expect([all.length, known()]).toEqual([1, all]);
+});
+
 test('an empty store is not begun anew unasked', async () => {
-  await backWithout(paths.jetStreamFolder);
+  await backWithout(ofBroker.jetStreamFolder);
   const up = await mesh.run('up');
   expect([up.code, up.stderr]).toEqual([3, expect.stringContaining('is its disk mounted?')]);
   await mesh.ok('up', '--accept-recreated');
   await mesh.ok('down');
 });
 
-test('one that can be told no revocation is refused', async () => {
+async function anewWith(text: string): Promise<void> {
   await nats.stop();
-  const forgets = config.replace(/resolver \{[^}]*\}/, 'resolver: MEMORY');
-  nats = await startNats({ config: forgets, jetstream: false, port: nats.port });
+  nats = await startNats({ config: text, jetstream: false, port: nats.port });
+}
+
+test('one that can be told no revocation is refused', async () => {
+  await anewWith(config.replace(/resolver \{[^}]*\}/, 'resolver: MEMORY'));
   expect((await mesh.run('up')).stderr).toContain('resolver { type: full }');
+  await anewWith(config);
+});
+
+test('one that has lost the rotated $SYS key is warned of', async () => {
+  await mesh.ok('up');
+  await mesh.ok('creds', 'rotate-sys');
+  await mesh.ok('down');
+  await backWithout(ofBroker.resolverFolder);
+  expect((await mesh.run('up')).stderr).toContain('may let revoked keys in');
+  await mesh.ok('down');
 });

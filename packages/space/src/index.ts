@@ -83,6 +83,7 @@ export {
   isWhole,
   RESTORING,
   type StreamReport,
+  UNSET_FIELDS,
 } from './stream-compare.ts';
 export {
   type Capability,

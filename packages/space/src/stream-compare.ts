@@ -34,10 +34,10 @@ export type StreamReport = {
 export const RESTORING = 'restoring';
 
 /** With one of these a stream acknowledges what it has not written, keeps it elsewhere, passes it on, or holds what nobody sent to it. */
-const UNSET = ['persist_mode', 'subject_transform', 'republish', 'sources'] as const;
+export const UNSET_FIELDS = ['persist_mode', 'subject_transform', 'republish', 'sources'] as const;
 
 export interface Difference {
-  readonly field: keyof StreamConfig | (typeof UNSET)[number];
+  readonly field: keyof StreamConfig | (typeof UNSET_FIELDS)[number];
   readonly want: unknown;
   readonly have: unknown;
 }
@@ -89,7 +89,7 @@ export function compareStream(
     if (capability !== undefined) lacks.push(capability);
     else differences.push({ field, want, have: found ?? null });
   }
-  for (const field of UNSET)
+  for (const field of UNSET_FIELDS)
     if ((have[field] ?? 'default') !== 'default')
       differences.push({ field, want: null, have: have[field] });
   return { differences, lacks };

@@ -1,11 +1,20 @@
 import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { CLOSED_ROLES, piecesOf, RESTORING, rowsOf, type StreamCopy } from '@plane3/space';
+import {
+  CLOSED_ROLES,
+  piecesOf,
+  RESTORING,
+  rowsOf,
+  type StreamCopy,
+  UNSET_FIELDS,
+} from '@plane3/space';
 import { copyIn, putRows } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 
 const configAs = ({ head: { config } }: StreamCopy, incarnation: string) => ({
   ...config,
+  // No daemon starts with one, and no update takes `persist_mode` away.
+  ...Object.fromEntries(UNSET_FIELDS.map((field) => [field, undefined])),
   metadata: { ...(config['metadata'] as object), ...incarnationMark(incarnation) },
 });
 

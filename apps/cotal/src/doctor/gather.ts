@@ -113,7 +113,7 @@ const isSystemKeyRefused = (links: AdminLinks): Promise<boolean> =>
 async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
   if (Object.keys(links.trust.revocations('space')).length === 0) return 0;
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
-  const missed = link && (await missedRevocations(link, links.trust));
+  const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
   return missed?.kind === 'done' ? missed.value : undefined;
 }
 

@@ -44,14 +44,19 @@ export async function pushAccount(
 /**
  * How many revoked keys of agents the broker would let in. One that has lost its resolver's folder goes by the token
  * in its configuration; {@link pushAccount} mends that. No answer comes from one whose resolver takes no token.
+ *
+ * @param o.learns records those that only the broker knows of. Whoever may push has to: on a cluster the next answer
+ * can be that of a broker which has forgotten them, and the push would take them from all others.
  */
 export async function missedRevocations(
   systemLink: Link,
   trust: Trust,
+  o: { readonly learns: boolean },
 ): Promise<Outcome<number, PushRefusal>> {
   const known = Object.entries(trust.revocations('space'));
   const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
+  if (o.learns) learnRevocations(trust, held.value);
   const told = revocationsIn(held.value);
   const matters = known.filter(([, untilS]) => untilS > nowS() + 1);
   return done(matters.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);

@@ -205,5 +205,8 @@ export function requireWhole(reports: readonly StreamReport[]): void {
   throw new Plane3Error('stream-mismatch', {
     detail: text.join('; '),
     context: { reports: wrong },
+    ...(wrong.some((r) => r.differences.some((d) => d.field === 'persist_mode')) && {
+      help: 'only a stream that is made anew loses that: cotal backup DIR, then cotal restore DIR --older',
+    }),
   });
 }
