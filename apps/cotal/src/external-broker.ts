@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import type { Logger } from '@plane3/deliveryd';
 import { JetStreamApi, pause } from '@plane3/link';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
@@ -6,6 +5,7 @@ import { streamSpecs, TrustStore } from '@plane3/space';
 import { type AdminLinks, missedRevocations, pushAccount, verifyStreams } from '@plane3/space/nats';
 import { awaitFollowers } from './backup/cluster.ts';
 import { type MeshContext, withAdmin } from './context.ts';
+import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 
@@ -19,17 +19,13 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
   if (mesh.record.broker === 'own') return false;
   return withAdmin(mesh, async (links) => {
     await requireRevoked(mesh, links);
-    // Standing credentials are written once everything is in the store.
-    if (!existsSync(mesh.paths.credential('delivery'))) return false;
+    if (!wasStored(mesh.paths)) return false;
     const link = await links.get('provisioner-vault');
     const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
     const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
     // Beside nothing at all no stream counts as lost.
     if (!giveUpLost && found.every((r) => r.kind === 'missing'))
-      throw new Plane3Error('stream-missing', {
-        detail: `the store of the broker is empty: ${mesh.record.server}`,
-        help: 'is its disk mounted? Or bring back the last backup: cotal restore DIR; or give up what was in it: cotal up --accept-recreated',
-      });
+      throw emptyStore(mesh.record.server);
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
   });
 }

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { runningOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { type MeshRecord, readMeshRecord, TrustStore } from '@plane3/space';
+import { type MeshRecord, readMeshRecord, type SpacePaths, TrustStore } from '@plane3/space';
 import { requireAsRead } from './broker-step.ts';
 import type { Context } from './context.ts';
 import { provedState } from './credentials.ts';
@@ -70,12 +70,15 @@ export function requireKeys({ root, space }: Context): void {
 }
 
 function requireStore({ paths }: Context): void {
-  // Standing credentials are written once everything is in the store.
-  if (!existsSync(paths.credential('delivery'))) return;
-  const { jetStreamFolder: store } = paths;
-  if (hasEntries(store)) return;
-  throw new Plane3Error('stream-missing', {
-    detail: `the store of the broker is empty: ${store}`,
+  if (wasStored(paths) && !hasEntries(paths.jetStreamFolder))
+    throw emptyStore(paths.jetStreamFolder);
+}
+
+/** Standing credentials are written once everything is in the store. */
+export const wasStored = (paths: SpacePaths): boolean => existsSync(paths.credential('delivery'));
+
+export const emptyStore = (where: string): Plane3Error =>
+  new Plane3Error('stream-missing', {
+    detail: `the store of the broker is empty: ${where}`,
     help: 'is its disk mounted? Or bring back the last backup: cotal restore DIR; or give up what was in it: cotal up --accept-recreated',
   });
-}
