@@ -22,6 +22,7 @@ import {
 } from '@plane3/protocol';
 import { grantLines } from '@plane3/space';
 import type { IssuedAgent } from '@plane3/space/nats';
+import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import { leaveOf } from './forging.ts';
@@ -38,6 +39,7 @@ const { prefix: P, streams, buckets } = NAMES;
 const RIGHTS = { allowSubscribe: ['team'], allowPublish: ['team'], role: 'reviewer' };
 const SETTINGS = { ackWaitMs: 60_000, detachGraceMs: 60_000 };
 const NS_PER_MS = 1_000_000;
+const TRICKS_MAX = 3;
 const bytes = (value: unknown): Uint8Array =>
   new TextEncoder().encode(typeof value === 'string' ? value : JSON.stringify(value));
 
@@ -295,7 +297,7 @@ async function confirmInPlaceOf(subject: string): Promise<void> {
   evil.publish(`${P}.chat.local.mallory.team`, bytes('+ACK'));
   const pushed = new Promise((ok) => evil.nc.subscribe(own, { max: 1, callback: ok }));
   must(await evil.flush(60_000));
-  must(await api.consumerDelete(streams.chat, config.name));
+  await api.consumerDelete(streams.chat, config.name); // of an earlier try, unless it has expired
   must(await api.consumerCreate(streams.chat, config as never));
   await pushed;
   must(await evil.flush(60_000));
@@ -425,11 +427,16 @@ test('a copy that it has the broker confirm while no daemon listens comes again,
   // Its own copy of a post tells a fellow member the time within microseconds: it may be lucky.
   const guess = await confirmationOf(dora);
   daemon.kill();
-  await confirmInPlaceOf(guess);
   const api = new JetStreamApi(await world.links.get('delivery'));
   const floor = async () =>
     must(await api.consumerInfo(streams.dlv, handOverDurable(dora.lifecycle))).ack_floor.stream_seq;
-  await expect.poll(floor).toBeGreaterThanOrEqual(Number(guess.split('.')[5]));
+  const copySeq = Number(guess.split('.')[5]);
+  // The trick is a race with the broker's request for flow control, and mallory may lose it.
+  for (let n = 0; n < TRICKS_MAX && (await floor()) < copySeq; n++) {
+    await confirmInPlaceOf(guess);
+    await eventually(async () => (await floor()) >= copySeq, { timeoutMs: 15_000 }).catch(() => {});
+  }
+  expect(await floor()).toBeGreaterThanOrEqual(copySeq);
   // What mallory wrote itself is kept, too, but under its own subject.
   const last = async (subject: string) =>
     must(await api.lastOf(streams.acks, subject))?.body.toString();
@@ -438,4 +445,4 @@ test('a copy that it has the broker confirm while no daemon listens comes again,
   daemon = await world.daemon(SETTINGS);
   const [frame] = await victim.take(1);
   expect([frame?.text, frame?.handOver]).toEqual(['private words', 2]);
-});
+}, 180_000);
