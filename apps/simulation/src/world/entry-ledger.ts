@@ -105,11 +105,17 @@ export class EntryLedger {
   }
 
   /** The member store holds these again, by store id, and nothing behind `lastSeq`. */
-  wentBack(entries: ReadonlyMap<string, number>, lastSeq: number): void {
+  wentBack(entries: readonly (readonly [id: string, storeSeq: number])[], lastSeq: number): void {
     for (const [id, seq] of this.#first) if (seq > lastSeq) this.#first.delete(id); // owed again
     this.#inStore.clear();
     for (const seqs of this.#back.values()) seqs.clear();
-    for (const [id, seq] of entries) this.#inStore.set(id, seq);
+    for (const [id, seq] of entries) {
+      // One that a killed broker had brought back may lie beside its retry (seed 100352382).
+      const before = this.#inStore.get(id);
+      if (before !== undefined)
+        this.#back.set(id, (this.#back.get(id) ?? new Set<number>()).add(before));
+      this.#inStore.set(id, seq);
+    }
   }
 }
 

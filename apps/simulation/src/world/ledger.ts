@@ -274,7 +274,10 @@ export class Ledger {
   wentBack(stream: string, then: { readonly messages: readonly Stored[]; readonly last: number }) {
     const { inbox, dlv } = this.#names.streams;
     if (stream === inbox)
-      this.entries.wentBack(new Map(then.messages.map((m) => [idOf(m), m.seq])), then.last);
+      this.entries.wentBack(
+        then.messages.map((m) => [idOf(m), m.seq]),
+        then.last,
+      );
     if (stream === inbox) for (const m of then.messages) this.losses.entryStored(idOf(m));
     if (stream !== dlv) return;
     this.copies.clear();
