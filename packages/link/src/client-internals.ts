@@ -11,6 +11,7 @@ import {
   Parser,
   type ParserEvent,
   ProtocolHandler,
+  Servers,
 } from '@nats-io/nats-core/internal';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
 import { BROKER_HEADERS } from '@plane3/protocol';
@@ -54,6 +55,14 @@ const { disconnected } = ProtocolHandler.prototype;
 ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: ProtocolHandler, error) {
   const isReconnecting = this.connectedOnce && this.connectPromise !== null;
   return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
+};
+
+/** The client times the pause between two dials by the wall clock: set back an hour, it would dial an hour later. */
+const { selectServer } = Servers.prototype;
+Servers.prototype.selectServer = function selectDialledBefore(this: Servers) {
+  const server = selectServer.call(this);
+  if (server !== undefined) server.lastConnect = Math.min(server.lastConnect, Date.now());
+  return server;
 };
 
 /**

@@ -1,6 +1,6 @@
 import { Bucket, BucketView, JetStreamApi, Publisher } from '@plane3/link';
 import { eventually } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { broker, createBucket, link, relayTo, text, utf8 } from './support/links.ts';
 import { consumersOf, parse } from './support/view-world.ts';
 
@@ -87,3 +87,21 @@ test('a subscription made or ended while the connection goes is there once, or n
     expect(got).toEqual(subscribed.kind === 'done' ? ['x'] : []);
   }
 });
+
+test.each(['before', 'after'])(
+  'a clock that is set back %s a connection is lost does not put off the next',
+  async (when) => {
+    const relay = await relayTo((await broker()).url);
+    const l = await link(relay.url);
+    const now = Date.now;
+    const setBack = () => vi.spyOn(Date, 'now').mockImplementation(() => now() - 3_600_000);
+    onTestFinished(() => void vi.restoreAllMocks());
+    if (when === 'before') setBack();
+    relay.refuse(true);
+    relay.cut();
+    await eventually(() => !l.connected);
+    if (when === 'after') setBack();
+    relay.refuse(false);
+    await eventually(() => l.connected);
+  },
+);
