@@ -314,7 +314,9 @@ export class DeadLetterBook {
     if (o.kind === 'refused' && isFirst) this.#writing.delete(id);
     // While nobody knows whether it is stored nothing is purged around it.
     if (o.kind !== 'done') return o;
-    this.#noteStored({ ...entry, storeSeq: o.value.seq, storedAt: Date.now() }, id);
+    // Not before its letter: by a clock that is behind, it could pass for one of before a leave.
+    const storedAt = Math.max(Date.now(), entry.storedAt);
+    this.#noteStored({ ...entry, storeSeq: o.value.seq, storedAt }, id);
     return done(undefined);
   }
 

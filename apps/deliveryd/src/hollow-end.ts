@@ -1,4 +1,4 @@
-import type { JetStreamApi } from '@plane3/link';
+import { brokerTimeOf, type JetStreamApi } from '@plane3/link';
 import { bucketStream, done, type Outcome } from '@plane3/protocol';
 
 /**
@@ -21,7 +21,7 @@ export async function hollowEnd(
   // Afterwards: it may just have been written over.
   const info = await api.streamInfo(bucketStream(bucket));
   if (info.kind !== 'done') return info;
-  const { ts, state } = info.value;
-  const ageMs = (ts === undefined ? Date.now() : Date.parse(ts)) - Date.parse(state.last_ts);
+  const { state } = info.value;
+  const ageMs = brokerTimeOf(info.value) - Date.parse(state.last_ts);
   return done(state.last_seq === revision ? { ageMs } : undefined);
 }

@@ -16,7 +16,7 @@ export interface Leave {
   readonly incarnation: string;
   /** The mentions of posts up to this one are over. */
   readonly seq: number;
-  /** Wall clock ms. What was stored later is of another post: after a power cut a sequence may be given again. */
+  /** By the broker's clock, in ms. What was stored later is of another post: after a power cut a sequence may be given again. */
   readonly at: number;
 }
 

@@ -1,4 +1,5 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
+import { brokerTimeOf, type JetStreamApi } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { Disposing, Reader } from '@plane3/reader';
 import {
@@ -21,6 +22,7 @@ export interface RegistryNeeds {
   readonly memberships: NatsMembershipStore;
   readonly rights: RightsDirectory;
   readonly gaps: GapLedger;
+  readonly inbox: JetStreamApi;
   readonly leaves: LeftChannels;
   readonly forgotten: ForgottenLeaves;
   readonly stream: ChannelStream;
@@ -45,7 +47,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       boundary: {
         close: ({ incarnation, leaveCursor: seq, ...membership }) =>
           closeBoundary(
-            { ...n, fanOut: n.fanOut(), letters: n.letters(), clock: p.time.clock },
+            { ...n, fanOut: n.fanOut(), letters: n.letters(), store: names.streams.inbox },
             { ...membership, mentionsThrough: { incarnation, seq } },
           ),
       },
@@ -70,7 +72,8 @@ async function closeBoundary(
     readonly fanOut: Pick<FanOut, 'settle' | 'decided' | 'cursor'>;
     readonly letters: DeadLetterBook;
     readonly leaves: LeftChannels;
-    readonly clock: EngineParts['time']['clock'];
+    readonly inbox: JetStreamApi;
+    readonly store: string;
     readonly rights: RightsDirectory;
   },
   b: Required<Omit<Disposing, 'reason'>>,
@@ -86,8 +89,16 @@ async function closeBoundary(
   if (reason === 'left' && cursor?.incarnation === mentionsThrough.incarnation) {
     // No further than the disposal has met them all: one that is copied later is owed.
     const seq = Math.min(mentionsThrough.seq, decided, cursor.seq);
-    const leave = { channel, incarnation: cursor.incarnation, seq, at: p.clock.wallMs() };
-    const noted = await p.leaves.note(member, leave);
+    const store = await p.inbox.streamInfo(p.store);
+    if (store.kind !== 'done') return store;
+    // Its last entry is the later where a leader before had a clock that was ahead.
+    const at = Math.max(brokerTimeOf(store.value), Date.parse(store.value.state.last_ts));
+    const noted = await p.leaves.note(member, {
+      channel,
+      incarnation: cursor.incarnation,
+      seq,
+      at,
+    });
     if (noted.kind !== 'done') return noted;
   }
   return done({ disposed: disposed.value });

@@ -1,7 +1,7 @@
 import { JetStreamApi, Publisher } from '@plane3/link';
 import { lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import { retireWhile } from './retiring.ts';
@@ -13,6 +13,7 @@ import { must, NAMES, World } from './world.ts';
 const read = ['talk', 'other'];
 const FILLER = new Uint8Array(900_000);
 const FILLERS_A_BLOCK = 10;
+const MINUTE_MS = 60_000;
 
 let world: World;
 let daemon: RunningDaemon;
@@ -25,7 +26,10 @@ beforeEach(async () => {
   bob = await world.agent('bob', { read });
   poster = await world.foreign(await world.agent('poster', { read }));
 });
-afterEach(() => world.stop());
+afterEach(() => {
+  vi.restoreAllMocks();
+  return world.stop();
+});
 
 const mention = async (text: string, channel = 'talk') =>
   world.fannedOut(await poster.post(channel, text, { mentions: ['bob'] }));
@@ -52,14 +56,26 @@ async function aloneInABlock(stream: 'inbox' | 'dead', store: () => Promise<void
   for (const seq of seqs) await remove(seq);
 }
 
+/** Of the daemon, which runs in this process; the broker keeps its own. */
+function shiftClock(byMs: number): void {
+  const now = Date.now;
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + byMs);
+}
+
 async function killBroker(): Promise<void> {
   await daemon.stop();
   await world.restartBroker('killed');
 }
 
-test.each(['waited', 'was confirmed'])(
-  'I1 a mention that %s before a leave does not surface behind it; other mentions do',
-  async (how) => {
+// The clock: seed 1307.
+test.each([
+  ['waited', 0],
+  ['was confirmed', 0],
+  ['waited', -MINUTE_MS],
+])(
+  'I1 a mention that %s before a leave does not surface behind it; other mentions do (clock %i ms)',
+  async (how, shiftMs) => {
+    shiftClock(shiftMs);
     await aloneInABlock('inbox', () => mention('before'));
     await mention('elsewhere', 'other');
     if (how === 'was confirmed') {
@@ -77,20 +93,24 @@ test.each(['waited', 'was confirmed'])(
   },
 );
 
-test('I1 nor by a retry of its dead letter', async () => {
-  await aloneInABlock('dead', async () => {
-    await mention('before');
-    for (const frame of await next(1)) await frame.term('no');
-    await expect.poll(letters).toHaveLength(1);
-  });
-  await leave();
-  await killBroker();
-  await world.daemon();
-  const ids = (await letters()).map((l) => l.id);
-  expect(ids, 'the broker has brought it back').toHaveLength(1);
-  const { results } = await world.ask('dead-letter-retry', { ids });
-  expect(results).toMatchObject([{ result: 'owed-no-more' }]);
-});
+test.each([0, -MINUTE_MS])(
+  'I1 nor by a retry of its dead letter (clock %i ms)',
+  async (shiftMs) => {
+    shiftClock(shiftMs);
+    await aloneInABlock('dead', async () => {
+      await mention('before');
+      for (const frame of await next(1)) await frame.term('no');
+      await expect.poll(letters).toHaveLength(1);
+    });
+    await leave();
+    await killBroker();
+    await world.daemon();
+    const ids = (await letters()).map((l) => l.id);
+    expect(ids, 'the broker has brought it back').toHaveLength(1);
+    const { results } = await world.ask('dead-letter-retry', { ids });
+    expect(results).toMatchObject([{ result: 'owed-no-more' }]);
+  },
+);
 
 test.each(['serves', 'is away'])(
   'I7 what is noted of leaves goes with the retirement, when the daemon %s',
@@ -101,5 +121,30 @@ test.each(['serves', 'is away'])(
     expect(await isNoted()).toBe(true);
     await retireWhile(world, bob, daemon, when);
     expect(await isNoted()).toBe(false);
+  },
+);
+
+test.each([
+  [-MINUTE_MS, 'serves'],
+  [MINUTE_MS, 'serves'],
+  [MINUTE_MS, 'is away'],
+])(
+  'a mention that gets a sequence of before the leave again is owed (clock %i ms, daemon %s)',
+  async (shiftMs, when) => {
+    shiftClock(shiftMs);
+    const cutPower = world.synced(NAMES.streams.chat, NAMES.streams.inbox);
+    for (const text of ['lost', 'lost too']) await mention(text);
+    await leave();
+    await daemon.stop();
+    await cutPower();
+    daemon = await world.daemon();
+    const seq = await poster.post('talk', 'after', { mentions: ['bob'] });
+    expect(seq).toBeLessThanOrEqual(2);
+    if (when === 'is away') {
+      await world.fannedOut(seq);
+      await daemon.stop();
+      await world.daemon();
+    }
+    expect((await next(1)).map((f) => f.text)).toEqual(['after']);
   },
 );

@@ -56,7 +56,7 @@ export interface StoredCopy {
   readonly body: Uint8Array;
   readonly bodyBytes: number;
   readonly signature?: string;
-  /** When this process learned that it is stored, wall clock ms. */
+  /** When this process learned that it is stored, wall clock ms; never before the broker stored the post. */
   readonly storedAt: number;
 }
 

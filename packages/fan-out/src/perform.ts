@@ -396,7 +396,7 @@ export class Performer {
       from: post.from,
       body: post.frame,
       bodyBytes: post.frame.length,
-      storedAt: this.ports.clock.wallMs(),
+      storedAt: Math.max(this.ports.clock.wallMs(), post.storedAtMs),
     };
     this.stored.tell(signature === undefined ? copy : { signature, ...copy });
   }

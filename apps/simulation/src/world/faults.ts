@@ -198,10 +198,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       for (const a of accounts) a.repeatsOneIn = 0;
     });
   },
-  'clock jumped': (world, chance, { process }) => {
+  'clock jumped': (_world, chance, { process }) => {
     if (process === undefined) return;
     process.wallSkewMs = chance.between(-3_000, 3_000);
-    world.ledger.wasClockBehind ||= process.wallSkewMs < 0;
   },
   'credentials torn': (world, chance, { line }) => {
     const left = chance.next();

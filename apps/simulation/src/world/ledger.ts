@@ -65,8 +65,6 @@ export class Ledger {
   mentionLeaves = 0;
   /** There was a fault, a refusal, or a release by an operator. Order and exact counts are promised until then. */
   isDisturbed = false;
-  /** Some daemon's clock was behind the broker's. */
-  wasClockBehind = false;
   readonly #order = new OrderLedger();
   readonly #names: SpaceNames;
   readonly #vault: string;
@@ -294,8 +292,6 @@ export class Ledger {
       this.saw(
         this.#leftMentions.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
       );
-      // A limit of the daemon that ADR 73 names, and that is not mended: the note goes by its clock (seed 1307).
-      if (this.wasClockBehind) this.#leftMentions.delete(id);
       this.entries.entryBack(id, m.seq);
       this.losses.entryStored(id);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))

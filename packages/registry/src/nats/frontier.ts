@@ -1,4 +1,4 @@
-import { earlierLivesOf, incarnationOf, JetStreamApi, type Link } from '@plane3/link';
+import { brokerTimeOf, earlierLivesOf, incarnationOf, JetStreamApi, type Link } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { Frontier } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
@@ -29,9 +29,8 @@ export class NatsFrontier implements FrontierReader {
   async read(): Promise<Outcome<Frontier>> {
     const info = await this.#api.streamInfo(this.#stream);
     if (info.kind !== 'done') return info;
-    const { state, ts } = info.value;
-    const brokerMs = ts === undefined ? Date.now() : Date.parse(ts);
-    this.#time = { brokerMs, heardMs: performance.now() };
+    const { state } = info.value;
+    this.#time = { brokerMs: brokerTimeOf(info.value), heardMs: performance.now() };
     const earlier = earlierLivesOf(info.value);
     return done({
       incarnation: incarnationOf(info.value),

@@ -1,6 +1,12 @@
 // Direct messages are addressed to a principal, and only their place tells which lifecycle they are for.
 // The row keeps that place, since a durable can be lost.
-import { type ApiRefusal, incarnationOf, JetStreamApi, type StreamInfo } from '@plane3/link';
+import {
+  type ApiRefusal,
+  brokerTimeOf,
+  incarnationOf,
+  JetStreamApi,
+  type StreamInfo,
+} from '@plane3/link';
 import { directDurable, done, type Lifecycle, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
 import type { AdminLinks } from './links.ts';
@@ -31,8 +37,8 @@ export async function beginNow(links: AdminLinks): Promise<Outcome<Begin, ApiRef
   const api = new JetStreamApi(await links.get('provisioner'));
   const info = await api.streamInfo(links.names.streams.dm);
   if (info.kind !== 'done') return info;
-  const { ts, state } = info.value;
-  const at = ts === undefined ? Date.now() : Date.parse(ts);
+  const { state } = info.value;
+  const at = brokerTimeOf(info.value);
   return done({ incarnation: incarnationOf(info.value), frontier: state.last_seq, at });
 }
 
