@@ -1,5 +1,5 @@
 import { JetStreamApi, Link } from '@plane3/link';
-import { bucketStream } from '@plane3/protocol';
+import { bucketStream, handOverDurable } from '@plane3/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
@@ -27,10 +27,23 @@ test.each([
   });
 });
 
-test('ADR 74: a single broker that names a cluster is served with its one replica', async () => {
+test('ADR 74: a single broker that names a cluster is served with its one replica, and durables that end with it', async () => {
   await world.provision();
   const named = vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
   onTestFinished(() => named.mockRestore());
   await world.daemon();
   await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
+
+  const bob = await world.agent('bob');
+  const durable = handOverDurable(bob.lifecycle);
+  const api = new JetStreamApi(await world.links.get('provisioner'));
+  const isInMemory = async () =>
+    must(await api.consumerInfo(streams.dlv, durable)).config.mem_storage;
+  expect(await isInMemory(), 'made with the agent').toBe(true);
+  await world.joinAs(bob, 'team');
+  await (await world.foreign(await world.agent('poster'))).post('team', 'for bob');
+  const remover = new JetStreamApi(await world.links.get('deprovisioner'));
+  must(await remover.consumerDelete(streams.dlv, durable));
+  expect(await (await world.foreign(bob)).take(1)).toHaveLength(1);
+  expect(await isInMemory(), 'made again by the daemon').toBe(true);
 });

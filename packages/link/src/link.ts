@@ -118,7 +118,10 @@ export class Link {
   get serverVersion(): string {
     return this.#serverVersion;
   }
-  /** The broker that it spoke to last is one of a cluster, or has no stores: then they may lie in one. */
+  /**
+   * The stores may lie in a cluster: the broker that it spoke to last names one, or has no stores. A single one
+   * can name one too, so this is for added care only; a stream's replicas tell for certain.
+   */
   get isClustered(): boolean {
     return this.#isClustered;
   }

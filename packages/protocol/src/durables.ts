@@ -39,15 +39,15 @@ const durable = (name: string, filter: string, ackWaitMs = ACK_WAIT_MS): Durable
  * The member's hand-over durable. From the first message on: its subject bears the lifecycle's
  * uid, so that nothing older can be there, and a repair makes exactly the same one again. Its state
  * lies in the broker's memory: a state file per member is what a thousand members would wait for. Not
- * on a cluster, where a replica that was restarted without it helps to elect no leader (ADR 53).
+ * where the stream has replicas: one that was restarted without it helps to elect no leader (ADR 53).
  */
 export const handOverDurableConfig = (
   names: SpaceNames,
   member: Lifecycle,
   ackWaitMs?: number,
-  isClustered = false,
+  isReplicated = false,
 ): DurableConfig => ({
-  ...(isClustered ? {} : { mem_storage: true }),
+  ...(isReplicated ? {} : { mem_storage: true }),
   ...durable(handOverDurable(member), handOverSubject(names.prefix, member), ackWaitMs),
 });
 

@@ -102,6 +102,8 @@ export class NatsHandOver implements HandOver {
   readonly #held: Open[] = [];
   readonly #returns = new Set<() => void>();
   #fence = 0;
+  /** Not by the greeting: a single broker may name a cluster there, and its durables must end with it (ADR 74). */
+  #isReplicated = false;
   /** The header by which a message expires; none where the stream does not allow it. */
   #ttl: HeaderList = [];
   /** The publisher and the link outlive a term: what still waits here is not sent after its end. */
@@ -160,8 +162,9 @@ export class NatsHandOver implements HandOver {
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
     this.#ttl = info.value.config.allow_msg_ttl === true ? [[HEADER.ttl, `${seconds}s`]] : [];
     this.#posts.clear();
+    this.#isReplicated = info.value.config.num_replicas > 1;
     // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
-    if (!this.#o.link.isClustered) await this.#guard.prove();
+    if (!this.#isReplicated) await this.#guard.prove();
     return this.list();
   }
 
@@ -349,8 +352,8 @@ export class NatsHandOver implements HandOver {
     const lifecycle = parseLifecycle(member);
     if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
     const name = handOverDurable(lifecycle);
-    const { names, ackWaitMs, link } = this.#o;
-    const wanted = handOverDurableConfig(names, lifecycle, ackWaitMs, link.isClustered);
+    const { names, ackWaitMs } = this.#o;
+    const wanted = handOverDurableConfig(names, lifecycle, ackWaitMs, this.#isReplicated);
     const found = await this.#api.consumerInfo(this.#stream, name);
     if (found.kind === 'done') {
       const wrong = differenceOf(found.value, wanted);

@@ -37,9 +37,11 @@ export async function makeDurables(
   { role, directBegin }: AgentRow,
 ): Promise<Outcome<{ readonly skipsDirect?: true }, ApiRefusal>> {
   const { names } = links;
-  const link = await links.get('provisioner');
-  const api = new JetStreamApi(link);
-  const wanted = handOverDurableConfig(names, member, undefined, link.isClustered);
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const stream = await api.streamInfo(names.streams.dlv);
+  if (stream.kind !== 'done') return stream;
+  const isReplicated = stream.value.config.num_replicas > 1;
+  const wanted = handOverDurableConfig(names, member, undefined, isReplicated);
   const cleared = await clearWrong(links, api, member, wanted);
   if (cleared.kind !== 'done') return cleared;
   // Where it stands tells the daemon what a power cut took (ADR 55).
