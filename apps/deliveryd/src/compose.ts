@@ -395,7 +395,7 @@ class DeliveryEngine implements Engine {
       fanOut: this.#fanOut.status(),
       classTrouble: this.#classes.trouble,
       reader: this.#reader.status(),
-      storeMissing: watch.isMissing,
+      store: watch,
       lossNotices: gaps.status().notices,
       registry: this.#registry.status(),
       fencesLost: this.#p.fencesLost,

@@ -5,6 +5,7 @@ import type { ViewFacts } from '@plane3/link';
 import type { ReaderStatus } from '@plane3/reader';
 import type { RegistryStatus } from '@plane3/registry';
 import { flatCounters } from './counters.ts';
+import type { StoreWatch } from './store-watch.ts';
 
 /** The contract of `status` takes no more. */
 const REASON_LENGTH_MAX = 1_024;
@@ -14,7 +15,7 @@ export interface StatusFacts {
   /** Why the class of a channel cannot be written down. */
   readonly classTrouble: string | undefined;
   readonly reader: ReaderStatus;
-  readonly storeMissing: boolean;
+  readonly store: Pick<StoreWatch, 'isMissing' | 'droppingLimit'>;
   /** Notices of lost posts that are kept for members. */
   readonly lossNotices: number;
   readonly registry: RegistryStatus;
@@ -102,8 +103,11 @@ function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusP
   };
 }
 
-function readerTrouble({ reader, storeMissing }: StatusFacts): string | undefined {
-  if (storeMissing) return 'the member store is missing, with all that waited in it: cotal doctor';
+function readerTrouble({ reader, store }: StatusFacts): string | undefined {
+  if (store.isMissing)
+    return 'the member store is missing, with all that waited in it: cotal doctor';
+  if (store.droppingLimit !== undefined)
+    return `the broker drops entries by the member store's ${store.droppingLimit}: cotal doctor`;
   if (reader.handOverMissing) return 'the hand-over stream is missing: entries wait in the store';
   if (reader.untold === 0) return undefined;
   return `entries of ${reader.untold} members were found by the watchdog only, again and again`;

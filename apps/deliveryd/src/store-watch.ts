@@ -5,6 +5,7 @@ import {
   type JetStreamApi,
   type Publisher,
   type StoredMessage,
+  type StreamInfo,
 } from '@plane3/link';
 import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
 import type { EntryStore, StoredEntry } from '@plane3/reader';
@@ -37,6 +38,17 @@ export interface StoreWatchParts {
   readonly onShorter: (detail: string) => void;
   /** Told of each change: the store is gone, or one of its name is there again. */
   readonly onMissing?: (isMissing: boolean) => void;
+  /** Told once for each that somebody puts on the store. */
+  readonly onDropping?: (limit: string) => void;
+}
+
+/** The setting by which the broker removes entries that nobody has confirmed; it tells nobody of them. */
+function droppingLimitOf(config: StreamInfo['config']): string | undefined {
+  const { discard, discard_new_per_subject: refusesPerSubject } = config;
+  if (config.max_age > 0) return 'max_age';
+  if (config.max_msgs_per_subject > 0 && !refusesPerSubject) return 'max_msgs_per_subject';
+  if (discard === 'new') return undefined;
+  return (['max_msgs', 'max_bytes'] as const).find((limit) => config[limit] > 0);
 }
 
 /** The last message that the broker said it had stored; a cursor has no id. */
@@ -58,6 +70,8 @@ export class StoreWatch {
   #isEndOpen = false;
   /** By the last answer. Nobody else asks for the store while nothing is posted or read. */
   isMissing = false;
+  /** By the last answer, too. A start refuses such a store; to stop would only let more of it expire. */
+  droppingLimit: string | undefined;
   /** Bytes that copies may still take. */
   #room = Number.POSITIVE_INFINITY;
 
@@ -182,6 +196,11 @@ export class StoreWatch {
     return m.header(HEADER.msgId)?.startsWith(id) === true;
   }
 
+  #noteLimit(limit: string | undefined): void {
+    if (limit !== undefined && limit !== this.droppingLimit) this.#p.onDropping?.(limit);
+    this.droppingLimit = limit;
+  }
+
   async #look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
@@ -200,6 +219,7 @@ export class StoreWatch {
       this.isMissing = isMissing;
       this.#p.onMissing?.(isMissing);
     }
+    if (info.kind === 'done') this.#noteLimit(droppingLimitOf(info.value.config));
     const max = bytesMax();
     if (max === undefined) this.#room = Number.POSITIVE_INFINITY;
     else {

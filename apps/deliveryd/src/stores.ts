@@ -58,6 +58,10 @@ export function storesOf(p: EngineParts): Stores {
       if (isMissing) p.log.error({ event: 'store.missing', ...facts }, 'the member store is gone');
       else p.log.info({ event: 'store.present', ...facts }, 'there is a member store again');
     },
+    onDropping: (limit) => {
+      const facts = { component: 'store', stream: names.streams.inbox, limit };
+      p.log.error({ event: 'store.dropping', ...facts }, 'a limit drops what members are owed');
+    },
   });
   const rights = new RightsDirectory(connections.vault, names, freshnessMs);
   const stream = new ChannelStream(chat, names.streams.chat, p.onFenceLost);

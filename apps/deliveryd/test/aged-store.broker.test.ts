@@ -31,7 +31,8 @@ test('ADR 74: a single broker that names a cluster is served with its one replic
   await world.provision();
   const named = vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
   onTestFinished(() => named.mockRestore());
-  await world.daemon();
+  const daemon = await world.daemon();
+  onTestFinished(() => daemon.stop());
   await expect.poll(() => world.ask('status', {})).toMatchObject({ state: 'serving' });
 
   const bob = await world.agent('bob');
@@ -46,4 +47,25 @@ test('ADR 74: a single broker that names a cluster is served with its one replic
   must(await remover.consumerDelete(streams.dlv, durable));
   expect(await (await world.foreign(bob)).take(1)).toHaveLength(1);
   expect(await isInMemory(), 'made again by the daemon').toBe(true);
+});
+
+test.each([
+  ['max_age', { max_age: HOUR_NS }],
+  ['max_msgs', { max_msgs: 1_000, discard: 'old' }],
+  ['max_bytes', { max_bytes: 1 << 20, discard: 'old' }],
+  ['max_msgs_per_subject', { max_msgs_per_subject: 1_000 }],
+])('I12 a daemon tells of %s that is put on the member store beside it', async (field, limit) => {
+  await world.provision();
+  const daemon = await world.daemon();
+  onTestFinished(() => daemon.stop());
+  const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
+  const { config } = must(await vault.streamInfo(streams.inbox));
+  must(await vault.call(`STREAM.UPDATE.${streams.inbox}`, { ...config, ...limit }));
+  await expect
+    .poll(() => daemon.delivery.status())
+    .toMatchObject({
+      state: 'degraded',
+      parts: { reader: { reason: expect.stringContaining(field) } },
+    });
+  expect(daemon.log.filter((l) => l.event === 'store.dropping')).toMatchObject([{ limit: field }]);
 });

@@ -8,7 +8,9 @@ import { StoreWatch } from '../src/store-watch.ts';
 const account = (storage: () => number, isThere = true, max_storage = -1) =>
   ({
     streamInfo: async () =>
-      isThere ? { kind: 'done', value: {} } : { kind: 'refused', reason: 'not-found', detail: '' },
+      isThere
+        ? { kind: 'done', value: { config: {} } }
+        : { kind: 'refused', reason: 'not-found', detail: '' },
     call: async () => ({ kind: 'done', value: { storage: storage(), limits: { max_storage } } }),
   }) as unknown as JetStreamApi;
 
@@ -67,7 +69,7 @@ test('where nobody knows what the broker may store nothing is refused, and a los
 test('a store that goes and one that is back are each told once', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const [there, gone] = [done({}), refused('not-found', '')];
+  const [there, gone] = [done({ config: {} }), refused('not-found', '')];
   const answers = [there, gone, unknown('timeout'), gone];
   const vault = { streamInfo: async () => answers.shift() ?? there } as unknown as JetStreamApi;
   const told: boolean[] = [];
@@ -126,7 +128,7 @@ async function afterWriting(write: Write) {
   let there: unknown;
   const broker = { end: 20, next: 9, asked: 0 };
   const vault = {
-    streamInfo: async () => done({ state: { last_seq: broker.end } }),
+    streamInfo: async () => done({ config: {}, state: { last_seq: broker.end } }),
     atSeq: async () => {
       broker.asked++;
       return there;
