@@ -68,6 +68,7 @@ const WELL: Facts = {
   durables: [],
   unrecorded: [],
   unrefused: 0,
+  absent: undefined,
   rooms: [{ name: 'the disk', usedBytes: 1, maxBytes: 100 }],
   supervised: true,
   atBoot: true,
@@ -248,6 +249,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
+  ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
   ['revoked keys that are let in', 'revoked-let-in', { unrefused: 2 }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
   ['unreadable rows', 'rows-unreadable', ofPart('views', { reason: 'unreadable rows' })],
@@ -281,6 +283,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'replica-away',
   'rows-unreadable',
   'changes-lost',
   'transport-refused',

@@ -60,25 +60,30 @@ function absentOf(info: StreamInfo, heard = heardOf(info)): string[] {
 export const isRemnant = (info: StreamInfo): boolean =>
   info.state.last_seq === 0 && absentOf(info).length > 0;
 
-/**
- * A cluster deletes a stream while one of its brokers is away, and then cannot make it again.
- * One that answers for any of these streams is there.
- */
-export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
+/** In words, the first broker that these streams miss. One that answers for any of them is there. */
+export async function absentPeer(
+  looks: readonly Look[],
+  time = REAL_TIME,
+): Promise<string | undefined> {
   const untilMs = time.nowMs() + PRESENT_WITHIN_MS;
   for (;;) {
     const infos: StreamInfo[] = [];
     for (const look of looks) infos.push(proved(await look()));
     const heard = infos.flatMap(heardOf);
     const [absent] = infos.flatMap((info) => absentOf(info, heard));
-    if (absent === undefined) return;
-    if (time.nowMs() >= untilMs)
-      throw new Plane3Error('failed-precondition', {
-        detail: `${absent}: no stream was changed`,
-        help: 'start or replace that broker, then try again',
-      });
+    if (absent === undefined || time.nowMs() >= untilMs) return absent;
     await time.sleep(LOOK_EVERY_MS);
   }
+}
+
+/** A cluster deletes a stream while one of its brokers is away, and then cannot make it again. */
+export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
+  const absent = await absentPeer(looks, time);
+  if (absent !== undefined)
+    throw new Plane3Error('failed-precondition', {
+      detail: `${absent}: no stream was changed`,
+      help: 'start or replace that broker, then try again',
+    });
 }
 
 /** A copy goes to the leader alone: until the others have fetched it, it is lost with that broker. */

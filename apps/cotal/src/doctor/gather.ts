@@ -7,7 +7,7 @@ import {
   isPlane3Error,
   samePrincipal,
 } from '@plane3/protocol';
-import { fixedDifferences, streamSpecs } from '@plane3/space';
+import { fixedDifferences, type StreamReport, streamSpecs } from '@plane3/space';
 import {
   type AdminLinks,
   type Agent,
@@ -15,6 +15,7 @@ import {
   missedRevocations,
   verifyStreams,
 } from '@plane3/space/nats';
+import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { certificateTerm } from '../certificate.ts';
@@ -81,6 +82,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       rotating: trust.isRotating('system'),
       restoring: isRootMarked(paths),
       streams: asked.streams,
+      absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
       unrefused: asked.streams && (await unrefusedKeys(links)),
@@ -115,6 +117,22 @@ async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
   const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
   return missed?.kind === 'done' ? missed.value : undefined;
+}
+
+async function absentBroker(
+  links: AdminLinks,
+  streams: readonly StreamReport[],
+): Promise<Facts['absent']> {
+  const looks = streams
+    .filter((s) => (s.replicas ?? 1) > 1)
+    .map(({ account, name }) => async () => {
+      const link = await links.get(account === 'vault' ? 'operator-vault' : 'operator');
+      return new JetStreamApi(link).streamInfo(name);
+    });
+  return absentPeer(looks).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    return undefined; // the other findings stand without it
+  });
 }
 
 async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {

@@ -1,5 +1,5 @@
 import type { Facts } from './facts.ts';
-import { type Finding, fault, RESTORE } from './finding.ts';
+import { type Finding, fault, RESTORE, warning } from './finding.ts';
 
 const NAMED_MAX = 5;
 
@@ -7,6 +7,7 @@ const NAMED_MAX = 5;
 export function streamFindings({
   broker,
   streams,
+  absent,
   durables = [],
   status,
   further,
@@ -57,6 +58,15 @@ export function streamFindings({
       );
     }
   }
+  if (absent !== undefined)
+    found.push(
+      warning(
+        'replica-away',
+        absent,
+        null,
+        'start or replace that broker: a stream stops once it lacks half of its replicas',
+      ),
+    );
   const isServed = status !== undefined && further.every((s) => s.status !== undefined);
   for (const d of durables.filter((x) => isServed || !x.comesWithDaemon).slice(0, NAMED_MAX))
     found.push(
