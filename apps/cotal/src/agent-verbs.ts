@@ -152,8 +152,9 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   const gone = await revoking(mesh, (agents) => agents.retire(who(actor)));
   if (gone.length === 0) throw new Plane3Error('agent-unknown', { detail: actor });
   const isNew = gone.some((a) => (a.row.retiredAt ?? 0) >= nowMs);
+  // Not by its name, which somebody may have been given meanwhile.
   for (const { file, lifecycle } of agentFiles(mesh))
-    if (lifecycle.actor === actor) rmSync(file, { force: true });
+    if (gone.some((a) => a.lifecycle.uid === lifecycle.uid)) rmSync(file, { force: true });
   for (const { lifecycle, row } of gone)
     await confirmGone(
       mesh,
