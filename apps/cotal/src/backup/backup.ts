@@ -2,11 +2,13 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } 
 import path from 'node:path';
 import { takeStartLock } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { COTAL_FOLDER, writeBackupSet } from '@plane3/space';
+import { COTAL_FOLDER, TrustStore, writeBackupSet } from '@plane3/space';
 import { type MeshContext, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
 import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
+
+const DRAFT_KEY_CHARACTERS = 8;
 
 /**
  * Copies the streams and buckets that cannot be made anew, and the keys of the space, while the mesh runs.
@@ -15,7 +17,9 @@ import { copyAll } from './copy.ts';
 export async function backup(mesh: MeshContext, folder: string): Promise<void> {
   requireAuth(mesh, 'backup');
   const target = path.resolve(folder);
-  const draft = `${target}.unfinished`;
+  const account = new TrustStore(mesh.root).open(mesh.space).accountKey('space');
+  // The lock keeps no other mesh from that folder.
+  const draft = `${target}.${account.slice(-DRAFT_KEY_CHARACTERS)}.unfinished`;
   makeGivenFolder(path.dirname(target), { mode: 0o700 });
   // Of two at once the second would take the copy of the first away. Beside the record, where a lock can
   // be made, and where a new container clears what the one before has left.
@@ -25,10 +29,9 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
     rmSync(draft, { recursive: true, force: true });
     makeGivenFolder(draft, { mode: 0o700 });
     const takenAt = Date.now();
-    const [streams, account] = await withAdmin(mesh, async (links) => [
-      await copyAll({ out: mesh.out, links, folder: draft, requireRoom: roomBeside(draft) }),
-      links.trust.accountKey('space'),
-    ]);
+    const streams = await withAdmin(mesh, (links) =>
+      copyAll({ out: mesh.out, links, folder: draft, requireRoom: roomBeside(draft) }),
+    );
     writeBackupSet(draft, {
       v: 1,
       space: mesh.space,
@@ -38,6 +41,7 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
       streams,
       files: keysOf(mesh),
     });
+    freePlace(target);
     renameSync(draft, target);
     const value = {
       folder: target,
@@ -61,7 +65,7 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
   }
 }
 
-/** Before anything is copied: an empty folder gives way, unless a disk is mounted there. */
+/** An empty folder gives way, unless a disk is mounted there. */
 function freePlace(target: string): void {
   if (!existsSync(target)) return;
   try {
