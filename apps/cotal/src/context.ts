@@ -25,6 +25,7 @@ import {
 import { AdminLinks } from '@plane3/space/nats';
 import type { Place } from './hints.ts';
 import type { Output } from './output.ts';
+import { pushTurnOf } from './turns.ts';
 
 const DEFAULT_SPACE = 'main';
 
@@ -131,7 +132,13 @@ export async function withAdmin<T>(
   requireAuth(mesh, 'administration');
   const trust = signer ?? new TrustStore(mesh.root).open(mesh.space);
   const { names, servers, transport } = mesh;
-  const links = new AdminLinks({ trust, names, servers, transport });
+  const links = new AdminLinks({
+    trust,
+    names,
+    servers,
+    transport,
+    pushTurn: pushTurnOf(mesh.out, mesh.paths),
+  });
   try {
     return await act(links);
   } finally {

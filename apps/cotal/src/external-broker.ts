@@ -1,8 +1,13 @@
 import type { Logger } from '@plane3/deliveryd';
 import { JetStreamApi, pause } from '@plane3/link';
-import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { streamSpecs, TrustStore } from '@plane3/space';
-import { type AdminLinks, missedRevocations, pushAccount, verifyStreams } from '@plane3/space/nats';
+import { causeOf, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { streamSpecs, type Trust, TrustStore } from '@plane3/space';
+import {
+  type AdminLinks,
+  endForbiddenReads,
+  missedRevocations,
+  verifyStreams,
+} from '@plane3/space/nats';
 import { awaitFollowers } from './backup/cluster.ts';
 import { type MeshContext, withAdmin } from './context.ts';
 import { emptyStore, wasStored } from './made-before.ts';
@@ -13,13 +18,16 @@ import { proved } from './proved.ts';
 
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
+/** A broker of a cluster that had missed a revocation mends that by itself, unseen. */
+const READS_LOOK_MS = 60_000;
 
 /** Before any stream is made or changed there. Answers whether one that is there is to get more replicas. */
 export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
-  if (mesh.record.broker === 'own') return false;
+  const isOwn = mesh.record.broker === 'own';
   return withAdmin(mesh, async (links) => {
-    await requireRevoked(mesh, links);
-    if (!wasStored(mesh.paths)) return false;
+    // Its own may have missed the push of a command that was killed.
+    if (!isOwn || hasRevoked(links.trust)) await requireRevoked(mesh, links);
+    if (isOwn || !wasStored(mesh.paths)) return false;
     const link = await links.get('provisioner-vault');
     const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
     const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
@@ -30,12 +38,25 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
   });
 }
 
-async function requireRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
+const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('space')).length > 0;
+
+/** Once the streams are there. It keeps no daemon from starting. */
+export async function endReadsOfRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
+  if (!hasRevoked(links.trust)) return;
+  const ended = await endForbiddenReads(links);
+  if (ended.kind !== 'done')
+    out.warn(`a read of history that a revoked key has begun may go on: ${causeOf(ended)}`);
+  else if (ended.value > 0) out.warn(`ended ${ended.value} reads of history that no rights cover`);
+}
+
+async function requireRevoked({ out, record }: MeshContext, links: AdminLinks): Promise<void> {
   try {
     const missed = await revokeAgain(links);
     if (missed > 0)
       out.warn(
-        `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+        record.broker === 'own'
+          ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
+          : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
       );
   } catch (e) {
     if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
@@ -76,7 +97,7 @@ async function revokeAgain(links: AdminLinks): Promise<number> {
       help: 'no key can be revoked unless its configuration has: resolver { type: full }',
     });
   const count = proved(missed);
-  if (count > 0) proved(await pushAccount(link, links.trust, 'space'));
+  if (count > 0) proved(await links.push('space'));
   return count;
 }
 
@@ -87,13 +108,23 @@ export async function keepRevoked(
   stop: AbortSignal,
 ): Promise<void> {
   if (mesh.record.broker === 'own') return;
+  let readsDueMs = 0;
+  const look = async (links: AdminLinks): Promise<void> => {
+    const keys = await revokeAgain(links);
+    if (keys > 0) {
+      readsDueMs = 0;
+      log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
+    }
+    if (performance.now() < readsDueMs) return;
+    const reads = proved(await endForbiddenReads(links));
+    readsDueMs = performance.now() + READS_LOOK_MS;
+    if (reads > 0)
+      log.warn({ event: 'manager.reads-ended', component: 'manager', reads }, 'ended reads');
+  };
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
-      if (Object.keys(trust.revocations('space')).length === 0) continue;
-      const keys = await withAdmin(mesh, revokeAgain, trust);
-      if (keys > 0)
-        log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
+      if (hasRevoked(trust)) await withAdmin(mesh, look, trust);
     } catch {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
     }

@@ -1,5 +1,4 @@
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   ownIdentity,
   type PidRecord,
@@ -10,10 +9,7 @@ import {
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
-
-/** An `up` that waits for a daemon or a lease holds the lock so long. */
-const TURN_MAX_MS = 60_000;
-const LOOK_EVERY_MS = 50;
+import { takeTurn } from './turns.ts';
 
 /**
  * One at a time changes what runs: a second `up` waits, and then finds what the first has started;
@@ -21,7 +17,7 @@ const LOOK_EVERY_MS = 50;
  */
 export async function inTurn<T>(ctx: Context, act: () => Promise<T>): Promise<T> {
   makeFolder(ctx);
-  const lock = await takeTurn(ctx);
+  const lock = await takeTurn(ctx.out, lockFile(ctx));
   try {
     return await act();
   } finally {
@@ -44,22 +40,6 @@ export async function ifFree<T>(ctx: Context, act: () => Promise<T>): Promise<T 
 }
 
 const lockFile = (ctx: Context): string => `${ctx.paths.meshRecord}.up.lock`;
-
-async function takeTurn(ctx: Context): Promise<{ release(): Promise<void> }> {
-  const untilMs = performance.now() + TURN_MAX_MS;
-  let told = false;
-  for (;;) {
-    try {
-      return await takeStartLock(lockFile(ctx));
-    } catch (e) {
-      const isBusy = isPlane3Error(e) && e.code === 'conflict';
-      if (!isBusy || e.context['standing'] === 'unprovable' || performance.now() > untilMs) throw e;
-      if (!told) ctx.out.note(`${e.message}; waiting for it`);
-      told = true;
-    }
-    await sleep(LOOK_EVERY_MS);
-  }
-}
 
 /** Writes this process into `file`, where one may stand. `taken`: what is said where one does, and runs. */
 export async function claimRecord(

@@ -1,6 +1,5 @@
 import { proveSystemPair } from '@plane3/deliveryd';
 import { mint, type Trust, TrustStore, writeSecretFile } from '@plane3/space';
-import { pushAccount } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { proved } from './proved.ts';
 
@@ -31,7 +30,7 @@ export async function rotatePair(
   });
   writeSecretFile(paths.credential('membership-observer'), observer.creds);
   writeSecretFile(paths.credential('connection-evictor'), evictor.creds);
-  await push(mesh, store.finishRotation(mesh.space, 'system'), next);
+  await store.finishRotation(mesh.space, 'system', (only) => push(mesh, only, next));
   return { observer: observer.userKey, evictor: evictor.userKey };
 }
 
@@ -49,8 +48,4 @@ export async function finishRotation(mesh: MeshContext): Promise<void> {
 
 /** `as`: who signs the connection over which it is told; its key must outlive the change. */
 const push = (mesh: MeshContext, trust: Trust, as: Trust): Promise<void> =>
-  withAdmin(
-    mesh,
-    async (links) => proved(await pushAccount(await links.get('claims-pusher'), trust, 'system')),
-    as,
-  );
+  withAdmin(mesh, async (links) => proved(await links.push('system', trust)), as);

@@ -16,7 +16,7 @@ import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
-import { awaitReplicas, requireFitBroker } from './external-broker.ts';
+import { awaitReplicas, endReadsOfRevoked, requireFitBroker } from './external-broker.ts';
 import { exitReason } from './last-words.ts';
 import { goOnBehindLostEnd } from './lost-end.ts';
 import { requireSameMesh } from './made-before.ts';
@@ -96,7 +96,10 @@ export async function ensureMesh(
   ctx.out.step('waiting until manager and daemon serve');
   // Neither waits for the other: two programs begin in the time of one.
   const both = [ensureManager(mesh), serving(mesh, o)] as const;
-  const durables = withAdmin(mesh, (links) => ensureDurables(mesh, links));
+  const durables = withAdmin(mesh, async (links) => {
+    await endReadsOfRevoked(mesh, links);
+    return ensureDurables(mesh, links);
+  });
   // If one fails the other is there all the same, and has to be found by whoever stops the rest.
   await Promise.allSettled([...both, durables]);
   const [manager, daemon] = await Promise.all(both);

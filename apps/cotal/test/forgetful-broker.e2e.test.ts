@@ -1,8 +1,8 @@
 // A broker that `up` does not start comes back with a part of its folders, as in a container (ADR 75).
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { Link } from '@plane3/link';
-import type { Plane3Error } from '@plane3/protocol';
+import { JetStreamApi, Link } from '@plane3/link';
+import { historyDurable, type Plane3Error, spaceNames } from '@plane3/protocol';
 import { serverConfig, spacePaths, TrustStore } from '@plane3/space';
 import { type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -15,6 +15,12 @@ let nats: NatsProc;
 let config: string;
 let retired: Buffer;
 
+function credentialOf(actor: string): Buffer {
+  const folder = path.join(paths.credentialsFolder, 'agents');
+  const file = readdirSync(folder).find((f) => f.includes(actor));
+  return readFileSync(path.join(folder, String(file)));
+}
+
 beforeAll(async () => {
   config = await serverConfig(ofBroker, await new TrustStore(mesh.root).create('main'), {
     port: -1,
@@ -22,8 +28,7 @@ beforeAll(async () => {
   nats = await startNats({ config, jetstream: false });
   await mesh.ok('up', '--server', nats.url);
   await mesh.ok('agent', 'add', 'eve', '--read', 'team');
-  const folder = path.join(paths.credentialsFolder, 'agents');
-  retired = readFileSync(path.join(folder, readdirSync(folder)[0] as string));
+  retired = credentialOf('eve');
   await mesh.ok('agent', 'retire', 'eve');
 });
 afterAll(async () => {
@@ -38,13 +43,16 @@ async function backWithout(folder: string): Promise<void> {
   await nats.restart();
 }
 
-const eveDials = (): Promise<string> =>
+const dial = (credential: Buffer): Promise<Link> =>
   Link.open({
-    name: 'eve',
+    name: 'agent',
     servers: [nats.url],
     transport: { kind: 'plain' },
-    credentials: () => retired,
-  }).then(
+    credentials: () => credential,
+  });
+
+const eveDials = (): Promise<string> =>
+  dial(retired).then(
     (link) => link.close().then(() => 'let in'),
     (e: Plane3Error) => e.code,
   );
@@ -64,13 +72,39 @@ test('without one the doctor finds that, and `up` mends it', async () => {
   await mesh.ok('down');
 });
 
+test('a read of history that such a key has begun ends with it', async () => {
+  await mesh.ok('up');
+  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret,team');
+  const old = credentialOf('bob');
+  await mesh.ok('agent', 'set', 'bob', '--read', 'team');
+  await mesh.ok('down');
+  await backWithout(ofBroker.resolverFolder);
+  const { prefix, streams } = spaceNames('main');
+  const name = historyDurable({ owner: 'local', actor: 'bob', uid });
+  const filter = `${prefix}.chat.*.*.secret`;
+  const config = { name, durable_name: name, filter_subject: filter, ack_policy: 'none' };
+  const before = await dial(old);
+  const made = await new JetStreamApi(before).call(
+    `CONSUMER.CREATE.${streams.chat}.${name}.${filter}`,
+    { stream_name: streams.chat, config },
+  );
+  await before.close();
+  expect(made).toMatchObject({ kind: 'done' });
+  await mesh.ok('up');
+  const now = await dial(credentialOf('bob'));
+  const found = await new JetStreamApi(now).consumerInfo(streams.chat, name);
+  await now.close();
+  await mesh.ok('down');
+  expect(found).toMatchObject({ reason: 'not-found' });
+});
+
 test('a root that lacks a revocation learns it, and so pushes no token without it', async () => {
   const known = () => Object.keys(new TrustStore(mesh.root).open('main').revocations('space'));
   const all = known();
   rmSync(paths.revokedFolder, { recursive: true });
   await mesh.ok('up');
   await mesh.ok('down');
-  expect([all.length, known()]).toEqual([1, all]);
+  expect([all.length, known()]).toEqual([2, all]);
 });
 
 test('an empty store is not begun anew unasked', async () => {

@@ -96,5 +96,6 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.adopted': 'the daemon has them in force',
   'manager.revoked-again':
     'a broker elsewhere did not refuse so many revoked keys, and was told them',
+  'manager.reads-ended': 'so many reads of history that no rights cover were ended',
   'manager.exit': 'the manager ended',
 };

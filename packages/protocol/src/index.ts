@@ -154,6 +154,7 @@ export {
   directDurable,
   directSubject,
   fireDurable,
+  HISTORY_DURABLE_PREFIX,
   handAckSubject,
   handOverBarrierSubject,
   handOverBlankSubject,

@@ -67,7 +67,9 @@ export const terminatedSubject = (stream: string, consumer: string): string =>
   `$JS.EVENT.ADVISORY.CONSUMER.MSG_TERMINATED.${stream}.${consumer}`;
 /** The one durable in which an instance of an endpoint reads its fires. */
 export const fireDurable = (instanceId: string): string => `fire_${instanceId}`;
-export const historyDurable = (member: Lifecycle): string => `chathist_${lifecycleDash(member)}`;
+export const historyDurable = (member: Lifecycle): string =>
+  HISTORY_DURABLE_PREFIX + lifecycleDash(member);
+export const HISTORY_DURABLE_PREFIX = 'chathist_';
 
 const tail = (prefix: string, kind: string, subject: string): string[] | undefined => {
   const head = `${prefix}.${kind}.`;

@@ -111,8 +111,16 @@ export class TrustStore {
     return trust.isRotating(account) ? trust : this.#keep(trust.withNextKey(account));
   }
 
-  /** Last step: the second key is the only one, and whom the first has signed is refused. */
-  finishRotation(space: string, account: Account): Trust {
+  /**
+   * Last step: the second key is the only one, and whom the first has signed is refused. It counts as
+   * rotating until `tell` has made that known to the broker.
+   */
+  async finishRotation(
+    space: string,
+    account: Account,
+    tell: (trust: Trust) => Promise<void>,
+  ): Promise<Trust> {
+    await tell(this.#keep(this.open(space).withNextKeyOnly(account)));
     return this.#keep(this.open(space).rotated(account));
   }
 
@@ -246,10 +254,15 @@ export class Trust {
     return this.#with(account, { nextSigningSeed: seedOf(createAccount()) });
   }
 
+  /** As {@link rotated}, but the rotation is not over. */
+  withNextKeyOnly(account: Account): Trust {
+    const { signingSeed, nextSigningSeed = signingSeed } = this.#file.accounts[account];
+    return this.#with(account, { signingSeed: nextSigningSeed });
+  }
+
   /** Signs with the next key of the account, as if its rotation were over; not written yet. */
   rotated(account: Account): Trust {
-    const { signingSeed, nextSigningSeed = signingSeed } = this.#file.accounts[account];
-    return this.#with(account, { signingSeed: nextSigningSeed, nextSigningSeed: undefined });
+    return this.withNextKeyOnly(account).#with(account, { nextSigningSeed: undefined });
   }
 
   write(): void {
@@ -288,7 +301,7 @@ export class Trust {
     const { publicKey, nextSigningSeed } = this.#file.accounts[account];
     const next = nextSigningSeed === undefined ? [] : [publicOf(nextSigningSeed)];
     const claims: Partial<JwtAccount> = {
-      signing_keys: [this.signer(account).getPublicKey(), ...next],
+      signing_keys: [...new Set([this.signer(account).getPublicKey(), ...next])],
       ...this.#shared(account, agentsBytesMax),
       ...(preloaded && { tags: [PRELOADED_TAG] }),
       default_permissions: { pub: { deny: ['>'] }, sub: { deny: ['>'] } },

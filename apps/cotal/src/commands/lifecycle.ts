@@ -72,6 +72,8 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
       // Not `once`: while a record is written `signal-exit` listens too, and kills if it is left alone.
       for (const s of ['SIGTERM', 'SIGINT'] as const) process.on(s, () => stop.abort());
       await runManager(context(o), stop.signal);
+      // A dial of a silent broker would keep the process until `down` kills it.
+      process.exit();
     },
   );
 }

@@ -95,7 +95,7 @@ function revocationFindings({ unrefused = 0, broker }: Facts): Finding[] {
     fault(
       'revoked-let-in',
       `the broker lets in ${unrefused} revoked keys, with the rights that they had`,
-      isElsewhere ? 'cotal up' : 'cotal down && cotal up',
+      'cotal up',
       isElsewhere ? 'and keep the folder of its resolver across its starts' : undefined,
     ),
   ];

@@ -34,7 +34,6 @@ import {
   removeDurables,
   takeBack,
 } from './agent-durables.ts';
-import { pushAccount } from './claims.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
 
@@ -341,7 +340,7 @@ export class Agents {
     const living = keys.filter((k) => k.expiresAt > Date.now());
     // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
     for (const k of living) trust.revoke('space', k.key, k.expiresAt);
-    const told = await pushAccount(await this.#links.get('claims-pusher'), trust, 'space');
+    const told = await this.#links.push('space');
     if (told.kind !== 'done') return told;
     const members = agents.map((a) => a.lifecycle);
     return insisting(() => endReads(this.#links, members));

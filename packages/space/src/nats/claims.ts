@@ -1,5 +1,5 @@
 import type { Link } from '@plane3/link';
-import { done, type Outcome, refused, unknown } from '@plane3/protocol';
+import { done, OneAtATime, type Outcome, refused, unknown } from '@plane3/protocol';
 import { preloadedAtS, revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
 
@@ -12,7 +12,17 @@ const PUSH_ROUNDS_MAX = 10;
 /** By the wall clock. */
 const TIMER_EARLY_MS_MAX = 10;
 
-export type PushRefusal = 'permission-denied' | 'rejected';
+export type PushRefusal = 'permission-denied' | 'rejected' | 'conflict';
+type Pushed = Outcome<void, PushRefusal>;
+
+/**
+ * Runs `push` while no other process of the root does, or refuses with `conflict`. A broker takes whichever token
+ * comes last: one that was signed before another's revocation would take that back (ADR 76).
+ */
+export type PushTurn = (push: () => Promise<Pushed>) => Promise<Pushed>;
+
+/** Within this process, by the account's key. */
+const turns = new OneAtATime<string>();
 
 /**
  * Makes the account's token of now known to the broker, which ends the connections of every
@@ -22,7 +32,12 @@ export async function pushAccount(
   systemLink: Link,
   trust: Trust,
   account: Account,
-): Promise<Outcome<void, PushRefusal>> {
+  inTurn: PushTurn = (push) => push(),
+): Promise<Pushed> {
+  const push = () =>
+    turns.run(trust.accountKey(account), () =>
+      inTurn(() => pushLatest(systemLink, trust, account)),
+    );
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
   // would, at each restart. That of another account cannot be looked up, and may be of this second.
   let preloadedS: number | undefined = nowS();
@@ -34,11 +49,11 @@ export async function pushAccount(
   }
   if (preloadedS !== undefined) await endOfSecond(preloadedS);
   const begunS = nowS();
-  const pushed = await pushLatest(systemLink, trust, account);
+  const pushed = await push();
   if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
   // A broker that has missed this push could give all others an earlier token of the same second.
   await endOfSecond(begunS);
-  return pushLatest(systemLink, trust, account);
+  return push();
 }
 
 /**
@@ -70,12 +85,8 @@ async function endOfSecond(atS: number): Promise<void> {
   if (restMs > 0) await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
 }
 
-/** Repeated while other revocations were recorded meanwhile: of two pushes at once the last names them all. */
-async function pushLatest(
-  systemLink: Link,
-  trust: Trust,
-  account: Account,
-): Promise<Outcome<void, PushRefusal>> {
+/** Repeated while other revocations were recorded meanwhile: of two pushes at once, without a turn, the last names them all. */
+async function pushLatest(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
     const pushed = await pushOnce(systemLink, await trust.accountJwt(account));
@@ -95,7 +106,7 @@ function learnRevocations(trust: Trust, token: string): void {
     if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
 }
 
-async function pushOnce(systemLink: Link, jwt: string): Promise<Outcome<void, PushRefusal>> {
+async function pushOnce(systemLink: Link, jwt: string): Promise<Pushed> {
   const answer = await ask(systemLink, UPDATE_SUBJECT, jwt);
   return answer.kind === 'done' ? judge(answer.value) : answer;
 }
@@ -121,7 +132,7 @@ async function ask(
   }
 }
 
-function judge(text: string): Outcome<void, PushRefusal> {
+function judge(text: string): Pushed {
   const parsed = JSON.parse(text) as {
     data?: { code?: number };
     error?: { description?: string };

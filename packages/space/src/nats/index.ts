@@ -7,7 +7,8 @@ export {
   type IssuedAgent,
 } from './agents.ts';
 export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts';
-export { missedRevocations, type PushRefusal, pushAccount } from './claims.ts';
+export { missedRevocations, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
+export { endForbiddenReads } from './forbidden-reads.ts';
 export { putRows, readLaterRows, savedRow } from './later-rows.ts';
 export { AdminLinks, type AdminOptions, type PlainProfile } from './links.ts';
 export {

@@ -1,8 +1,9 @@
 import { Bucket, type Link, openLink, type Transport } from '@plane3/link';
-import { isPlane3Error, Plane3Error, type SpaceNames } from '@plane3/protocol';
+import { isPlane3Error, type Outcome, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import type { ProfileArguments, ProfileName } from '../grants.ts';
 import { mint } from '../mint.ts';
-import type { Trust } from '../trust.ts';
+import type { Account, Trust } from '../trust.ts';
+import { type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
 
 /** Profiles that need nothing but a lifecycle. */
 export type PlainProfile = {
@@ -14,6 +15,8 @@ export interface AdminOptions {
   readonly names: SpaceNames;
   readonly servers: readonly string[];
   readonly transport: Transport;
+  /** Needed where several processes revoke with one root. */
+  readonly pushTurn?: PushTurn;
 }
 
 /**
@@ -45,6 +48,11 @@ export class AdminLinks {
   /** A bucket of the vault, as an operator. */
   async bucket(name: 'acl' | 'channels'): Promise<Bucket> {
     return new Bucket(await this.get('operator-vault'), undefined, this.names.buckets[name]);
+  }
+
+  /** {@link pushAccount} in its turn. `trust`: whose token, if not of the one that signs these connections. */
+  async push(account: Account, trust = this.trust): Promise<Outcome<void, PushRefusal>> {
+    return pushAccount(await this.get('claims-pusher'), trust, account, this.#options.pushTurn);
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,104 @@
+// One command stands still or is killed at a chosen request, and another runs meanwhile (ADR 76).
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { Link } from '@plane3/link';
+import type { Plane3Error } from '@plane3/protocol';
+import { readBackupSet, readMeshRecord, spacePaths } from '@plane3/space';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Mesh } from './cli.ts';
+
+const PUSH = '$SYS.REQ.CLAIMS.UPDATE';
+const mesh = new Mesh();
+const paths = spacePaths(mesh.root, 'main');
+const mark = path.join(mesh.root, 'stands');
+beforeAll(() => mesh.ok('up'));
+afterAll(() => mesh.end());
+
+/** Before each write of that subject: `stand` until the mark is gone, `die`, or `go`. */
+const at = (subject: string, ...acts: ('stand' | 'die' | 'go')[]): string => `
+const fs = require('node:fs');
+const { prototype } = require('node:net').Socket;
+const { write } = prototype;
+const [subject, acts, mark] = ${JSON.stringify([subject, acts, mark])};
+prototype.write = function (bytes, ...rest) {
+  const act = Buffer.from(bytes).includes(subject) && acts.shift();
+  if (act === 'die') process.kill(process.pid, 'SIGKILL');
+  if (act === 'stand') fs.writeFileSync(mark, '');
+  while (act === 'stand' && fs.existsSync(mark))
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+  return write.call(this, bytes, ...rest);
+};`;
+
+async function whileItStands<T>(meanwhile: () => Promise<T>): Promise<T> {
+  await expect.poll(() => existsSync(mark)).toBe(true);
+  return meanwhile().finally(() => rmSync(mark));
+}
+
+function filesOf(actor: string): string[] {
+  const folder = path.join(paths.credentialsFolder, 'agents');
+  return readdirSync(folder).flatMap((f) => (f.includes(actor) ? path.join(folder, f) : []));
+}
+
+const dial = (credential: Buffer): Promise<string> =>
+  Link.open({
+    name: 'old key',
+    servers: [String(readMeshRecord(mesh.root, 'main')?.server)],
+    transport: { kind: 'plain' },
+    credentials: () => credential,
+  }).then(
+    (link) => link.close().then(() => 'let in'),
+    (e: Plane3Error) => e.code,
+  );
+
+test('a push that was signed earlier takes back no revocation', async () => {
+  for (const actor of ['slow', 'bob']) await mesh.ok('agent', 'add', actor, '--read', 'secret');
+  const old = readFileSync(filesOf('bob')[0] as string);
+  const slow = mesh.startAfter(at(PUSH, 'stand', 'die'), 'agent', 'set', 'slow', '--read', 'team');
+  const [second] = await whileItStands(async () => {
+    const set = mesh.start('agent', 'set', 'bob', '--read', 'team');
+    await expect.poll(() => set.stderr).toMatch(/waiting for it|its key is new/);
+    return [set] as const;
+  });
+  await slow.exit();
+  expect(await second.exit(), second.stderr).toMatchObject({ code: 0 });
+  expect(await dial(old)).toBe('credential-refused');
+});
+
+test('`up` tells its own broker of a revocation that was recorded and never pushed', async () => {
+  await mesh.ok('agent', 'add', 'eve', '--read', 'secret');
+  const old = readFileSync(filesOf('eve')[0] as string);
+  await mesh.startAfter(at(PUSH, 'die'), 'agent', 'retire', 'eve').exit();
+  expect(await dial(old)).toBe('let in');
+  await mesh.ok('up');
+  expect(await dial(old)).toBe('credential-refused');
+});
+
+test('a rotation that is killed at its last push is named, and finished', async () => {
+  const old = readFileSync(paths.credential('connection-evictor'));
+  await mesh.startAfter(at(PUSH, 'go', 'die'), 'creds', 'rotate-sys').exit();
+  expect(await dial(old)).toBe('let in');
+  expect((await mesh.run('doctor')).stdout).toContain('[rotation-cut-off]');
+  await mesh.ok('up');
+  expect(await dial(old)).toBe('credential-refused');
+  expect((await mesh.run('doctor')).stdout).not.toContain('[rotation-cut-off]');
+});
+
+test('a retirement leaves the credential of who got the name meanwhile', async () => {
+  await mesh.ok('agent', 'add', 'twice');
+  const retire = mesh.startAfter(at('CONSUMER.LIST', 'stand'), 'agent', 'retire', 'twice');
+  const { uid } = await whileItStands(() => mesh.ok<{ uid: string }>('agent', 'add', 'twice'));
+  expect(await retire.exit(), retire.stderr).toMatchObject({ code: 0 });
+  expect(filesOf('twice')).toEqual([expect.stringContaining(uid)]);
+});
+
+test('of two meshes that back up to one folder the later is refused, and spoils nothing', async () => {
+  const other = new Mesh();
+  onTestFinished(() => other.end());
+  await other.ok('up');
+  const folder = path.join(mesh.root, 'backup');
+  const later = mesh.startAfter(at('STREAM.SNAPSHOT', 'stand'), 'backup', folder);
+  await whileItStands(() => other.ok('backup', folder));
+  await later.exit();
+  expect(later.stderr).toContain('name a new folder');
+  expect(readBackupSet(folder).record.server).toBe(readMeshRecord(other.root, 'main')?.server);
+});
