@@ -171,7 +171,10 @@ export class Arming {
     const { timer } = judged;
     const armed = await schedules.armed(timer);
     const checkpoint = known ?? (await checkpoints.status(timer.endpoint, timer.timerId));
-    const fired = this.#mayHaveFired(checkpoint) ? await schedules.lastFire(timer) : NONE;
+    // Whatever our clock says where nothing stands: one that is behind would arm it again at each review.
+    const isInDoubt =
+      armed.kind === 'nothing' ? isWaiting(checkpoint) : this.#mayHaveFired(checkpoint);
+    const fired = isInDoubt ? await schedules.lastFire(timer) : NONE;
     return this.#decide(judged, { checkpoint, isLastLook }, armed, fired);
   }
 
@@ -187,8 +190,9 @@ export class Arming {
   }
 
   #mayHaveFired(checkpoint: CheckpointSeen): boolean {
-    if (checkpoint.kind !== 'status' || checkpoint.status.state !== 'waiting') return false;
-    return mayHaveFired(checkpoint.status.deadline, this.#d.clock.wallMs());
+    return (
+      isWaiting(checkpoint) && mayHaveFired(checkpoint.status.deadline, this.#d.clock.wallMs())
+    );
   }
 
   async #disarm(timer: TimerSubject, seq: number): Promise<Settled> {
@@ -198,5 +202,8 @@ export class Arming {
     return { kind: 'retry', why: `disarm: ${causeOf(o)}`, blame: 'outage' };
   }
 }
+
+const isWaiting = (c: CheckpointSeen): c is Extract<CheckpointSeen, { kind: 'status' }> =>
+  c.kind === 'status' && c.status.state === 'waiting';
 
 const nameOf = (t: TimerSubject): string => `${t.endpoint}.${t.instanceId}.${t.epoch}.${t.timerId}`;

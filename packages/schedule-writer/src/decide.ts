@@ -3,7 +3,7 @@ import type { Armed, ArmedSeen, ArmOrder, DecideInput, Decision } from './model.
 
 /**
  * Between our clock and the broker's at most this is assumed. Further before its deadline a timer
- * cannot have fired, so nobody needs to look.
+ * has hardly fired, so a new request does not look.
  */
 const CLOCK_SKEW_MS_MAX = 60_000;
 
@@ -74,11 +74,9 @@ function decideCurrent(
     const isStuck = judged.kind === 'review' && deadlineMs < nowMs - OVERDUE_MS;
     if (isSame && !isStuck) return { kind: 'already-armed' };
   }
-  if (mayHaveFired(deadlineMs, nowMs)) {
-    if (fired.kind === 'unknown') return outage(`stored fire unknown: ${fired.cause}`);
-    if (fired.kind === 'fired' && isFor(fired, status) && !isPassedOver(judged, fired.seq))
-      return { kind: 'already-fired', fireSeq: fired.seq };
-  }
+  if (fired.kind === 'unknown') return outage(`stored fire unknown: ${fired.cause}`);
+  if (fired.kind === 'fired' && isFor(fired, status) && !isPassedOver(judged, fired.seq))
+    return { kind: 'already-fired', fireSeq: fired.seq };
   const order: ArmOrder = {
     timer: judged.timer,
     atMs: deadlineMs,

@@ -22,6 +22,18 @@ async function armed(inMs: Readonly<Record<string, number>>, run: object = {}): 
   return r;
 }
 
+it.each([-2, -30])(
+  'a writer whose clock is off by %i minutes fires nothing again',
+  async (minutes) => {
+    const r = await armed({ t1: 5 * MINUTE });
+    await r.writer.stop();
+    await r.pass(5 * MINUTE + 1_000);
+    r.make(minutes * MINUTE).start();
+    await r.pass(10 * MINUTE);
+    expect(firesOf(r, 't1')).toEqual([1]);
+  },
+);
+
 describe('what the broker lost is armed again', () => {
   it('at the next pass; it fires once, at its time', async () => {
     const r = await armed({ t1: 5 * MINUTE, t2: 6 * MINUTE });

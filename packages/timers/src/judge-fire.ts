@@ -1,6 +1,9 @@
 import { parseTimer, readFire } from '@plane3/protocol';
 import type { FireFacts, FireVerdict, IgnoredFire, Owner, SeenCheckpoint, Timer } from './model.ts';
 
+/** Then an early fire is judged again: the clock that was behind may be right by now. */
+const EARLY_WAIT_MS_MAX = 30_000;
+
 const ignore = (why: IgnoredFire): FireVerdict => ({ kind: 'ignore', why });
 
 /** The timer that a fire names, if it is one of this owner and the broker's scheduler made it. */
@@ -29,6 +32,6 @@ export function judgeFire(
   if (checkpoint.state === 'resumed') return ignore('settled');
   if (checkpoint.state === 'expired')
     return checkpoint.expiredBy === f.seq ? { kind: 'again', timer } : ignore('duplicate');
-  const waitMs = timer.deadlineMs - f.nowMs;
+  const waitMs = Math.min(timer.deadlineMs - f.nowMs, EARLY_WAIT_MS_MAX);
   return waitMs > 0 ? { kind: 'early', waitMs } : { kind: 'expire', timer };
 }

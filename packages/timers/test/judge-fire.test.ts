@@ -70,5 +70,6 @@ describe('the checkpoint decides what a fire means', () => {
 
   it('one that is not due by this clock waits for it', () => {
     expect(verdict(status(), DUE - 20)).toEqual({ kind: 'early', waitMs: 20 });
+    expect(verdict(status(), DUE - 3_600_000)).toEqual({ kind: 'early', waitMs: 30_000 });
   });
 });

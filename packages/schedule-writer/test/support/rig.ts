@@ -16,11 +16,14 @@ export function rig(o: Partial<ScheduleWriterSettings> = {}, ackWaitMs = 1_000) 
   const timers = new MemoryTimers();
   const world = new MemoryWorld(timers, { prefix: PREFIX, ackWaitMs });
   const events: WriterEvent[] = [];
-  const make = (): ScheduleWriter =>
+  const make = (clockAheadMs = 0): ScheduleWriter =>
     new ScheduleWriter(
       {
         sessions: world,
-        clock: timers,
+        clock: {
+          wallMs: () => timers.wallMs() + clockAheadMs,
+          monotonicMs: () => timers.monotonicMs(),
+        },
         timers,
         random: () => 0.5,
         onEvent: (e) => events.push(e),
