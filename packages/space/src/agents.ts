@@ -96,7 +96,7 @@ export function keysWith(keys: AgentRow['keys'], key: CredentialKey): AgentRow['
   ];
 }
 
-/** The key joins the older ones, which stay known until they are revoked or expired. */
+/** The key joins the older ones. */
 export function changedRow(
   row: AgentRow,
   change: RightsChange,
@@ -113,10 +113,7 @@ export function changedRow(
     streamInfo: change.streamInfo ?? row.streamInfo,
     revision: row.revision + 1,
     updatedAt: nowMs,
-    keys: keysWith(
-      row.keys.filter((k) => k.expiresAt > nowMs),
-      key,
-    ),
+    keys: keysWith(row.keys, key),
   };
 }
 

@@ -8,7 +8,8 @@ import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
-import { PRELOADED_TAG, revocationsIn } from './revocations.ts';
+import { outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
+import { RevokedKeys } from './revoked-keys.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
 
 /** `space`: agents live there. `vault`: what decides; no agent ever. `system`: the broker's own. */
@@ -47,13 +48,6 @@ const trustFileSchema = z.strictObject({
   }),
 });
 type TrustFile = z.infer<typeof trustFileSchema>;
-
-const revocationSchema = z.object({
-  account: z.enum(['space', 'vault', 'system']),
-  /** Seconds since the epoch: until then the key is refused, afterwards its token by its own expiry. */
-  expiresAtS: z.number().int(),
-});
-type Revocation = z.infer<typeof revocationSchema>;
 
 /**
  * `unfinished`: a creation was cut off before its one atomic step. Nothing was ever issued from
@@ -232,6 +226,7 @@ export class Trust {
   readonly operatorJwt: string;
   readonly #paths: SpacePaths;
   readonly #file: TrustFile;
+  readonly #revoked: RevokedKeys;
   readonly #signers = new Map<Account, KeyPair>();
 
   constructor(paths: SpacePaths, file: TrustFile) {
@@ -239,6 +234,7 @@ export class Trust {
     this.operatorJwt = file.operator.jwt;
     this.#paths = paths;
     this.#file = file;
+    this.#revoked = new RevokedKeys(paths.revokedFolder);
   }
 
   accountKey(account: Account): string {
@@ -290,10 +286,12 @@ export class Trust {
    * agents gets JetStream's API in the form that `api-imports.ts` describes.
    *
    * @param preloaded for a broker's configuration, with what the agents may store by it; else that is read from it
+   * @param replaced the token that a broker elsewhere holds
    */
-  accountJwt(
+  async accountJwt(
     account: Account,
     preloaded?: { readonly agentsBytesMax: number | undefined },
+    replaced = '',
   ): Promise<string> {
     const agentsBytesMax = preloaded
       ? preloaded.agentsBytesMax
@@ -308,7 +306,10 @@ export class Trust {
       revocations: this.revocations(account),
     };
     const signer = keyOf(this.#file.operator.signingSeed);
-    return encodeAccount(`${account} ${this.space}`, publicKey, claims, { signer } as never);
+    const token = await encodeAccount(`${account} ${this.space}`, publicKey, claims, {
+      signer,
+    } as never);
+    return outranking(token, [replaced, this.#toldBroker(account)], signer);
   }
 
   /** Where JetStream answers calls that destroy in the account of the agents: a secret. */
@@ -354,70 +355,29 @@ export class Trust {
    * undo each other.
    */
   revoke(account: Account, userKey: string, expiresAtMs: number): void {
-    if (!/^U[A-Z2-7]{55}$/.test(userKey))
-      throw new Plane3Error('defect', { detail: 'not a user key', context: { userKey } });
-    const entry: Revocation = { account, expiresAtS: Math.ceil(expiresAtMs / 1000) };
-    const path = join(this.#paths.revokedFolder, userKey);
-    // Whoever read the key's end before a renewal must not shorten it.
-    if ((readRevocation(path)?.expiresAtS ?? 0) > entry.expiresAtS) return;
-    writeSecretFile(path, JSON.stringify(entry));
+    this.#revoked.add(account, userKey, expiresAtMs);
   }
 
   /**
    * User key to seconds since the epoch: the broker refuses its tokens that were issued until then,
-   * which are all of them, whatever clock has signed them. Entries whose token is expired are dropped.
+   * which are all of them, whatever clock has signed them. Without those that {@link forgetExpired} has dropped.
    */
   revocations(account: Account): Record<string, number> {
-    const out = this.#toldBroker(account);
-    for (const name of this.#revokedNames()) {
-      const path = join(this.#paths.revokedFolder, name);
-      const entry = readRevocation(path);
-      if (entry === undefined) continue;
-      if (entry.expiresAtS < Date.now() / 1000) unlinkIfPresent(path);
-      else if (entry.account === account) out[name] = entry.expiresAtS;
-    }
-    return out;
+    // What an own broker knows already: the keys, and with them older revocations, may be of a backup.
+    const all = { ...revocationsIn(this.#toldBroker(account)), ...this.#revoked.of(account) };
+    const fromS = this.#revoked.expiredBeforeS();
+    return Object.fromEntries(Object.entries(all).filter(([, untilS]) => untilS >= fromS));
   }
 
-  /** What an own broker knows already: the keys, and with them older revocations, may be of a backup. */
-  #toldBroker(account: Account): Record<string, number> {
+  /** Drops the revocations whose credentials have long expired, by our clock and by the broker's (ADR 77). */
+  forgetExpired(brokerMs: number): void {
+    this.#revoked.forgetExpired(brokerMs);
+  }
+
+  /** The token that an own broker holds; empty without one. */
+  #toldBroker(account: Account): string {
     const file = join(this.#paths.resolverFolder, `${this.accountKey(account)}.jwt`);
-    return revocationsIn(readFileIfPresent(file) ?? '');
-  }
-
-  #revokedNames(): string[] {
-    try {
-      return readdirSync(this.#paths.revokedFolder).filter((n) => /^U[A-Z2-7]{55}$/.test(n));
-    } catch (e) {
-      if (isErrno(e, 'ENOENT')) return [];
-      throw e;
-    }
-  }
-}
-
-function readRevocation(path: string): Revocation | undefined {
-  const text = readFileIfPresent(path);
-  if (text === undefined) return undefined; // pruned meanwhile
-  try {
-    return revocationSchema.parse(JSON.parse(text));
-  } catch (cause) {
-    // Ignoring it would let a revoked credential in again.
-    const help =
-      'it revokes the key of its name: put it back from a backup; if you remove it, that key may be let in again';
-    throw new Plane3Error('credential-unreadable', {
-      detail: path,
-      context: { path },
-      help,
-      cause,
-    });
-  }
-}
-
-function unlinkIfPresent(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch (e) {
-    if (!isErrno(e, 'ENOENT')) throw e;
+    return readFileIfPresent(file) ?? '';
   }
 }
 

@@ -130,7 +130,8 @@ test('revocations add up, belong to one account, and end with the token they are
   trust.revoke('space', a, Date.now() + 60_000);
   store.open('main').revoke('space', b, Date.now() + 60_000);
   trust.revoke('space', b, Date.now() + 60_000);
-  trust.revoke('space', old, Date.now() - 60_000);
+  trust.revoke('space', old, Date.now() - 2 * 86_400_000);
+  trust.forgetExpired(Date.now());
   expect(Object.keys((await claimsOf(trust, 'space')).nats.revocations ?? {}).sort()).toEqual(
     [a, b].sort(),
   );

@@ -34,6 +34,7 @@ import {
   removeDurables,
   takeBack,
 } from './agent-durables.ts';
+import { brokerNow } from './broker-clock.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
 
@@ -269,7 +270,12 @@ export class Agents {
     const expiresAtMs = nowMs + this.#lifetimeMs;
     const revoked = this.#links.trust.revocations('space');
     // One that was renewed beside its revocation outlasts that.
-    const keys = agent.row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
+    const unrevoked = agent.row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
+    const expiredMs = unrevoked.some((k) => k.expiresAt <= nowMs)
+      ? await brokerNow(this.#links)
+      : done(0);
+    if (expiredMs.kind !== 'done') return expiredMs;
+    const keys = unrevoked.filter((k) => k.expiresAt > Math.min(nowMs, expiredMs.value));
     const known = { ...agent.row, keys };
     const row = changedRow(known, change ?? {}, { publicKey: key.publicKey, expiresAtMs }, nowMs);
     const { lifecycle } = agent;
@@ -337,9 +343,9 @@ export class Agents {
     keys: AgentRow['keys'],
   ): Promise<Outcome<void, AgentRefusal>> {
     const { trust } = this.#links;
-    const living = keys.filter((k) => k.expiresAt > Date.now());
+    // Also those that look expired: the broker goes by its own clock.
     // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
-    for (const k of living) trust.revoke('space', k.key, k.expiresAt);
+    for (const k of keys) trust.revoke('space', k.key, k.expiresAt);
     const told = await this.#links.push('space');
     if (told.kind !== 'done') return told;
     const members = agents.map((a) => a.lifecycle);

@@ -35,25 +35,35 @@ export async function pushAccount(
   inTurn: PushTurn = (push) => push(),
 ): Promise<Pushed> {
   const push = () =>
-    turns.run(trust.accountKey(account), () =>
-      inTurn(() => pushLatest(systemLink, trust, account)),
-    );
-  // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
-  // would, at each restart. That of another account cannot be looked up, and may be of this second.
-  let preloadedS: number | undefined = nowS();
-  if (account === 'space') {
-    const held = await ask(systemLink, lookupSubject(trust), '');
-    if (held.kind !== 'done') return held;
-    learnRevocations(trust, held.value);
-    preloadedS = preloadedAtS(held.value);
-  }
-  if (preloadedS !== undefined) await endOfSecond(preloadedS);
-  const begunS = nowS();
+    turns.run(trust.accountKey(account), () => inTurn(() => pushOver(systemLink, trust, account)));
   const pushed = await push();
   if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
   // A broker that has missed this push could give all others an earlier token of the same second.
-  await endOfSecond(begunS);
+  await endOfSecond(nowS());
   return push();
+}
+
+/** Replaces the token that the broker holds. */
+async function pushOver(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
+  const held = account === 'space' ? await ask(systemLink, lookupSubject(trust), '') : done('');
+  if (held.kind !== 'done') return held;
+  learnRevocations(trust, held.value);
+  // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
+  // would, at each restart. That of another account cannot be looked up, and may be of this second.
+  const preloadedS = account === 'space' ? preloadedAtS(held.value) : nowS();
+  if (preloadedS !== undefined) await endOfSecond(preloadedS);
+  // Repeated while other revocations were recorded meanwhile: of two pushes without a turn the last names them all.
+  for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
+    const before = fingerprint(trust, account);
+    const token = await trust.accountJwt(account, undefined, held.value);
+    const answer = await ask(systemLink, UPDATE_SUBJECT, token);
+    const takenAt = answer.kind === 'done' ? judge(answer.value) : answer;
+    if (takenAt.kind !== 'done') return takenAt;
+    if (fingerprint(trust, account) !== before) continue;
+    trust.forgetExpired(takenAt.value);
+    return done(undefined);
+  }
+  return unknown('revocations kept coming while the account was pushed');
 }
 
 /**
@@ -73,8 +83,7 @@ export async function missedRevocations(
   if (held.kind !== 'done') return held;
   if (o.learns) learnRevocations(trust, held.value);
   const told = revocationsIn(held.value);
-  const matters = known.filter(([, untilS]) => untilS > nowS() + 1);
-  return done(matters.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
+  return done(known.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
 }
 
 const nowS = (): number => Math.floor(Date.now() / 1000);
@@ -85,17 +94,6 @@ async function endOfSecond(atS: number): Promise<void> {
   if (restMs > 0) await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
 }
 
-/** Repeated while other revocations were recorded meanwhile: of two pushes at once, without a turn, the last names them all. */
-async function pushLatest(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
-  for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
-    const before = fingerprint(trust, account);
-    const pushed = await pushOnce(systemLink, await trust.accountJwt(account));
-    if (pushed.kind !== 'done') return pushed;
-    if (fingerprint(trust, account) === before) return pushed;
-  }
-  return unknown('revocations kept coming while the account was pushed');
-}
-
 const fingerprint = (trust: Trust, account: Account): string =>
   JSON.stringify(Object.entries(trust.revocations(account)).sort());
 
@@ -104,11 +102,6 @@ function learnRevocations(trust: Trust, token: string): void {
   const known = trust.revocations('space');
   for (const [key, untilS] of Object.entries(revocationsIn(token)))
     if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
-}
-
-async function pushOnce(systemLink: Link, jwt: string): Promise<Pushed> {
-  const answer = await ask(systemLink, UPDATE_SUBJECT, jwt);
-  return answer.kind === 'done' ? judge(answer.value) : answer;
 }
 
 async function ask(
@@ -132,11 +125,13 @@ async function ask(
   }
 }
 
-function judge(text: string): Pushed {
+/** Answers the broker's time in ms; 0 where it tells none. */
+function judge(text: string): Outcome<number, PushRefusal> {
   const parsed = JSON.parse(text) as {
+    server?: { time?: string };
     data?: { code?: number };
     error?: { description?: string };
   };
-  if (parsed.data?.code === 200) return done(undefined);
+  if (parsed.data?.code === 200) return done(Date.parse(parsed.server?.time ?? '') || 0);
   return refused('rejected', parsed.error?.description ?? text);
 }

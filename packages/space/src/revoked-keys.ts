@@ -1,0 +1,95 @@
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Plane3Error } from '@plane3/protocol';
+import * as z from 'zod';
+import { isErrno, readFileIfPresent, writeSecretFile } from './files.ts';
+
+const USER_KEY = /^U[A-Z2-7]{55}$/;
+/** Holds seconds since the epoch. Without it what was dropped would be learned again from the broker's token. */
+const EXPIRED_BEFORE = 'expired-before';
+/** Beyond the end of its credential a revocation stays so long: the brokers of a cluster have a clock each. */
+const KEPT_BEYOND_S = 86_400;
+
+const revocationSchema = z.object({
+  account: z.enum(['space', 'vault', 'system']),
+  /** Seconds since the epoch: until then the key is refused, afterwards its token by its own expiry. */
+  expiresAtS: z.number().int(),
+});
+type Revocation = z.infer<typeof revocationSchema>;
+
+const wellBeforeS = (ms: number): number => Math.floor(ms / 1000) - KEPT_BEYOND_S;
+
+/** The revocations of a root, a file for each key. The broker judges what has expired, so our clock alone drops none (ADR 77). */
+export class RevokedKeys {
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  add(account: Revocation['account'], userKey: string, expiresAtMs: number): void {
+    if (!USER_KEY.test(userKey))
+      throw new Plane3Error('defect', { detail: 'not a user key', context: { userKey } });
+    const entry: Revocation = { account, expiresAtS: Math.ceil(expiresAtMs / 1000) };
+    const path = join(this.#folder, userKey);
+    // Whoever read the key's end before a renewal must not shorten it.
+    if ((readRevocation(path)?.expiresAtS ?? 0) > entry.expiresAtS) return;
+    writeSecretFile(path, JSON.stringify(entry));
+  }
+
+  of(account: Revocation['account']): Record<string, number> {
+    const own = this.#all().filter(([, entry]) => entry.account === account);
+    return Object.fromEntries(own.map(([key, entry]) => [key, entry.expiresAtS]));
+  }
+
+  /** No later than our clock allows now: both may have been ahead when it was noted. */
+  expiredBeforeS(): number {
+    return Math.min(this.#notedS(), wellBeforeS(Date.now()));
+  }
+
+  forgetExpired(brokerMs: number): void {
+    const beforeS = wellBeforeS(Math.min(brokerMs, Date.now()));
+    const expired = this.#all().filter(([, entry]) => entry.expiresAtS < beforeS);
+    if (expired.length === 0 && this.#notedS() <= beforeS) return;
+    writeSecretFile(join(this.#folder, EXPIRED_BEFORE), String(beforeS));
+    for (const [key] of expired) rmSync(join(this.#folder, key), { force: true });
+  }
+
+  #notedS(): number {
+    return Number(readFileIfPresent(join(this.#folder, EXPIRED_BEFORE))) || 0;
+  }
+
+  #all(): (readonly [key: string, entry: Revocation])[] {
+    return this.#keys().flatMap((key) => {
+      const entry = readRevocation(join(this.#folder, key));
+      return entry === undefined ? [] : [[key, entry] as const];
+    });
+  }
+
+  #keys(): string[] {
+    try {
+      return readdirSync(this.#folder).filter((name) => USER_KEY.test(name));
+    } catch (e) {
+      if (isErrno(e, 'ENOENT')) return [];
+      throw e;
+    }
+  }
+}
+
+function readRevocation(path: string): Revocation | undefined {
+  const text = readFileIfPresent(path);
+  if (text === undefined) return undefined; // pruned meanwhile
+  try {
+    return revocationSchema.parse(JSON.parse(text));
+  } catch (cause) {
+    // Ignoring it would let a revoked credential in again.
+    const help =
+      'it revokes the key of its name: put it back from a backup; if you remove it, that key may be let in again';
+    throw new Plane3Error('credential-unreadable', {
+      detail: path,
+      context: { path },
+      help,
+      cause,
+    });
+  }
+}
