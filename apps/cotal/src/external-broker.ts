@@ -9,6 +9,7 @@ import {
   verifyStreams,
 } from '@plane3/space/nats';
 import { awaitFollowers } from './backup/cluster.ts';
+import { clocksApart } from './clocks.ts';
 import { type MeshContext, withAdmin } from './context.ts';
 import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
@@ -25,6 +26,8 @@ const READS_LOOK_MS = 60_000;
 export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
   const isOwn = mesh.record.broker === 'own';
   return withAdmin(mesh, async (links) => {
+    const apart = await clocksApart(mesh, links.trust);
+    if (apart !== undefined) mesh.out.warn(apart);
     // Its own may have missed the push of a command that was killed.
     if (!isOwn || hasRevoked(links.trust)) await requireRevoked(mesh, links);
     if (isOwn || !wasStored(mesh.paths)) return false;

@@ -59,7 +59,10 @@ export function waitingOf(key: string, presence: Presence): WaitingMember[] {
     if (typeof w !== 'object' || w === null) return [];
     const { channel, since } = w as { channel?: unknown; since?: unknown };
     if (typeof channel !== 'string' || !isChannel(channel)) return [];
-    if (typeof since !== 'number' || !(since > 0 && since <= Date.now())) return [];
-    return [{ member: key, uid, channel, since: new Date(since).toISOString() }];
+    if (typeof since !== 'number' || !(since > 0)) return [];
+    // Its clock may be ahead.
+    return [
+      { member: key, uid, channel, since: new Date(Math.min(since, Date.now())).toISOString() },
+    ];
   });
 }

@@ -69,6 +69,7 @@ const WELL: Facts = {
   unrecorded: [],
   unrefused: 0,
   absent: undefined,
+  clocksApart: undefined,
   rooms: [{ name: 'the disk', usedBytes: 1, maxBytes: 100 }],
   supervised: true,
   atBoot: true,
@@ -249,6 +250,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
+  ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
   ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
   ['revoked keys that are let in', 'revoked-let-in', { unrefused: 2 }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
@@ -283,6 +285,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'clocks-apart',
   'replica-away',
   'rows-unreadable',
   'changes-lost',

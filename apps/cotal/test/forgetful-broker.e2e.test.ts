@@ -107,6 +107,18 @@ test('a root that lacks a revocation learns it, and so pushes no token without i
   expect([all.length, known()]).toEqual([2, all]);
 });
 
+test.each([
+  ['doctor', -600, /fault .* (59\d|600) s behind .*\[clocks-apart\]/],
+  ['doctor', 90, /warning .* (8\d|90) s ahead .*\[clocks-apart\]/],
+  ['up', -600, /(59\d|600) s behind the broker's/],
+])('%s names a clock that is off by %i s', async (verb, offS, said) => {
+  const shift = `const { now } = Date; Date.now = () => now() + ${offS * 1_000};`;
+  const run = mesh.startAfter(shift, verb);
+  await run.exit();
+  expect(run.stdout + run.stderr).toMatch(said);
+  expect(run.stdout).not.toContain('wrong-root');
+});
+
 test('an empty store is not begun anew unasked', async () => {
   await backWithout(ofBroker.jetStreamFolder);
   const up = await mesh.run('up');

@@ -2,6 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Answer, CopyStore } from '@plane3/fan-out';
 import {
   accountStorage,
+  CLOCK_TOLD_FROM_MS,
+  clockAheadMs,
   type JetStreamApi,
   type Publisher,
   type StoredMessage,
@@ -40,6 +42,8 @@ export interface StoreWatchParts {
   readonly onMissing?: (isMissing: boolean) => void;
   /** Told once for each that somebody puts on the store. */
   readonly onDropping?: (limit: string) => void;
+  /** Told once each time that our clock and the broker's have come apart; negative: ours is behind. */
+  readonly onClocksApart?: (aheadMs: number) => void;
 }
 
 /** The setting by which the broker removes entries that nobody has confirmed; it tells nobody of them. */
@@ -62,6 +66,7 @@ export class StoreWatch {
   readonly #p: StoreWatchParts;
   #timer: NodeJS.Timeout | undefined;
   #isLooking = false;
+  #areClocksApart = false;
   #off: () => void = () => {};
   /** Moves on when a proof that is under way is to count no more, as when the connection is back. */
   #returns = 0;
@@ -201,12 +206,21 @@ export class StoreWatch {
     this.droppingLimit = limit;
   }
 
+  #noteClock(aheadMs: number): void {
+    // Together again only at half of it: a difference near the limit is not told at every second look.
+    const areApart = Math.abs(aheadMs) >= CLOCK_TOLD_FROM_MS / (this.#areClocksApart ? 2 : 1);
+    if (areApart && !this.#areClocksApart) this.#p.onClocksApart?.(aheadMs);
+    this.#areClocksApart = areApart;
+  }
+
   async #look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;
     const { vault, space, stream, bytesMax } = this.#p;
     const [end, returns] = [this.#end, this.#returns];
+    const askedAtMs = Date.now();
     const info = await vault.streamInfo(stream);
+    if (info.kind === 'done') this.#noteClock(clockAheadMs(info.value, askedAtMs));
     // A purge of everything keeps the last sequence. Else the fence lies before the end.
     const isShorter =
       info.kind === 'done' &&

@@ -58,6 +58,11 @@ export function storesOf(p: EngineParts): Stores {
       if (isMissing) p.log.error({ event: 'store.missing', ...facts }, 'the member store is gone');
       else p.log.info({ event: 'store.present', ...facts }, 'there is a member store again');
     },
+    onClocksApart: (aheadMs) =>
+      p.log.warn(
+        { event: 'clock.apart', component: 'store', ahead_ms: aheadMs },
+        'this clock differs from the broker’s',
+      ),
     onDropping: (limit) => {
       const facts = { component: 'store', stream: names.streams.inbox, limit };
       p.log.error({ event: 'store.dropping', ...facts }, 'a limit drops what members are owed');

@@ -87,6 +87,32 @@ test('a store that goes and one that is back are each told once', async () => {
   expect(told).toEqual([true, false]);
 });
 
+test('clocks that have come apart are told once each time, and a slow answer is none', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const aheadS = [0, 'slow', 31, 29, 31, 1, -600, -600];
+  const streamInfo = async () => {
+    const ahead = aheadS.shift() ?? 0;
+    const ts = new Date(Date.now() - (Number(ahead) || 0) * 1_000).toISOString();
+    if (ahead === 'slow') vi.setSystemTime(Date.now() + 60_000);
+    return done({ config: {}, ts });
+  };
+  const vault = { streamInfo } as unknown as JetStreamApi;
+  const told: number[] = [];
+  const watch = new StoreWatch({
+    ...quiet,
+    vault,
+    space: vault,
+    stream: 'INBOX',
+    bytesMax: () => undefined,
+    onClocksApart: (aheadMs) => told.push(aheadMs),
+  });
+  await watch.start();
+  await vi.advanceTimersByTimeAsync(60_000);
+  watch.stop();
+  expect(told).toEqual([31_000, -600_000]);
+});
+
 /** On a broker that can go away and come back, with what is told of it. */
 function watchOf(vault: JetStreamApi) {
   let look = (): void => {};

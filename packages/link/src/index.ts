@@ -10,7 +10,7 @@ export {
 } from './api.ts';
 export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './atomic-batches.ts';
 export { type BatchRoom, batchRoomOf } from './batch-room.ts';
-export { brokerTimeOf } from './broker-time.ts';
+export { brokerTimeOf, CLOCK_TOLD_FROM_MS, clockAheadMs } from './broker-time.ts';
 export { Bucket, isMarker, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';
 export {

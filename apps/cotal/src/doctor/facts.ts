@@ -87,6 +87,8 @@ export interface Facts {
   readonly durables: readonly WrongDurable[] | undefined;
   /** Agents with a valid credential whose key no row names; `lives`: the name has a living row. */
   readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
+  /** How this machine's clock differs from the broker's, in words. */
+  readonly clocksApart: string | undefined;
   /** A broker of the cluster that the streams miss, in words. */
   readonly absent: string | undefined;
   /** Revoked keys that the broker would let in. */

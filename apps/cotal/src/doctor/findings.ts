@@ -22,6 +22,7 @@ const FLOOD_MESSAGES_PER_S = 1_000;
 const REPLAYED_POSTS_PER_S = 100;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
 const DRAINED = 'cotal drain';
+const SET_CLOCKS = 'have both machines keep their time by NTP';
 
 /** The catalogue's advice is a sentence; the command in it is the repair. */
 function ofCatalogue(code: ErrorCode, what: string): Finding {
@@ -128,7 +129,8 @@ const replayFindings = ({ replays = [] }: Facts): Finding[] =>
       ),
     );
 
-function brokerFindings({ broker, refused, unread, streams, certificate }: Facts): Finding[] {
+function brokerFindings(f: Facts): Finding[] {
+  const { broker, refused, unread, streams, certificate, clocksApart } = f;
   const { address } = broker;
   if (broker.kind === 'down' && broker.reads === true)
     return [
@@ -145,6 +147,11 @@ function brokerFindings({ broker, refused, unread, streams, certificate }: Facts
         ? fault('no-broker', `no broker listens at ${address}`, null, 'start it where it runs')
         : fault('no-broker', `no broker listens at ${address}`, 'cotal up'),
     ];
+  // Who could ask its clock has the right keys.
+  if (refused?.code === 'credential-refused' && clocksApart !== undefined)
+    return [
+      fault('clocks-apart', `${clocksApart}, which refuses what is signed here`, null, SET_CLOCKS),
+    ];
   if (refused?.code === 'credential-refused') return [wrongRoot(broker)];
   if (refused?.code === 'broker-unreachable' && broker.kind === 'not-ours')
     return [
@@ -158,6 +165,7 @@ function brokerFindings({ broker, refused, unread, streams, certificate }: Facts
   if (refused?.isExpired === true) return [shownExpired(certificate?.file)];
   if (refused !== undefined) return [ofCatalogue(refused.code, refused.detail)];
   const found: Finding[] = [];
+  if (clocksApart !== undefined) found.push(warning('clocks-apart', clocksApart, null, SET_CLOCKS));
   const anew = brokerAnew(broker);
   if (broker.kind === 'not-ours')
     found.push(
@@ -210,7 +218,12 @@ function wrongRoot(broker: Exclude<BrokerFacts, { kind: 'down' }>): Finding {
     );
   const pid = broker.kind === 'not-ours' ? broker.pid : null;
   return pid === null
-    ? fault('wrong-root', what, null, 'look where the right one is, and name it with --root')
+    ? fault(
+        'wrong-root',
+        what,
+        null,
+        'look where the right one is, and name it with --root; a clock that is a day behind has the same effect',
+      )
     : fault('wrong-root', what, `kill ${pid} && sleep 1 && cotal up`, 'unless somebody needs it');
 }
 

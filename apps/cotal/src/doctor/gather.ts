@@ -19,6 +19,7 @@ import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
 import { certificateTerm } from '../certificate.ts';
+import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
@@ -63,6 +64,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
+      clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread,
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
       replays: asked.replays,
