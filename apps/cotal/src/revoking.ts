@@ -5,8 +5,9 @@ import {
   type Outcome,
   samePrincipal,
 } from '@plane3/protocol';
+import { TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents } from '@plane3/space/nats';
-import { agentFiles, type MeshContext, withAdmin } from './context.ts';
+import { agentFiles, type MeshContext, requireAuth, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
 
@@ -39,8 +40,17 @@ export async function revoking<T>(
   mesh: MeshContext,
   act: (agents: Agents) => Promise<Outcome<T>>,
 ): Promise<T> {
+  const once = () => withAdmin(mesh, async (links) => proved(await act(revokerOf(mesh, links))));
+  const systemKey = () =>
+    new TrustStore(mesh.root).open(mesh.space).signer('system').getPublicKey();
+  requireAuth(mesh, 'administration');
+  const keyBefore = systemKey();
   try {
-    return await withAdmin(mesh, async (links) => proved(await act(revokerOf(mesh, links))));
+    return await once().catch((e: unknown) => {
+      // A rotation beside it has ended the connection that pushes.
+      if (isPlane3Error(e) && systemKey() !== keyBefore) return once();
+      throw e;
+    });
   } catch (e) {
     if (isPlane3Error(e) && OF_ANY_STEP.includes(e.code))
       mesh.out.warn(

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { takeStartLock } from '@plane3/broker';
 import { isPlane3Error, refused } from '@plane3/protocol';
@@ -7,11 +8,18 @@ import type { Output } from './output.ts';
 
 /** An `up` that waits for a daemon or a lease holds the lock so long. */
 const TURN_MAX_MS = 60_000;
+/** A push is two requests of 5 s at most. */
+const PUSH_TURN_MAX_MS = 15_000;
+const NO_ROOM = ['ENOSPC', 'EDQUOT'];
 const LOOK_EVERY_MS = 50;
 
 /** Waits for that lock, and says so once. */
-export async function takeTurn(out: Output, file: string): Promise<{ release(): Promise<void> }> {
-  const untilMs = performance.now() + TURN_MAX_MS;
+export async function takeTurn(
+  out: Output,
+  file: string,
+  waitMs = TURN_MAX_MS,
+): Promise<{ release(): Promise<void> }> {
+  const untilMs = performance.now() + waitMs;
   let told = false;
   for (;;) {
     try {
@@ -30,11 +38,17 @@ export async function takeTurn(out: Output, file: string): Promise<{ release(): 
 export const pushTurnOf =
   (out: Output, paths: SpacePaths): PushTurn =>
   async (push) => {
-    const lock = await takeTurn(out, `${paths.meshRecord}.push.lock`).catch((e: unknown) => {
-      if (isPlane3Error(e) && e.code === 'conflict') return e;
-      throw e;
-    });
-    if (isPlane3Error(lock)) return refused('conflict', `${lock.message}: ${lock.help}`);
+    const file = `${paths.meshRecord}.push.lock`;
+    let lock: Awaited<ReturnType<typeof takeTurn>>;
+    try {
+      lock = await takeTurn(out, file, PUSH_TURN_MAX_MS);
+    } catch (e) {
+      if (isPlane3Error(e)) return refused('conflict', `${e.message}: ${e.help}`);
+      const { code = '', message } = e as NodeJS.ErrnoException;
+      // Then nobody can record a revocation either, which this push could take back.
+      if (NO_ROOM.includes(code) && !existsSync(file)) return push();
+      return refused('conflict', message);
+    }
     try {
       return await push();
     } finally {

@@ -1,5 +1,5 @@
 // One command stands still or is killed at a chosen request, and another runs meanwhile (ADR 76).
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Link } from '@plane3/link';
 import type { Plane3Error } from '@plane3/protocol';
@@ -81,6 +81,25 @@ test('a rotation that is killed at its last push is named, and finished', async 
   await mesh.ok('up');
   expect(await dial(old)).toBe('credential-refused');
   expect((await mesh.run('doctor')).stdout).not.toContain('[rotation-cut-off]');
+});
+
+test('a lock that nobody can judge keeps no mesh from starting, and is named', async () => {
+  await mesh.ok('agent', 'add', 'oscar');
+  const lock = `${paths.meshRecord}.push.lock`;
+  writeFileSync(lock, 'of nobody');
+  expect((await mesh.run('agent', 'retire', 'oscar')).stderr).toContain(`remove ${lock}`);
+  const up = await mesh.run('up');
+  rmSync(lock);
+  expect([up.code, up.stderr]).toEqual([0, expect.stringContaining('lets revoked keys in')]);
+});
+
+test('a retirement is not undone by a rotation beside it', async () => {
+  await mesh.ok('agent', 'add', 'trudy');
+  const old = readFileSync(filesOf('trudy')[0] as string);
+  const retire = mesh.startAfter(at('CONNZ', 'stand'), 'agent', 'retire', 'trudy');
+  await whileItStands(() => mesh.ok('creds', 'rotate-sys'));
+  expect(await retire.exit(), retire.stderr).toMatchObject({ code: 0 });
+  expect(await dial(old)).toBe('credential-refused');
 });
 
 test('a retirement leaves the credential of who got the name meanwhile', async () => {

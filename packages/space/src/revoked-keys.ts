@@ -31,6 +31,7 @@ export class RevokedKeys {
     if (!USER_KEY.test(userKey))
       throw new Plane3Error('defect', { detail: 'not a user key', context: { userKey } });
     const entry: Revocation = { account, expiresAtS: Math.ceil(expiresAtMs / 1000) };
+    if (entry.expiresAtS < this.expiredBeforeS()) return; // the broker's token still has it
     const path = join(this.#folder, userKey);
     // Whoever read the key's end before a renewal must not shorten it.
     if ((readRevocation(path)?.expiresAtS ?? 0) > entry.expiresAtS) return;
@@ -51,7 +52,11 @@ export class RevokedKeys {
     const beforeS = wellBeforeS(Math.min(brokerMs, Date.now()));
     const expired = this.#all().filter(([, entry]) => entry.expiresAtS < beforeS);
     if (expired.length === 0 && this.#notedS() <= beforeS) return;
-    writeSecretFile(join(this.#folder, EXPIRED_BEFORE), String(beforeS));
+    try {
+      writeSecretFile(join(this.#folder, EXPIRED_BEFORE), String(beforeS));
+    } catch {
+      return; // as on a full disk: they stay until the next push, and this one has been taken
+    }
     for (const [key] of expired) rmSync(join(this.#folder, key), { force: true });
   }
 

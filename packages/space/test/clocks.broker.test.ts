@@ -1,9 +1,9 @@
 // This process's clock is wrong, the broker's is right: no revocation may depend on ours (ADR 77).
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type Account, decode } from '@nats-io/jwt';
 import type { Outcome } from '@plane3/protocol';
 import { type Minted, newUserKey } from '@plane3/space';
-import { type AdminLinks, Agents } from '@plane3/space/nats';
+import { type AdminLinks, Agents, missedRevocations } from '@plane3/space/nats';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 
@@ -83,7 +83,10 @@ test('a revocation leaves root and token once both clocks are well past its keyâ
   const [old, late] = [newUserKey().publicKey, newUserKey().publicKey];
   links.trust.revoke('space', old, Date.now() - 2 * DAY_MS);
   links.trust.revoke('space', late, Date.now() - 60_000);
-  for (let n = 0; n < 2; n++) await value(links.push('space'));
+  await value(links.push('space'));
+  await value(missedRevocations(await links.get('claims-pusher'), links.trust, { learns: true }));
+  expect(readdirSync(broker.paths.revokedFolder)).not.toContain(old);
+  await value(links.push('space'));
   for (const keys of [held().nats.revocations ?? {}, links.trust.revocations('space')])
     expect([old in keys, late in keys]).toEqual([false, true]);
 });
