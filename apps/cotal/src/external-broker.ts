@@ -1,6 +1,6 @@
 import type { Logger } from '@plane3/deliveryd';
 import { JetStreamApi, pause } from '@plane3/link';
-import { causeOf, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import { streamSpecs, type Trust, TrustStore } from '@plane3/space';
 import {
   type AdminLinks,
@@ -46,7 +46,10 @@ const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('spa
 /** Once the streams are there. It keeps no daemon from starting. */
 export async function endReadsOfRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
   if (!hasRevoked(links.trust)) return;
-  const ended = await endForbiddenReads(links);
+  const ended = await endForbiddenReads(links).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    return unknown(e.message);
+  });
   if (ended.kind !== 'done')
     out.warn(`a read of history that a revoked key has begun may go on: ${causeOf(ended)}`);
   else if (ended.value > 0) out.warn(`ended ${ended.value} reads of history that no rights cover`);
@@ -62,10 +65,12 @@ async function requireRevoked({ out, record }: MeshContext, links: AdminLinks): 
           : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
       );
   } catch (e) {
-    if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+    if (!isPlane3Error(e) || (e.code !== 'credential-refused' && e.code !== 'conflict')) throw e;
     // To deliver nothing would keep no revoked key out.
     out.warn(
-      'the broker refuses the $SYS key of this root, so it may let revoked keys in: cotal doctor',
+      e.code === 'conflict'
+        ? `the broker lets revoked keys in, and could not be told: ${e.message}`
+        : 'the broker refuses the $SYS key of this root, so it may let revoked keys in: cotal doctor',
     );
   }
 }
@@ -119,10 +124,15 @@ export async function keepRevoked(
       log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
     }
     if (performance.now() < readsDueMs) return;
-    const reads = proved(await endForbiddenReads(links));
-    readsDueMs = performance.now() + READS_LOOK_MS;
-    if (reads > 0)
-      log.warn({ event: 'manager.reads-ended', component: 'manager', reads }, 'ended reads');
+    const reads = await endForbiddenReads(links);
+    if (reads.kind !== 'unknown') readsDueMs = performance.now() + READS_LOOK_MS;
+    if (reads.kind === 'refused')
+      log.error({ event: 'manager.read-stays', component: 'manager' }, reads.detail);
+    else if (reads.kind === 'done' && reads.value > 0)
+      log.warn(
+        { event: 'manager.reads-ended', component: 'manager', reads: reads.value },
+        'ended reads',
+      );
   };
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {

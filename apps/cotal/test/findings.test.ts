@@ -69,6 +69,7 @@ const WELL: Facts = {
   unrecorded: [],
   unrefused: 0,
   absent: undefined,
+  hidden: undefined,
   clocksApart: undefined,
   rooms: [{ name: 'the disk', usedBytes: 1, maxBytes: 100 }],
   supervised: true,
@@ -251,6 +252,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
   ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
+  ['a hidden read', 'hidden-read', { hidden: { name: 'chathist_local-eve', broker: 'n1' } }],
   ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
   ['revoked keys that are let in', 'revoked-let-in', { unrefused: 2 }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
@@ -285,6 +287,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'hidden-read',
   'clocks-apart',
   'replica-away',
   'rows-unreadable',

@@ -98,5 +98,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.revoked-again':
     'a broker elsewhere did not refuse so many revoked keys, and was told them',
   'manager.reads-ended': 'so many reads of history that no rights cover were ended',
+  'manager.read-stays':
+    'a read of history that no rights bound cannot be ended; it says what to do',
   'manager.exit': 'the manager ended',
 };

@@ -10,6 +10,7 @@ import {
   handOverDurableConfig,
   handOverFenceSubject,
   handOverSubject,
+  historyDurable,
   type Lifecycle,
   lifecycleKey,
   requestSubject,
@@ -17,7 +18,7 @@ import {
 } from '@plane3/protocol';
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
-import { provisionStreams } from '@plane3/space/nats';
+import { Agents, hiddenReads, provisionStreams } from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, type Delivery, startDelivery } from '../src/index.ts';
@@ -254,6 +255,26 @@ test('a copy that was taken back is given to no later pull by a follower that la
   };
   await expect.poll(sentinels).toEqual([]);
 });
+
+test('ADR 78: no revocation succeeds beside a read of history that no broker can delete', async () => {
+  const { link, lifecycle } = await cluster.present('hider');
+  const { chat } = names.streams;
+  const [name, filter] = [historyDurable(lifecycle), `${names.prefix}.chat.*.*.team`];
+  const agents = new Agents(cluster.links);
+  const config = { name, filter_subject: filter, deliver_subject: 'anywhere', direct: true };
+  const call = `CONSUMER.CREATE.${chat}.${name}.${filter}`;
+  const body = { stream_name: chat, config: { ...config, inactive_threshold: 1e15 } };
+  await answered(() => new JetStreamApi(link).call(call, body));
+  const [held] = await answered(() => hiddenReads(cluster.links));
+  await expect
+    .poll(() => agents.revoke(lifecycle), ELECTED)
+    .toMatchObject({
+      reason: 'rejected',
+      detail: expect.stringContaining(`broker ${held?.broker}`),
+    });
+  await cluster.node(held?.broker).restart();
+  await answered(() => agents.revoke(lifecycle), { timeoutMs: ELECTED.timeout });
+}, 240_000);
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   const settings = await cluster.settings({ ackWaitMs: 4_000 });

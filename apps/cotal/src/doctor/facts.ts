@@ -1,6 +1,7 @@
 import type { StatusData } from '@plane3/endpoint';
 import type { ErrorCode } from '@plane3/protocol';
 import type { StreamReport } from '@plane3/space';
+import type { HiddenRead } from '@plane3/space/nats';
 import type { CertificateTerm } from '../certificate.ts';
 import type { CredentialState } from '../credentials.ts';
 import type { RenewalReport } from '../renewal.ts';
@@ -89,6 +90,8 @@ export interface Facts {
   readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
   /** How this machine's clock differs from the broker's, in words. */
   readonly clocksApart: string | undefined;
+  /** One of the reads of history that no list shows. */
+  readonly hidden: HiddenRead | undefined;
   /** A broker of the cluster that the streams miss, in words. */
   readonly absent: string | undefined;
   /** Revoked keys that the broker would let in. */

@@ -12,6 +12,7 @@ import {
   type AdminLinks,
   type Agent,
   Agents,
+  hiddenReads,
   missedRevocations,
   verifyStreams,
 } from '@plane3/space/nats';
@@ -87,6 +88,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
+      hidden: asked.streams && (await hiddenRead(links)),
       unrefused: asked.streams && (await unrefusedKeys(links)),
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
@@ -119,6 +121,11 @@ async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
   const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
   return missed?.kind === 'done' ? missed.value : undefined;
+}
+
+async function hiddenRead(links: AdminLinks): Promise<Facts['hidden']> {
+  const found = await hiddenReads(links).catch(() => undefined); // a refused key has its own finding
+  return found?.kind === 'done' ? found.value[0] : undefined;
 }
 
 async function absentBroker(

@@ -8,6 +8,7 @@ export function streamFindings({
   broker,
   streams,
   absent,
+  hidden,
   durables = [],
   status,
   further,
@@ -58,6 +59,15 @@ export function streamFindings({
       );
     }
   }
+  if (hidden !== undefined)
+    found.push(
+      fault(
+        'hidden-read',
+        `the agent in the name ${hidden.name} has made a read of history that is meant to outlast its rights`,
+        null,
+        `retire it; on a cluster then start broker ${hidden.broker} again`,
+      ),
+    );
   if (absent !== undefined)
     found.push(
       warning(

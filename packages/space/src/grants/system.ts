@@ -19,4 +19,5 @@ export const claimsPusherLines = (account: string, userKey: string): GrantLine[]
   ownInbox(userKey),
   pub(`$SYS.REQ.ACCOUNT.${account}.CLAIMS.LOOKUP`, 'reads which agents are revoked already'),
   pub('$SYS.REQ.CLAIMS.UPDATE', 'makes a revocation known'),
+  pub(`$SYS.REQ.ACCOUNT.${account}.JSZ`, 'finds the reads of history that no list shows'),
 ];

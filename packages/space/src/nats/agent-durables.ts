@@ -24,6 +24,7 @@ import {
 import { type AgentRow, fixedDifferences } from '../agents.ts';
 import { CONSUMERS_MAX } from '../streams.ts';
 import { beginIn } from './direct-begin.ts';
+import { endHiddenReads } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 /** Of one bucket, for all processes with one credential: each shard of the daemon is one. */
@@ -225,7 +226,8 @@ export async function endReads(
     const history = await api.consumerDelete(links.names.streams.chat, historyDurable(member));
     if (history.kind !== 'done') return history;
   }
-  return done(undefined);
+  const hidden = await endHiddenReads(links);
+  return hidden.kind === 'done' ? done(undefined) : hidden;
 }
 
 /**

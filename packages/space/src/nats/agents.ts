@@ -284,8 +284,8 @@ export class Agents {
     const written = await this.#write(lifecycle, row, agent.revision);
     if (written.kind !== 'done') return written;
     if (cut !== undefined) {
-      if (cut.kind !== 'done') return cut;
       const purged = await insisting(() => takeBack(this.#links, lifecycle, 'operator'));
+      if (cut.kind !== 'done') return cut;
       if (purged.kind !== 'done') return purged;
     }
     return this.#equip({ lifecycle, row, revision: written.value, minted });

@@ -8,6 +8,7 @@ import {
 } from '@plane3/protocol';
 import { isLiving } from '../lives.ts';
 import { type AgentRefusal, Agents } from './agents.ts';
+import { endHiddenReads } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 /**
@@ -15,6 +16,13 @@ import type { AdminLinks } from './links.ts';
  * that has missed or forgotten the revocation, and the agent's next key pulls from it for good (ADR 76).
  */
 export async function endForbiddenReads(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
+  const listed = await endListed(links);
+  if (listed.kind !== 'done') return listed;
+  const hidden = await endHiddenReads(links);
+  return hidden.kind === 'done' ? done(listed.value + hidden.value) : hidden;
+}
+
+async function endListed(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
   const { prefix, streams } = links.names;
   const api = new JetStreamApi(await links.get('deprovisioner'), {
     timeoutMs: CONSUMER_LIST_TIMEOUT_MS,
@@ -25,6 +33,9 @@ export async function endForbiddenReads(links: AdminLinks): Promise<Outcome<numb
     if (name.startsWith(HISTORY_DURABLE_PREFIX)) filters.set(name, config.filter_subject ?? '>');
   });
   if (listed.kind !== 'done') return listed;
+  // Whose filter nobody tells may be any.
+  for (const name of listed.value.silent)
+    if (name.startsWith(HISTORY_DURABLE_PREFIX)) filters.set(name, '>');
   if (filters.size === 0) return done(0);
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done') return agents;

@@ -1,0 +1,114 @@
+import { JetStreamApi, type Link } from '@plane3/link';
+import { done, HISTORY_DURABLE_PREFIX, type Outcome, refused, unknown } from '@plane3/protocol';
+import * as z from 'zod';
+import type { AdminLinks } from './links.ts';
+
+/**
+ * An agent can make its read of history as brokers make the consumer of a mirror (`direct`). No list shows such a one,
+ * it may bear any suffix, and a cluster cannot delete it. Only `$SYS` is told of it, one at a time (ADR 78).
+ */
+
+const ANSWERS_WITHIN_MS = 5_000;
+/** A follower answers its leader each second. One that is cut off gets no posts to give out. */
+const HEARD_WITHIN_NS = 3e9;
+/** Each takes a question of its own, and an agent can make any number. */
+const ENDING_MS_MAX = 20_000;
+
+export interface HiddenRead {
+  readonly name: string;
+  /** That holds it, and forgets it when it is started again. */
+  readonly broker: string;
+}
+
+const named = z.array(z.object({ name: z.string() })).default([]);
+const peerSchema = z.object({ name: z.string(), active: z.number(), current: z.boolean() });
+const streamSchema = z.object({
+  name: z.string(),
+  cluster: z
+    .object({ leader: z.string().optional(), replicas: z.array(peerSchema).default([]) })
+    .optional(),
+  consumer_detail: named,
+  direct_consumer_detail: named,
+});
+const answerSchema = z.object({
+  server: z.object({ name: z.string() }),
+  data: z.object({ stream_detail: z.array(streamSchema).default([]) }).optional(),
+});
+type StreamDetail = z.infer<typeof streamSchema>;
+
+/** Of each broker that holds some, one at least. */
+export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead[], never>> {
+  const all = await unlisted(links);
+  return all.kind === 'done' ? done(all.value.filter(isOfAgent)) : all;
+}
+
+/**
+ * Ends them all, whoever's they are: one hides the next, and no honest client makes any. Answers how many.
+ * `rejected`: one stays until its broker is started again.
+ */
+export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number, 'rejected'>> {
+  const untilMs = performance.now() + ENDING_MS_MAX;
+  const tried = new Set<string>();
+  for (;;) {
+    const found = await unlisted(links);
+    if (found.kind !== 'done') return found;
+    const fresh = performance.now() < untilMs ? found.value.filter((r) => !tried.has(r.name)) : [];
+    if (fresh.length === 0) {
+      const stays = found.value.find(isOfAgent);
+      return stays === undefined ? done(tried.size) : refused('rejected', cannotEnd(stays));
+    }
+    const api = new JetStreamApi(await links.get('deprovisioner'));
+    for (const { name } of fresh) {
+      const ended = await api.consumerDelete(links.names.streams.chat, name);
+      if (ended.kind === 'unknown') return ended;
+      tried.add(name);
+    }
+  }
+}
+
+/** A real mirror's is none, and is made again by that mirror. */
+const isOfAgent = ({ name }: HiddenRead): boolean => name.startsWith(HISTORY_DURABLE_PREFIX);
+
+const cannotEnd = ({ name, broker }: HiddenRead): string =>
+  `the read of history ${name} goes on, whatever its rights: retire that agent, start broker ${broker} again, and repeat this`;
+
+async function unlisted(links: AdminLinks): Promise<Outcome<HiddenRead[], never>> {
+  const link = await links.get('claims-pusher');
+  const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey('space')}.JSZ`;
+  const held = await holdersOf(link, subject, links.names.streams.chat).catch(() => undefined);
+  if (held === undefined) return unknown('not every broker says which reads of history it holds');
+  return done(
+    [...held].flatMap(([broker, stream]) => {
+      // 2.14.0 puts the listed ones before the one that it tells of.
+      const listed = new Set(stream.consumer_detail.map((c) => c.name));
+      const own = stream.direct_consumer_detail.filter((c) => !listed.has(c.name));
+      return own.map(({ name }) => ({ name, broker }));
+    }),
+  );
+}
+
+/** By broker, once the leader has answered and all whom it hears. */
+async function holdersOf(
+  link: Link,
+  subject: string,
+  stream: string,
+): Promise<ReadonlyMap<string, StreamDetail> | undefined> {
+  const asked = JSON.stringify({ streams: true, consumer: true, direct_consumer: true });
+  const held = new Map<string, StreamDetail>();
+  let awaited: string[] | undefined;
+  for await (const m of await link.nc.requestMany(subject, asked, { maxWait: ANSWERS_WITHIN_MS })) {
+    const { server, data } = answerSchema.parse(m.json());
+    const detail = data?.stream_detail.find((s) => s.name === stream);
+    if (detail === undefined && data !== undefined && !link.isClustered) return held;
+    if (detail === undefined) continue;
+    held.set(server.name, detail);
+    const { leader, replicas = [] } = detail.cluster ?? {};
+    // Of one that was never heard the time is 0.
+    if (replicas.length === 0 || leader === server.name)
+      awaited = replicas
+        .filter((p) => p.active <= HEARD_WITHIN_NS && (p.active > 0 || p.current))
+        .map((p) => p.name);
+    if (awaited?.every((name) => held.has(name))) return held;
+  }
+  return undefined;
+}

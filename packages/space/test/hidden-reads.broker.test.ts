@@ -1,0 +1,83 @@
+// The grant fixes the subject of a consumer's creation, not its body (ADR 78).
+import { JetStreamApi, Publisher } from '@plane3/link';
+import { historyDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
+import {
+  type AdminLinks,
+  Agents,
+  endForbiddenReads,
+  hiddenReads,
+  type IssuedAgent,
+} from '@plane3/space/nats';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SpaceBroker } from './support/broker.ts';
+
+let broker: SpaceBroker;
+let links: AdminLinks;
+let agents: Agents;
+beforeAll(async () => {
+  broker = await SpaceBroker.provisioned();
+  links = broker.adminLinks();
+  agents = new Agents(links);
+});
+afterAll(async () => {
+  await links.close();
+  await broker.stop();
+});
+
+async function value<T>(asked: Promise<Outcome<T>>): Promise<T> {
+  const o = await asked;
+  if (o.kind !== 'done') throw new Error(JSON.stringify(o));
+  return o.value;
+}
+let count = 0;
+const add = (read: string[], write: string[] = []) =>
+  value(agents.add({ owner: 'local', actor: `a${++count}`, read, write }));
+
+/** Mallory's history of `secret` is pushed to one who may not read it. Answers how many copies of a new post that gets. */
+async function leakOf(mallory: IssuedAgent, more: object, times: number) {
+  const { prefix, streams } = broker.names;
+  const pal = await add(['open'], ['secret']);
+  const to = `${prefix}.hand.${lifecycleKey(pal.lifecycle)}`;
+  const palLink = await broker.connect(pal.minted);
+  const made = new Set<string>();
+  let copies = 0;
+  await value(palLink.subscribe(to, () => void copies++));
+  const link = await broker.connect(mallory.minted);
+  const name = historyDurable(mallory.lifecycle);
+  const filter = `${prefix}.chat.*.*.secret`;
+  const config = { name, filter_subject: filter, ack_policy: 'none', deliver_subject: to, ...more };
+  for (let n = 0; n < times; n++) {
+    const call = `CONSUMER.CREATE.${streams.chat}.${name}.${filter}`;
+    const body = { stream_name: streams.chat, config: { ...config, deliver_policy: 'new' } };
+    made.add((await value(new JetStreamApi(link).call<{ name: string }>(call, body))).name);
+  }
+  await link.close();
+  const subject = `${prefix}.chat.local.${pal.lifecycle.actor}.secret`;
+  await value(new Publisher(palLink).publish(subject, new Uint8Array(1), undefined));
+  await expect.poll(() => copies, { message: 'the trick works' }).toBe(made.size);
+  /** By the broker's word on each name, which no list shows. */
+  return async (): Promise<number> => {
+    const api = new JetStreamApi(await links.get('deprovisioner'));
+    const found = await Promise.all([...made].map((n) => api.consumerInfo(streams.chat, n)));
+    return found.filter((o) => o.kind === 'done').length;
+  };
+}
+
+const ACTS = {
+  set: (who: IssuedAgent) => agents.set(who.lifecycle, { read: ['open'] }),
+  retire: (who: IssuedAgent) => agents.retire(who.lifecycle),
+  revoke: (who: IssuedAgent) => agents.revoke(who.lifecycle),
+  'the look for forbidden reads': () => endForbiddenReads(links),
+};
+const BODIES = [{ direct: true }, { direct: true, sourcing: true }];
+
+test.each(
+  Object.entries(ACTS).flatMap(([name, act]) => BODIES.map((b) => [name, b, act] as const)),
+)('%s ends the reads of history that were made with %j', async (_, body, act) => {
+  const mallory = await add(['secret']);
+  const left = await leakOf(mallory, body, 5);
+  expect(await left()).toBeGreaterThan(0);
+  expect(await value(hiddenReads(links))).toHaveLength(1);
+  await value<unknown>(act(mallory));
+  expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
+});
