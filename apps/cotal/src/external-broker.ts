@@ -109,23 +109,24 @@ async function revokeAgain(links: AdminLinks): Promise<number> {
   return count;
 }
 
-/** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again. */
+/** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
 export async function keepRevoked(
   mesh: MeshContext,
   log: Logger,
   stop: AbortSignal,
 ): Promise<void> {
-  if (mesh.record.broker === 'own') return;
+  const isOwn = mesh.record.broker === 'own';
   let readsDueMs = 0;
+  let revokedBefore = '';
   const look = async (links: AdminLinks): Promise<void> => {
-    const keys = await revokeAgain(links);
+    const keys = isOwn ? 0 : await revokeAgain(links);
     if (keys > 0) {
       readsDueMs = 0;
       log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
     }
     if (performance.now() < readsDueMs) return;
     const reads = await endForbiddenReads(links);
-    if (reads.kind !== 'unknown') readsDueMs = performance.now() + READS_LOOK_MS;
+    if (reads.kind !== 'unknown' || isOwn) readsDueMs = performance.now() + READS_LOOK_MS;
     if (reads.kind === 'refused')
       log.error({ event: 'manager.read-stays', component: 'manager' }, reads.detail);
     else if (reads.kind === 'done' && reads.value > 0)
@@ -137,7 +138,13 @@ export async function keepRevoked(
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
-      if (hasRevoked(trust)) await withAdmin(mesh, look, trust);
+      const revoked = Object.keys(trust.revocations('space')).sort().join();
+      const isNew = revoked !== revokedBefore;
+      revokedBefore = revoked;
+      if (revoked !== '' && (!isOwn || performance.now() >= readsDueMs))
+        await withAdmin(mesh, look, trust);
+      // At the next look, when its command is through: a call of that key may have landed behind it.
+      if (isNew) readsDueMs = 0;
     } catch {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
     }

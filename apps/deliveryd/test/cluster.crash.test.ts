@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
-import { JetStreamApi, Publisher } from '@plane3/link';
+import { JetStreamApi, Link, Publisher } from '@plane3/link';
 import { Member } from '@plane3/member';
 import {
   directDurable,
@@ -20,7 +20,7 @@ import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { Agents, hiddenReads, provisionStreams } from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createLogger, type Delivery, startDelivery } from '../src/index.ts';
 import { answered, Cluster } from './cluster.ts';
 import type { ForeignAgent, Frame } from './foreign-agent.ts';
@@ -265,6 +265,10 @@ test('ADR 78: no revocation succeeds beside a read of history that no broker can
   const call = `CONSUMER.CREATE.${chat}.${name}.${filter}`;
   const body = { stream_name: chat, config: { ...config, inactive_threshold: 1e15 } };
   await answered(() => new JetStreamApi(link).call(call, body));
+  const version = vi.spyOn(Link.prototype, 'serverVersion', 'get').mockReturnValue('2.14.0');
+  onTestFinished(() => version.mockRestore());
+  expect(await answered(() => hiddenReads(cluster.links)), 'that one is not asked').toEqual([]);
+  version.mockReturnValue('2.15.1');
   const [held] = await answered(() => hiddenReads(cluster.links));
   await expect
     .poll(() => agents.revoke(lifecycle), ELECTED)

@@ -1,6 +1,16 @@
 // The grant fixes the subject of a consumer's creation, not its body (ADR 78).
 import { JetStreamApi, Publisher } from '@plane3/link';
-import { historyDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
+import {
+  directDurable,
+  directSubject,
+  done,
+  handOverDurable,
+  handOverSubject,
+  historyDurable,
+  lifecycleKey,
+  type Outcome,
+  unknown,
+} from '@plane3/protocol';
 import {
   type AdminLinks,
   Agents,
@@ -8,7 +18,7 @@ import {
   hiddenReads,
   type IssuedAgent,
 } from '@plane3/space/nats';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 
 let broker: SpaceBroker;
@@ -77,7 +87,72 @@ test.each(
   const mallory = await add(['secret']);
   const left = await leakOf(mallory, body, 5);
   expect(await left()).toBeGreaterThan(0);
-  expect(await value(hiddenReads(links))).toHaveLength(1);
+  expect(await value(hiddenReads(links))).not.toEqual([]);
   await value<unknown>(act(mallory));
   expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
 });
+
+test.each(['set', 'revoke'] as const)(
+  '%s ends pulls that wait in the inbox of another',
+  async (act) => {
+    const { prefix, streams } = broker.names;
+    const [eve, pal] = [await add(['open']), await add(['open'])];
+    const [eveLink, palLink] = [await broker.connect(eve.minted), await broker.connect(pal.minted)];
+    const reply = `${palLink.inboxPrefix}.stolen`;
+    const stolen: string[] = [];
+    await value(
+      palLink.subscribe(reply, (m) => void (m.data.length > 0 && stolen.push(m.string()))),
+    );
+    const durables = [
+      [streams.dm, directDurable(eve.lifecycle)],
+      [streams.dlv, handOverDurable(eve.lifecycle)],
+    ] as const;
+    for (const [stream, name] of durables)
+      eveLink.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${name}`, Buffer.from('99'), { reply });
+    const send = async (text: string): Promise<void> => {
+      const daemon = await broker.connect(await broker.mint('delivery', {}));
+      for (const [link, subject] of [
+        [palLink, directSubject(prefix, eve.lifecycle, pal.lifecycle)],
+        [daemon, handOverSubject(prefix, eve.lifecycle)],
+      ] as const)
+        await value(new Publisher(link).publish(subject, Buffer.from(text), undefined));
+    };
+    await send('before');
+    await expect.poll(() => stolen).toEqual(['before', 'before']);
+
+    await value<unknown>(ACTS[act](eve));
+    await value(agents.renew(eve.lifecycle));
+    await send('after');
+    const api = new JetStreamApi(await links.get('deprovisioner'));
+    const states = await Promise.all(durables.map(([s, name]) => value(api.consumerInfo(s, name))));
+    // The direct message that was not confirmed is hers still; the daemon hands the entry over anew.
+    expect(states.map((s) => [s.num_waiting, s.num_pending])).toEqual([
+      [0, 2],
+      [0, 1],
+    ]);
+  },
+);
+
+test('a creation that the first deletion has overtaken is ended too', async () => {
+  const mallory = await add(['secret']);
+  const left = await leakOf(mallory, {}, 1);
+  vi.spyOn(JetStreamApi.prototype, 'consumerDelete').mockResolvedValueOnce(done(false));
+  onTestFinished(() => void vi.restoreAllMocks());
+  await value(ACTS.set(mallory));
+  expect(await left()).toBe(0);
+});
+
+test.each(['retire', 'revoke'] as const)(
+  '%s refuses the known keys of who keeps the rows from being read',
+  async (act) => {
+    const { lifecycle, minted } = await add(['open']);
+    const key = { lifecycle, publicKey: minted.userKey, expiresAtMs: Date.now() + 60_000 };
+    const jammed = new Agents(links, { issuedTo: async () => [key] });
+    const isOut = () => key.publicKey in links.trust.revocations('space');
+    vi.spyOn(jammed, 'list').mockImplementation(async () =>
+      isOut() ? agents.list() : unknown('timeout'),
+    );
+    await value<unknown>(jammed[act](lifecycle));
+    await expect(broker.connect(minted)).rejects.toMatchObject({ code: 'credential-refused' });
+  },
+);

@@ -60,13 +60,15 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       supervision(mesh),
       !isDown && isSystemKeyRefused(links),
     ]);
+    // A refused key has its own finding.
+    const hidden = asked.streams && (await hiddenReads(links).catch(() => undefined));
     const ended = process.kind === 'none' ? lastWords(paths.deliveryLog) : undefined;
     return {
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
-      unread: asked.unread,
+      unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
       replays: asked.replays,
       seat: answer?.seat,
@@ -88,7 +90,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
-      hidden: asked.streams && (await hiddenRead(links)),
+      hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
       unrefused: asked.streams && (await unrefusedKeys(links)),
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
@@ -121,11 +123,6 @@ async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
   const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
   return missed?.kind === 'done' ? missed.value : undefined;
-}
-
-async function hiddenRead(links: AdminLinks): Promise<Facts['hidden']> {
-  const found = await hiddenReads(links).catch(() => undefined); // a refused key has its own finding
-  return found?.kind === 'done' ? found.value[0] : undefined;
 }
 
 async function absentBroker(

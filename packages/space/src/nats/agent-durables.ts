@@ -15,7 +15,6 @@ import {
   handOverDurable,
   handOverDurableConfig,
   handOverSubject,
-  historyDurable,
   type Lifecycle,
   type Outcome,
   type Principal,
@@ -24,7 +23,6 @@ import {
 import { type AgentRow, fixedDifferences } from '../agents.ts';
 import { CONSUMERS_MAX } from '../streams.ts';
 import { beginIn } from './direct-begin.ts';
-import { endHiddenReads } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 /** Of one bucket, for all processes with one credential: each shard of the daemon is one. */
@@ -211,23 +209,6 @@ async function ensureDurable(
   // The daemon makes missing ones too, and may have been first, with settings of its own.
   const now = await api.consumerInfo(stream, config.durable_name);
   return now.kind === 'done' ? done('made') : made;
-}
-
-/**
- * Ends the history reads of these members. What one may read is judged when it is made and never again,
- * and nothing ends it with its maker. Only after the keys are revoked, or it could be made again.
- */
-export async function endReads(
-  links: AdminLinks,
-  members: readonly Lifecycle[],
-): Promise<Outcome<void, ApiRefusal>> {
-  const api = new JetStreamApi(await links.get('deprovisioner'));
-  for (const member of members) {
-    const history = await api.consumerDelete(links.names.streams.chat, historyDurable(member));
-    if (history.kind !== 'done') return history;
-  }
-  const hidden = await endHiddenReads(links);
-  return hidden.kind === 'done' ? done(undefined) : hidden;
 }
 
 /**

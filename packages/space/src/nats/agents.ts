@@ -27,7 +27,6 @@ import {
 import { type Agent, type IssuedKey, isLiving, isRecorded, withIssued } from '../lives.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
 import {
-  endReads,
   endStrays,
   makeDurables,
   removeDirectMessages,
@@ -36,6 +35,7 @@ import {
 } from './agent-durables.ts';
 import { brokerNow } from './broker-clock.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
+import { endReads } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 export interface IssuedAgent extends Agent {
@@ -160,7 +160,7 @@ export class Agents {
    * revisions, `expireTombstones` is the last step.
    */
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
-    const own = await this.lives(who);
+    const own = await this.#livesToKeepOut(who);
     if (own.kind !== 'done') return own;
     const cut = await this.#cutOff(own.value, keysOf(own.value));
     const retired: Agent[] = [];
@@ -169,7 +169,10 @@ export class Agents {
       if (gone.kind !== 'done') return gone;
       retired.push(gone.value);
     }
-    if (cut.kind !== 'done') return cut;
+    if (cut.kind !== 'done') {
+      await endStrays(this.#links); // they may be so many that no answer of `$SYS` gets through
+      return cut;
+    }
     for (const { lifecycle } of retired) {
       const removed = await insisting(() => removeDurables(this.#links, lifecycle));
       if (removed.kind !== 'done') return removed;
@@ -191,7 +194,7 @@ export class Agents {
   async revoke(
     who: Principal & { readonly uid?: string },
   ): Promise<Outcome<string[], AgentRefusal>> {
-    const known = await this.lives(who);
+    const known = await this.#livesToKeepOut(who);
     if (known.kind !== 'done') return known;
     const meant = known.value.filter((a) =>
       who.uid === undefined ? a.row.retiredAt === undefined : a.lifecycle.uid === who.uid,
@@ -237,6 +240,19 @@ export class Agents {
     const all = await this.list();
     if (all.kind !== 'done') return all;
     return done(withIssued(all.value, issued).filter((a) => samePrincipal(a.lifecycle, who)));
+  }
+
+  /** An agent can keep JetStream too busy to tell its row. Then its known keys go first, which takes `$SYS` only. */
+  async #livesToKeepOut(
+    who: Principal & { readonly uid?: string },
+  ): Promise<Outcome<Agent[], AgentRefusal>> {
+    const known = await this.lives(who);
+    if (known.kind !== 'unknown') return known;
+    const issued = await this.#issuedTo(who);
+    const meant = issued.filter((k) => (who.uid ?? k.lifecycle.uid) === k.lifecycle.uid);
+    for (const k of meant) this.#links.trust.revoke('space', k.publicKey, k.expiresAtMs);
+    const isOut = meant.length > 0 && (await this.#links.push('space')).kind === 'done';
+    return isOut ? insisting(() => this.lives(who)) : known;
   }
 
   /** By the rows alone: `issuedTo` adds nobody who lives, and may be slow. */
@@ -370,9 +386,9 @@ export class Agents {
 }
 
 /** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
-async function insisting(
-  step: () => Promise<Outcome<void, AgentRefusal>>,
-): Promise<Outcome<void, AgentRefusal>> {
+async function insisting<T>(
+  step: () => Promise<Outcome<T, AgentRefusal>>,
+): Promise<Outcome<T, AgentRefusal>> {
   for (let attempt = 1; ; attempt++) {
     const answer = await step();
     if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;

@@ -1,11 +1,11 @@
-import { JetStreamApi, type Link } from '@plane3/link';
+import { type ApiRefusal, JetStreamApi, type Link } from '@plane3/link';
 import { done, HISTORY_DURABLE_PREFIX, type Outcome, refused, unknown } from '@plane3/protocol';
 import * as z from 'zod';
 import type { AdminLinks } from './links.ts';
 
 /**
  * An agent can make its read of history as brokers make the consumer of a mirror (`direct`). No list shows such a one,
- * it may bear any suffix, and a cluster cannot delete it. Only `$SYS` is told of it, one at a time (ADR 78).
+ * it may bear any suffix, and a cluster cannot delete it. Only `$SYS` is told of it (ADR 78).
  */
 
 const ANSWERS_WITHIN_MS = 5_000;
@@ -13,6 +13,8 @@ const ANSWERS_WITHIN_MS = 5_000;
 const HEARD_WITHIN_NS = 3e9;
 /** Each takes a question of its own, and an agent can make any number. */
 const ENDING_MS_MAX = 20_000;
+/** Before it an agent can lock a consumer of a cluster so that our question stops `$SYS`, and every revocation with it. */
+const CLUSTER_ASKED_FROM = '2.15.1';
 
 export interface HiddenRead {
   readonly name: string;
@@ -37,8 +39,10 @@ const answerSchema = z.object({
 type StreamDetail = z.infer<typeof streamSchema>;
 
 /** Of each broker that holds some, one at least. */
-export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead[], never>> {
-  const all = await unlisted(links);
+export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead[], ApiRefusal>> {
+  const where = await whereToAsk(links);
+  if (where.kind !== 'done') return where;
+  const all = where.value === 'nowhere' ? done([]) : await unlisted(links);
   return all.kind === 'done' ? done(all.value.filter(isOfAgent)) : all;
 }
 
@@ -46,24 +50,43 @@ export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead
  * Ends them all, whoever's they are: one hides the next, and no honest client makes any. Answers how many.
  * `rejected`: one stays until its broker is started again.
  */
-export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number, 'rejected'>> {
+export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number, ApiRefusal>> {
+  const where = await whereToAsk(links);
+  if (where.kind !== 'done') return where;
+  if (where.value === 'nowhere') return done(0);
   const untilMs = performance.now() + ENDING_MS_MAX;
   const tried = new Set<string>();
   for (;;) {
     const found = await unlisted(links);
     if (found.kind !== 'done') return found;
-    const fresh = performance.now() < untilMs ? found.value.filter((r) => !tried.has(r.name)) : [];
+    // On one broker a name that is back was made again.
+    const open = found.value.filter((r) => where.value === 'one broker' || !tried.has(r.name));
+    const fresh = performance.now() < untilMs ? open : [];
     if (fresh.length === 0) {
       const stays = found.value.find(isOfAgent);
       return stays === undefined ? done(tried.size) : refused('rejected', cannotEnd(stays));
     }
     const api = new JetStreamApi(await links.get('deprovisioner'));
     for (const { name } of fresh) {
+      if (performance.now() >= untilMs) break;
       const ended = await api.consumerDelete(links.names.streams.chat, name);
       if (ended.kind === 'unknown') return ended;
       tried.add(name);
     }
   }
+}
+
+async function whereToAsk(
+  links: AdminLinks,
+): Promise<Outcome<'one broker' | 'cluster' | 'nowhere', ApiRefusal>> {
+  const link = await links.get('claims-pusher');
+  if (!link.isClustered) return done('one broker');
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const info = await api.streamInfo(links.names.streams.chat);
+  if (info.kind !== 'done') return info;
+  if (info.value.config.num_replicas === 1) return done('one broker');
+  const isOld = link.serverVersion.localeCompare(CLUSTER_ASKED_FROM, 'en', { numeric: true }) < 0;
+  return done(isOld ? 'nowhere' : 'cluster');
 }
 
 /** A real mirror's is none, and is made again by that mirror. */
@@ -76,12 +99,17 @@ async function unlisted(links: AdminLinks): Promise<Outcome<HiddenRead[], never>
   const link = await links.get('claims-pusher');
   const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey('space')}.JSZ`;
   const held = await holdersOf(link, subject, links.names.streams.chat).catch(() => undefined);
-  if (held === undefined) return unknown('not every broker says which reads of history it holds');
+  if (held === undefined)
+    return unknown(
+      'not every broker says which reads of history it holds; where that lasts, start them again',
+    );
   return done(
     [...held].flatMap(([broker, stream]) => {
-      // 2.14.0 puts the listed ones before the one that it tells of.
-      const listed = new Set(stream.consumer_detail.map((c) => c.name));
-      const own = stream.direct_consumer_detail.filter((c) => !listed.has(c.name));
+      // 2.14.0 puts the listed ones before the one that it tells of. By place: an agent can have its own be both.
+      const { consumer_detail: listed, direct_consumer_detail: told } = stream;
+      const isBehind =
+        told.length === listed.length + 1 && listed.every((c, n) => c.name === told[n]?.name);
+      const own = isBehind ? told.slice(-1) : told;
       return own.map(({ name }) => ({ name, broker }));
     }),
   );

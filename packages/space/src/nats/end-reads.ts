@@ -1,0 +1,81 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ApiRefusal, JetStreamApi, type NamedConsumerConfig } from '@plane3/link';
+import {
+  directDurable,
+  directDurableConfig,
+  done,
+  handOverDurable,
+  historyDurable,
+  type Lifecycle,
+  type Outcome,
+} from '@plane3/protocol';
+import { takeBack } from './agent-durables.ts';
+import { endHiddenReads } from './hidden-reads.ts';
+import type { AdminLinks } from './links.ts';
+
+/** The broker works on several calls at once, so a later one overtakes. The largest that an agent can send took 90 ms. */
+const CALLS_LAND_WITHIN_MS = 300;
+
+/**
+ * Ends what the keys of these members have begun, and what goes on without them: a read of history is judged when it is
+ * made and never again, and a pull may wait for ever in another's inbox. Only after the keys are revoked (ADR 78).
+ */
+export async function endReads(
+  links: AdminLinks,
+  members: readonly Lifecycle[],
+): Promise<Outcome<void, ApiRefusal>> {
+  const api = new JetStreamApi(await links.get('deprovisioner'));
+  // Once the first is answered the broker has begun all that those keys asked for.
+  for (const waitMs of members.length === 0 ? [] : [0, CALLS_LAND_WITHIN_MS]) {
+    await sleep(waitMs);
+    for (const member of members) {
+      const history = await api.consumerDelete(links.names.streams.chat, historyDurable(member));
+      if (history.kind !== 'done') return history;
+    }
+  }
+  for (const member of members)
+    for (const end of [endHandOverPulls, endDirectPulls]) {
+      const ended = await end(links, api, member);
+      if (ended.kind !== 'done') return ended;
+    }
+  const hidden = await endHiddenReads(links);
+  return hidden.kind === 'done' ? done(undefined) : hidden;
+}
+
+/** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */
+async function withWaitingPulls(api: JetStreamApi, stream: string, name: string) {
+  const found = await api.consumerInfo(stream, name);
+  if (found.kind === 'refused' && found.reason === 'not-found') return done(undefined);
+  return found.kind === 'done' && found.value.num_waiting === 0 ? done(undefined) : found;
+}
+
+/** The daemon, or the next credential, makes it again. */
+async function endHandOverPulls(
+  links: AdminLinks,
+  api: JetStreamApi,
+  member: Lifecycle,
+): Promise<Outcome<unknown, ApiRefusal>> {
+  const [{ dlv }, name] = [links.names.streams, handOverDurable(member)];
+  const found = await withWaitingPulls(api, dlv, name);
+  if (found.kind !== 'done' || found.value === undefined) return found;
+  const purged = await takeBack(links, member, 'deprovisioner');
+  return purged.kind === 'done' ? api.consumerDelete(dlv, name) : purged;
+}
+
+/** Made again behind what was confirmed. Cut off in between, the next credential makes it from the lifecycle's begin. */
+async function endDirectPulls(
+  links: AdminLinks,
+  api: JetStreamApi,
+  member: Lifecycle,
+): Promise<Outcome<unknown, ApiRefusal>> {
+  const [{ dm }, name] = [links.names.streams, directDurable(member)];
+  const found = await withWaitingPulls(api, dm, name);
+  if (found.kind !== 'done' || found.value === undefined) return found;
+  const { config, ack_floor: floor } = found.value;
+  const frontier = Math.max((config.opt_start_seq ?? 1) - 1, floor.stream_seq);
+  const maker = new JetStreamApi(await links.get('provisioner'));
+  const gone = await api.consumerDelete(dm, name);
+  if (gone.kind !== 'done') return gone;
+  const again = directDurableConfig(links.names, member, frontier);
+  return maker.consumerCreate(dm, again as NamedConsumerConfig);
+}
