@@ -2,7 +2,7 @@ import { removePidRecord } from '@plane3/broker';
 import { createFileLogger } from '@plane3/deliveryd';
 import { pause, racing } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
-import { keepRevoked } from './external-broker.ts';
+import { keepRevoked } from './kept-revoked.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
 

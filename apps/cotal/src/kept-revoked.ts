@@ -1,0 +1,111 @@
+import type { Logger } from '@plane3/deliveryd';
+import { pause } from '@plane3/link';
+import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
+import { type Trust, TrustStore } from '@plane3/space';
+import { type AdminLinks, endForbiddenReads, missedRevocations } from '@plane3/space/nats';
+import { type MeshContext, withAdmin } from './context.ts';
+import { onceReady } from './once-ready.ts';
+import { proved } from './proved.ts';
+
+/** What `up` and the manager do so that a revoked key stays out, and what it has begun ends (ADR 75, 76). */
+
+/** For so long a revoked key can be used at a broker that has forgotten it. */
+const REVOCATIONS_LOOK_MS = 5_000;
+/** A broker of a cluster that had missed a revocation mends that by itself, unseen. */
+const READS_LOOK_MS = 60_000;
+
+const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('space')).length > 0;
+
+/** Once the streams are there. It keeps no daemon from starting. */
+export async function endReadsOfRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
+  if (!hasRevoked(links.trust)) return;
+  const ended = await endForbiddenReads(links).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    return unknown(e.message);
+  });
+  if (ended.kind !== 'done')
+    out.warn(`a read of history that a revoked key has begun may go on: ${causeOf(ended)}`);
+  else if (ended.value > 0) out.warn(`ended ${ended.value} reads of history that no rights cover`);
+}
+
+/** An own broker may have missed the push of a command that was killed; one elsewhere must take pushes at all. */
+export async function requireRevoked(
+  { out, record }: MeshContext,
+  links: AdminLinks,
+): Promise<void> {
+  if (record.broker === 'own' && !hasRevoked(links.trust)) return;
+  try {
+    const missed = await revokeAgain(links);
+    if (missed > 0)
+      out.warn(
+        record.broker === 'own'
+          ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
+          : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+      );
+  } catch (e) {
+    if (!isPlane3Error(e) || (e.code !== 'credential-refused' && e.code !== 'conflict')) throw e;
+    // To deliver nothing would keep no revoked key out.
+    out.warn(
+      e.code === 'conflict'
+        ? `the broker lets revoked keys in, and could not be told: ${e.message}`
+        : 'the broker refuses the $SYS key of this root, so it may let revoked keys in: cotal doctor',
+    );
+  }
+}
+
+/** Answers how many keys the broker had forgotten. */
+async function revokeAgain(links: AdminLinks): Promise<number> {
+  const link = await links.get('claims-pusher');
+  const missed = await onceReady(link, () =>
+    missedRevocations(link, links.trust, { learns: true }),
+  );
+  if (missed.kind === 'unknown')
+    throw new Plane3Error('broker-unreachable', {
+      detail: `it does not say whom it refuses: ${missed.cause}`,
+      help: 'no key can be revoked unless its configuration has: resolver { type: full }',
+    });
+  const count = proved(missed);
+  if (count > 0) proved(await links.push('space'));
+  return count;
+}
+
+/** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
+export async function keepRevoked(
+  mesh: MeshContext,
+  log: Logger,
+  stop: AbortSignal,
+): Promise<void> {
+  const isOwn = mesh.record.broker === 'own';
+  let readsDueMs = 0;
+  let revokedBefore = '';
+  const look = async (links: AdminLinks): Promise<void> => {
+    const keys = isOwn ? 0 : await revokeAgain(links);
+    if (keys > 0) {
+      readsDueMs = 0;
+      log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
+    }
+    if (performance.now() < readsDueMs) return;
+    const reads = await endForbiddenReads(links);
+    if (reads.kind !== 'unknown' || isOwn) readsDueMs = performance.now() + READS_LOOK_MS;
+    if (reads.kind === 'refused')
+      log.error({ event: 'manager.read-stays', component: 'manager' }, reads.detail);
+    else if (reads.kind === 'done' && reads.value > 0)
+      log.warn(
+        { event: 'manager.reads-ended', component: 'manager', reads: reads.value },
+        'ended reads',
+      );
+  };
+  for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
+    try {
+      const trust = new TrustStore(mesh.root).open(mesh.space);
+      const revoked = Object.keys(trust.revocations('space')).sort().join();
+      const isNew = revoked !== revokedBefore;
+      revokedBefore = revoked;
+      if (revoked !== '' && (!isOwn || performance.now() >= readsDueMs))
+        await withAdmin(mesh, look, trust);
+      // At the next look, when its command is through: a call of that key may have landed behind it.
+      if (isNew) readsDueMs = 0;
+    } catch {
+      // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
+    }
+}
