@@ -5,9 +5,9 @@ import {
   type Outcome,
   samePrincipal,
 } from '@plane3/protocol';
-import { TrustStore } from '@plane3/space';
+import { type Trust, TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents } from '@plane3/space/nats';
-import { agentFiles, type MeshContext, requireAuth, withAdmin } from './context.ts';
+import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
 
@@ -35,20 +35,26 @@ export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
     },
   });
 
+const systemKeyOf = (trust: Trust): string => trust.signer('system').getPublicKey();
+const isRotatedSince = ({ root, space }: MeshContext, then: Trust): boolean =>
+  systemKeyOf(new TrustStore(root).open(space)) !== systemKeyOf(then);
+
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */
 export async function revoking<T>(
   mesh: MeshContext,
   act: (agents: Agents) => Promise<Outcome<T>>,
 ): Promise<T> {
-  const once = () => withAdmin(mesh, async (links) => proved(await act(revokerOf(mesh, links))));
-  const systemKey = () =>
-    new TrustStore(mesh.root).open(mesh.space).signer('system').getPublicKey();
-  requireAuth(mesh, 'administration');
-  const keyBefore = systemKey();
+  let signedBy: Trust | undefined;
+  const once = () =>
+    withAdmin(mesh, async (links) => {
+      signedBy = links.trust;
+      return proved(await act(revokerOf(mesh, links)));
+    });
   try {
     return await once().catch((e: unknown) => {
       // A rotation beside it has ended the connection that pushes.
-      if (isPlane3Error(e) && systemKey() !== keyBefore) return once();
+      if (isPlane3Error(e) && signedBy !== undefined && isRotatedSince(mesh, signedBy))
+        return once();
       throw e;
     });
   } catch (e) {
