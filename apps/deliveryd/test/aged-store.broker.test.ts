@@ -49,23 +49,20 @@ test('ADR 74: a single broker that names a cluster is served with its one replic
   expect(await isInMemory(), 'made again by the daemon').toBe(true);
 });
 
-test.each([
-  ['max_age', { max_age: HOUR_NS }],
-  ['max_msgs', { max_msgs: 1_000, discard: 'old' }],
-  ['max_bytes', { max_bytes: 1 << 20, discard: 'old' }],
-  ['max_msgs_per_subject', { max_msgs_per_subject: 1_000 }],
-])('I12 a daemon tells of %s that is put on the member store beside it', async (field, limit) => {
+test('I12 a daemon tells of a limit that is put on the member store beside it', async () => {
   await world.provision();
   const daemon = await world.daemon();
   onTestFinished(() => daemon.stop());
   const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
   const { config } = must(await vault.streamInfo(streams.inbox));
-  must(await vault.call(`STREAM.UPDATE.${streams.inbox}`, { ...config, ...limit }));
+  must(await vault.call(`STREAM.UPDATE.${streams.inbox}`, { ...config, max_age: HOUR_NS }));
   await expect
     .poll(() => daemon.delivery.status())
     .toMatchObject({
       state: 'degraded',
-      parts: { reader: { reason: expect.stringContaining(field) } },
+      parts: { reader: { reason: expect.stringContaining('max_age') } },
     });
-  expect(daemon.log.filter((l) => l.event === 'store.dropping')).toMatchObject([{ limit: field }]);
+  expect(daemon.log.filter((l) => l.event === 'store.dropping')).toMatchObject([
+    { limit: 'max_age' },
+  ]);
 });

@@ -87,6 +87,23 @@ test('a store that goes and one that is back are each told once', async () => {
   expect(told).toEqual([true, false]);
 });
 
+test.each([
+  [{ max_age: 1, discard: 'new' }, 'max_age'],
+  [{ max_msgs: 1, discard: 'old' }, 'max_msgs'],
+  [{ max_bytes: 1, discard: 'old' }, 'max_bytes'],
+  [{ max_msgs_per_subject: 1, discard: 'new' }, 'max_msgs_per_subject'],
+  [{ max_msgs_per_subject: 1, discard: 'new', discard_new_per_subject: true }, undefined],
+  [{ max_msgs: 1, max_bytes: 1, discard: 'new' }, undefined],
+  [{ max_msgs: -1, max_bytes: -1, discard: 'old' }, undefined],
+])('a store with %j drops entries by %s', async (config, limit) => {
+  const vault = { streamInfo: async () => done({ config }) } as unknown as JetStreamApi;
+  const parts = { vault, space: vault, stream: 'INBOX', bytesMax: () => undefined };
+  const watch = new StoreWatch({ ...quiet, ...parts });
+  await watch.start();
+  watch.stop();
+  expect(watch.droppingLimit).toBe(limit);
+});
+
 test('clocks that have come apart are told once each time, and a slow answer is none', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
