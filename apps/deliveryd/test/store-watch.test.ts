@@ -2,7 +2,7 @@ import type { Answer, CopyStore, CopyToStore, FanOutCursor } from '@plane3/fan-o
 import type { JetStreamApi, Publisher } from '@plane3/link';
 import { done, refused, unknown } from '@plane3/protocol';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { StoreWatch } from '../src/store-watch.ts';
+import { StoreWatch, type StoreWatchParts } from '../src/store-watch.ts';
 
 /** An account of a broker that stores so many bytes. */
 const account = (storage: () => number, isThere = true, max_storage = -1) =>
@@ -66,6 +66,15 @@ test('where nobody knows what the broker may store nothing is refused, and a los
   expect([count, watch.isMissing]).toEqual([1, true]);
 });
 
+/** Under fake timers. */
+async function watchedForAMinute(vault: JetStreamApi, told: Partial<StoreWatchParts>) {
+  const parts = { vault, space: vault, stream: 'INBOX', bytesMax: () => undefined };
+  const watch = new StoreWatch({ ...quiet, ...parts, ...told });
+  await watch.start();
+  await vi.advanceTimersByTimeAsync(60_000);
+  watch.stop();
+}
+
 test('a store that goes and one that is back are each told once', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -73,17 +82,7 @@ test('a store that goes and one that is back are each told once', async () => {
   const answers = [there, gone, unknown('timeout'), gone];
   const vault = { streamInfo: async () => answers.shift() ?? there } as unknown as JetStreamApi;
   const told: boolean[] = [];
-  const watch = new StoreWatch({
-    ...quiet,
-    vault,
-    space: vault,
-    stream: 'INBOX',
-    bytesMax: () => undefined,
-    onMissing: (isMissing) => told.push(isMissing),
-  });
-  await watch.start();
-  await vi.advanceTimersByTimeAsync(60_000);
-  watch.stop();
+  await watchedForAMinute(vault, { onMissing: (isMissing) => told.push(isMissing) });
   expect(told).toEqual([true, false]);
 });
 
@@ -116,17 +115,7 @@ test('clocks that have come apart are told once each time, and a slow answer is 
   };
   const vault = { streamInfo } as unknown as JetStreamApi;
   const told: number[] = [];
-  const watch = new StoreWatch({
-    ...quiet,
-    vault,
-    space: vault,
-    stream: 'INBOX',
-    bytesMax: () => undefined,
-    onClocksApart: (aheadMs) => told.push(aheadMs),
-  });
-  await watch.start();
-  await vi.advanceTimersByTimeAsync(60_000);
-  watch.stop();
+  await watchedForAMinute(vault, { onClocksApart: (aheadMs) => told.push(aheadMs) });
   expect(told).toEqual([31_000, -600_000]);
 });
 

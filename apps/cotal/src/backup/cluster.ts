@@ -1,12 +1,11 @@
 import type { JetStreamApi, Link, StreamInfo } from '@plane3/link';
 import { type Outcome, Plane3Error } from '@plane3/protocol';
+import { isHeard } from '@plane3/space/nats';
 import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
 import { proved } from '../proved.ts';
 
 /** A broker gives a transfer up after five seconds without a piece; the rest is slack. */
 const ABANDONED_WITHIN_MS = 8_000;
-/** A follower answers its leader each second; the broker calls it offline much later. */
-const HEARD_WITHIN_NS = 3e9;
 /** A leader that was just elected has not heard of all yet. */
 const PRESENT_WITHIN_MS = 3_000;
 /** A follower counts as current until it asks for the content, and again before it has stored the last. */
@@ -40,10 +39,7 @@ export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string
 export type Look = () => Promise<Outcome<StreamInfo>>;
 
 function heardOf({ cluster }: StreamInfo): (string | undefined)[] {
-  // Of one that was never heard the time is 0.
-  const followers = (cluster?.replicas ?? []).filter(
-    (p) => !p.offline && p.active <= HEARD_WITHIN_NS && (p.active > 0 || p.current),
-  );
+  const followers = (cluster?.replicas ?? []).filter((p) => !p.offline && isHeard(p));
   return [cluster?.leader, ...followers.map((p) => p.name)];
 }
 

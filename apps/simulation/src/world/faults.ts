@@ -198,9 +198,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       for (const a of accounts) a.repeatsOneIn = 0;
     });
   },
-  'clock jumped': (_world, chance, { process }) => {
-    if (process === undefined) return;
-    process.wallSkewMs = chance.between(-3_000, 3_000);
+  'clock jumped': (_, chance, { process }) => {
+    if (process !== undefined) process.wallSkewMs = chance.between(-3_000, 3_000);
   },
   'credentials torn': (world, chance, { line }) => {
     const left = chance.next();

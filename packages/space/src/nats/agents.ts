@@ -33,7 +33,6 @@ import {
   removeDurables,
   takeBack,
 } from './agent-durables.ts';
-import { brokerNow } from './broker-clock.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
 import { endReads } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
@@ -287,11 +286,12 @@ export class Agents {
     const revoked = this.#links.trust.revocations('space');
     // One that was renewed beside its revocation outlasts that.
     const unrevoked = agent.row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
-    const expiredMs = unrevoked.some((k) => k.expiresAt <= nowMs)
-      ? await brokerNow(this.#links)
-      : done(0);
-    if (expiredMs.kind !== 'done') return expiredMs;
-    const keys = unrevoked.filter((k) => k.expiresAt > Math.min(nowMs, expiredMs.value));
+    // Only where one looks expired is the broker asked for its time.
+    const there = unrevoked.some((k) => k.expiresAt <= nowMs)
+      ? await beginNow(this.#links)
+      : done(undefined);
+    if (there.kind !== 'done') return there;
+    const keys = unrevoked.filter((k) => k.expiresAt > Math.min(nowMs, there.value?.at ?? 0));
     const known = { ...agent.row, keys };
     const row = changedRow(known, change ?? {}, { publicKey: key.publicKey, expiresAtMs }, nowMs);
     const { lifecycle } = agent;

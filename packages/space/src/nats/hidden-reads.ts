@@ -1,6 +1,7 @@
 import { type ApiRefusal, JetStreamApi, type Link } from '@plane3/link';
 import { done, HISTORY_DURABLE_PREFIX, type Outcome, refused, unknown } from '@plane3/protocol';
 import * as z from 'zod';
+import { isHeard } from './followers.ts';
 import type { AdminLinks } from './links.ts';
 
 /**
@@ -9,8 +10,6 @@ import type { AdminLinks } from './links.ts';
  */
 
 const ANSWERS_WITHIN_MS = 5_000;
-/** A follower answers its leader each second. One that is cut off gets no posts to give out. */
-const HEARD_WITHIN_NS = 3e9;
 /** Each takes a question of its own, and an agent can make any number. */
 const ENDING_MS_MAX = 20_000;
 /** Before it an agent can lock a consumer of a cluster so that our question stops `$SYS`, and every revocation with it. */
@@ -131,11 +130,9 @@ async function holdersOf(
     if (detail === undefined) continue;
     held.set(server.name, detail);
     const { leader, replicas = [] } = detail.cluster ?? {};
-    // Of one that was never heard the time is 0.
+    // One that is cut off gets no posts to give out.
     if (replicas.length === 0 || leader === server.name)
-      awaited = replicas
-        .filter((p) => p.active <= HEARD_WITHIN_NS && (p.active > 0 || p.current))
-        .map((p) => p.name);
+      awaited = replicas.filter(isHeard).map((p) => p.name);
     if (awaited?.every((name) => held.has(name))) return held;
   }
   return undefined;

@@ -8,6 +8,7 @@ export {
 } from './agents.ts';
 export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts';
 export { missedRevocations, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
+export { isHeard } from './followers.ts';
 export { endForbiddenReads } from './forbidden-reads.ts';
 export { type HiddenRead, hiddenReads } from './hidden-reads.ts';
 export { putRows, readLaterRows, savedRow } from './later-rows.ts';
