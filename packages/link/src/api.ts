@@ -3,6 +3,7 @@ import type { Msg } from '@nats-io/nats-core';
 import { apiSubject, done, type Outcome, refused, shownSubject, unknown } from '@plane3/protocol';
 import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
+import { type ConsumerPage, consumerPageOf, MALFORMED_ANSWER } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { inTurns, leaderBatch } from './leader-batch.ts';
 import type { Link } from './link.ts';
@@ -32,15 +33,6 @@ const SUBJECT_PAGES_MAX = 100;
 const CONSUMER_PAGES_MAX = 1_000;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
-
-export interface ConsumerPage {
-  readonly consumers: readonly ConsumerInfo[];
-  /** Names of those that no broker answered for. */
-  readonly silent: readonly string[];
-  /** How many places of the list it covers: those of both. */
-  readonly listed: number;
-  readonly isLast: boolean;
-}
 
 /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
@@ -207,22 +199,11 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /** One page of the stream's consumers, from that place of the list on. */
-  async consumerPage(stream: string, offset: number): Promise<Outcome<ConsumerPage, ApiRefusal>> {
-    type Listed = { total: number; consumers: ConsumerInfo[] | null; missing?: string[] };
-    const o = await this.call<Listed>(`CONSUMER.LIST.${stream}`, { offset });
-    if (o.kind !== 'done') return o;
-    const consumers = o.value.consumers ?? [];
-    const silent = o.value.missing ?? [];
-    const listed = consumers.length + silent.length;
-    return done({
-      consumers,
-      silent,
-      listed,
-      isLast: listed === 0 || offset + listed >= o.value.total,
-    });
+  consumerPage(stream: string, offset: number): Promise<Outcome<ConsumerPage, ApiRefusal>> {
+    return consumerPageOf(this, stream, offset);
   }
 
-  /** All pages, one consumer after the other. */
+  /** All pages, one consumer after the other. `silent`: those of which nothing is told, the unreadable too. */
   async consumerList(
     stream: string,
     onConsumer: (c: ConsumerInfo) => void,
@@ -232,7 +213,7 @@ export class JetStreamApi implements ReplySink<Settle> {
       const o = await this.consumerPage(stream, offset);
       if (o.kind !== 'done') return o;
       for (const c of o.value.consumers) onConsumer(c);
-      silent.push(...o.value.silent);
+      silent.push(...o.value.silent, ...o.value.unreadable);
       if (o.value.isLast) return done({ silent });
       offset += o.value.listed;
     }
@@ -380,7 +361,7 @@ function answerIn(message: Msg): Answer<unknown> {
     const value = JSON.parse(message.string()) as { readonly error?: ApiError };
     return value.error === undefined ? done(value) : { kind: 'error', error: value.error };
   } catch {
-    return unknown('malformed answer');
+    return unknown(MALFORMED_ANSWER);
   }
 }
 

@@ -4,7 +4,6 @@ export { type AccountStorage, accountStorage } from './account-storage.ts';
 export {
   type ApiRefusal,
   CONSUMER_LIST_TIMEOUT_MS,
-  type ConsumerPage,
   JetStreamApi,
   type NamedConsumerConfig,
 } from './api.ts';
@@ -20,6 +19,7 @@ export {
   pulledBytesOf,
   statusOf,
 } from './client-internals.ts';
+export type { ConsumerPage } from './consumer-page.ts';
 export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
 export type { BatchRead } from './direct-batch.ts';

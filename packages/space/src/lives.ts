@@ -1,4 +1,4 @@
-import { type Lifecycle, lifecycleKey } from '@plane3/protocol';
+import { type Lifecycle, lifecycleKey, principalId, samePrincipal } from '@plane3/protocol';
 import { type AgentRow, type CredentialKey, firstRow, keysWith } from './agents.ts';
 
 export interface Agent {
@@ -15,6 +15,22 @@ export interface IssuedKey extends CredentialKey {
 
 export const isRecorded = (a: Agent): boolean => a.revision > 0;
 export const isLiving = (a: Agent): boolean => isRecorded(a) && a.row.retiredAt === undefined;
+
+export const keysOf = (agents: readonly Agent[]): AgentRow['keys'] =>
+  agents.flatMap((a) => a.row.keys);
+
+export const byPrincipalAndAge = (a: Agent, b: Agent): number =>
+  principalId(a.lifecycle).localeCompare(principalId(b.lifecycle)) ||
+  a.row.mintedAt - b.row.mintedAt;
+
+/** The roles of `agents` that no other living principal among `all` has. */
+export function unsharedRoles(agents: readonly Agent[], all: readonly Agent[]): Set<string> {
+  const roles = new Set(agents.flatMap((a) => a.row.role ?? []));
+  for (const { lifecycle, row } of all.filter(isLiving))
+    if (row.role !== undefined && !agents.some((a) => samePrincipal(a.lifecycle, lifecycle)))
+      roles.delete(row.role);
+  return roles;
+}
 
 /**
  * Rows can go back or be lost, and the credentials that they named stay valid (ADR 67). So those join the keys

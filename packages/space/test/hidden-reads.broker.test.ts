@@ -1,6 +1,9 @@
 // The grant fixes the subject of a consumer's creation, not its body (ADR 78).
 import { JetStreamApi, Publisher } from '@plane3/link';
 import {
+  anycastSubject,
+  bucketStream,
+  bucketSubject,
   directDurable,
   directSubject,
   done,
@@ -9,6 +12,7 @@ import {
   historyDurable,
   lifecycleKey,
   type Outcome,
+  roleDurable,
   unknown,
 } from '@plane3/protocol';
 import {
@@ -130,6 +134,105 @@ test.each(['set', 'revoke'] as const)(
       [0, 2],
       [0, 1],
     ]);
+  },
+);
+
+// The broker reads this time and cannot write it: of a list with such a consumer it sends no byte.
+const UNWRITABLE = {
+  deliver_policy: 'by_start_time',
+  opt_start_time: '2020-12-31T23:59:59+24:00',
+  mem_storage: true,
+  inactive_threshold: 1e15,
+};
+
+async function spoilList(by: IssuedAgent, stream: string, name: string, filter: string) {
+  const api = new JetStreamApi(await broker.connect(by.minted));
+  const config = { name, filter_subject: filter, ack_policy: 'none', ...UNWRITABLE };
+  await api.call(`CONSUMER.CREATE.${stream}.${name}.${filter}`, { stream_name: stream, config });
+  const admin = new JetStreamApi(await links.get('deprovisioner'));
+  const list = () => admin.call(`CONSUMER.LIST.${stream}`);
+  expect(await list(), 'the trick works').toMatchObject({ kind: 'unknown' });
+  return list;
+}
+
+test('a read that spoils the list hides no other, and is ended with it', async () => {
+  const [mallory, spoiler] = [await add(['secret']), await add(['open'])];
+  const left = await leakOf(mallory, { direct: true }, 1);
+  const { prefix, streams } = broker.names;
+  const name = historyDurable(spoiler.lifecycle);
+  const list = await spoilList(spoiler, streams.chat, name, `${prefix}.chat.*.*.open`);
+  expect(await value(endForbiddenReads(links))).toBe(2);
+  expect(await left()).toBe(0);
+  await value(list());
+});
+
+test('hidden reads are ended although no list comes', async () => {
+  const left = await leakOf(await add(['secret']), { direct: true }, 1);
+  vi.spyOn(JetStreamApi.prototype, 'consumerList').mockResolvedValue(unknown('timeout'));
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(await endForbiddenReads(links)).toMatchObject({ kind: 'unknown' });
+  expect(await left()).toBe(0);
+});
+
+test.each(['presence', 'channels'] as const)(
+  'a retirement ends the follower of %s that spoils the list, and no honest one',
+  async (which) => {
+    const [mallory, honest] = [await add(['open']), await add(['open'])];
+    const bucket = broker.names.buckets[which];
+    const [stream, filter] = [bucketStream(bucket), bucketSubject(bucket, '>')];
+    const link = await broker.connect(honest.minted);
+    const to = `${link.inboxPrefix}.follows`;
+    await value(link.subscribe(to, () => {}));
+    const config = { name: 'honest', filter_subject: filter, deliver_subject: to };
+    await value(new JetStreamApi(link).consumerCreate(stream, config));
+    const list = await spoilList(mallory, stream, 'spoils', filter);
+    await value(agents.retire(mallory.lifecycle));
+    expect(await value(list())).toMatchObject({ consumers: [{ name: 'honest' }] });
+  },
+);
+
+/** Eve's pull for tasks waits in the inbox of one without a role. */
+async function pullOfRole(hasColleague: boolean) {
+  const { prefix, streams } = broker.names;
+  const role = `r${++count}`;
+  const withRole = () =>
+    value(agents.add({ owner: 'local', actor: `a${++count}`, read: [], write: [], role }));
+  const [eve, pal] = [await withRole(), await add([])];
+  if (hasColleague) await withRole();
+  const [eveLink, palLink] = [await broker.connect(eve.minted), await broker.connect(pal.minted)];
+  const reply = `${palLink.inboxPrefix}.stolen`;
+  let stolen = 0;
+  await value(palLink.subscribe(reply, (m) => void (m.data.length > 0 && stolen++)));
+  const durable = roleDurable(role);
+  const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.task}.${durable}`;
+  eveLink.publish(pull, Buffer.from('99'), { reply });
+  const subject = anycastSubject(prefix, role, pal.lifecycle);
+  await value(new Publisher(palLink).publish(subject, new Uint8Array(1), undefined));
+  await expect.poll(() => stolen, { message: 'the trick works' }).toBe(1);
+  const api = new JetStreamApi(await links.get('provisioner'));
+  return { eve, state: () => value(api.consumerInfo(streams.task, durable)) };
+}
+
+test.each([
+  ['set', false],
+  ['retire', false],
+  ['revoke', false],
+  ['revoke', true],
+] as const)(
+  '%s ends a pull for tasks, and loses none (others have the role: %s)',
+  async (act, hasColleague) => {
+    const { eve, state } = await pullOfRole(hasColleague);
+    await value<unknown>(ACTS[act](eve));
+    expect(await state()).toMatchObject({ num_waiting: 0, num_pending: 1 });
+  },
+);
+
+test.each(['set', 'retire'] as const)(
+  'on one broker %s takes no task from the others of a role',
+  async (act) => {
+    const { eve, state } = await pullOfRole(true);
+    await value<unknown>(ACTS[act](eve));
+    expect(await state()).toMatchObject({ num_waiting: 1, num_ack_pending: 1 });
   },
 );
 

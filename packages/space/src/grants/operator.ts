@@ -231,13 +231,17 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
       consumerInfo(s, '*', 'looks before it deletes'),
       consumerDelete(s, '*', 'deletes the durable of a retired member'),
     ]),
+    consumerDelete(streams.task, '*', 'ends the pulls that wait at the durable of a role'),
     consumerInfo(streams.chat, '*', 'looks before it deletes'),
     pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
+    pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
     ...[buckets.presence, buckets.channels]
       .map(bucketStream)
       .flatMap((s) => [
         pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds followers that outlive their makers'),
+        pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
+        consumerInfo(s, '*', 'finds that one'),
         consumerDelete(s, '*', 'ends them'),
       ]),
   ];

@@ -241,9 +241,9 @@ async function endStraysOf(api: JetStreamApi, stream: string): Promise<Outcome<v
   for (let offset = 0, seen = 0; seen < CONSUMERS_MAX; ) {
     const page = await api.consumerPage(stream, offset);
     if (page.kind !== 'done') return page;
-    const { consumers, listed, isLast } = page.value;
-    const strays = consumers.filter(isStray);
-    const ended = await Promise.all(strays.map((c) => api.consumerDelete(stream, c.name)));
+    const { consumers, unreadable, listed, isLast } = page.value;
+    const strays = [...unreadable, ...consumers.filter(isStray).map((c) => c.name)];
+    const ended = await Promise.all(strays.map((name) => api.consumerDelete(stream, name)));
     const failed = ended.find((o) => o.kind !== 'done');
     if (failed !== undefined) return failed;
     if (isLast) break;

@@ -24,7 +24,16 @@ import {
   SMALL_MESSAGE_BYTES_MAX,
   sameRights,
 } from '../agents.ts';
-import { type Agent, type IssuedKey, isLiving, isRecorded, withIssued } from '../lives.ts';
+import {
+  type Agent,
+  byPrincipalAndAge,
+  type IssuedKey,
+  isLiving,
+  isRecorded,
+  keysOf,
+  unsharedRoles,
+  withIssued,
+} from '../lives.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
 import {
   endStrays,
@@ -34,7 +43,7 @@ import {
   takeBack,
 } from './agent-durables.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
-import { endReads } from './end-reads.ts';
+import { endReads, endTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 export interface IssuedAgent extends Agent {
@@ -200,7 +209,7 @@ export class Agents {
     );
     if (meant.length === 0) return refused('unknown-agent', principalId(who));
     const keys = keysOf(meant);
-    const cut = await this.#cutOff(meant, keys);
+    const cut = await this.#cutOff(meant, keys, { sparesOthers: false });
     if (cut.kind !== 'done') return cut;
     // No row is written that a renewal would meet. One that has not seen the revocation is in the rows by now.
     const since = await this.#living(who);
@@ -353,10 +362,12 @@ export class Agents {
   /**
    * Refuses the keys, and ends the reads that were begun with them. Before the row, which would look like
    * a change that is done. Where this fails the row is written all the same: the daemon goes by it.
+   * @param sparesOthers the pulls for a role that others have too stay: only all can be ended (ADR 79)
    */
   async #cutOff(
     agents: readonly Agent[],
     keys: AgentRow['keys'],
+    { sparesOthers = true } = {},
   ): Promise<Outcome<void, AgentRefusal>> {
     const { trust } = this.#links;
     // Also those that look expired: the broker goes by its own clock.
@@ -365,7 +376,15 @@ export class Agents {
     const told = await this.#links.push('space');
     if (told.kind !== 'done') return told;
     const members = agents.map((a) => a.lifecycle);
-    return insisting(() => endReads(this.#links, members));
+    const reads = await insisting(() => endReads(this.#links, members));
+    const isSpared = sparesOthers && agents.some((a) => a.row.role !== undefined);
+    const all = isSpared ? await insisting(() => this.list()) : done([]);
+    if (all.kind !== 'done') return all;
+    for (const role of unsharedRoles(agents, all.value)) {
+      const pulls = await insisting(() => endTaskPulls(this.#links, role));
+      if (pulls.kind !== 'done') return pulls;
+    }
+    return reads;
   }
 
   async #write(
@@ -394,9 +413,3 @@ async function insisting<T>(
     if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
   }
 }
-
-const keysOf = (agents: readonly Agent[]): AgentRow['keys'] => agents.flatMap((a) => a.row.keys);
-
-const byPrincipalAndAge = (a: Agent, b: Agent): number =>
-  principalId(a.lifecycle).localeCompare(principalId(b.lifecycle)) ||
-  a.row.mintedAt - b.row.mintedAt;

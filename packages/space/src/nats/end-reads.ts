@@ -8,6 +8,7 @@ import {
   historyDurable,
   type Lifecycle,
   type Outcome,
+  roleDurableConfig,
 } from '@plane3/protocol';
 import { takeBack } from './agent-durables.ts';
 import { endHiddenReads } from './hidden-reads.ts';
@@ -40,6 +41,27 @@ export async function endReads(
     }
   const hidden = await endHiddenReads(links);
   return hidden.kind === 'done' ? done(undefined) : hidden;
+}
+
+/**
+ * Ends all pulls that wait at the durable of a role, for nobody can tell whose one is. Whoever waits is told
+ * `409 Consumer Deleted`, and tasks that are not confirmed come again; the stream keeps them meanwhile (ADR 79).
+ */
+export async function endTaskPulls(
+  links: AdminLinks,
+  role: string,
+): Promise<Outcome<unknown, ApiRefusal>> {
+  const { task } = links.names.streams;
+  const config = roleDurableConfig(links.names, role);
+  const maker = new JetStreamApi(await links.get('provisioner'));
+  const remover = new JetStreamApi(await links.get('deprovisioner'));
+  const found = await maker.consumerInfo(task, config.durable_name);
+  if (found.kind === 'done' && found.value.num_waiting === 0) return found;
+  // One that is missing may be of an act that was cut off just below.
+  if (found.kind === 'unknown' || (found.kind === 'refused' && found.reason !== 'not-found'))
+    return found;
+  const gone = await remover.consumerDelete(task, config.durable_name);
+  return gone.kind === 'done' ? maker.consumerCreate(task, config as NamedConsumerConfig) : gone;
 }
 
 /** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */

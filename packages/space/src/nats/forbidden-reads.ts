@@ -17,8 +17,8 @@ import type { AdminLinks } from './links.ts';
  */
 export async function endForbiddenReads(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
   const listed = await endListed(links);
-  if (listed.kind !== 'done') return listed;
   const hidden = await endHiddenReads(links);
+  if (listed.kind !== 'done') return listed;
   return hidden.kind === 'done' ? done(listed.value + hidden.value) : hidden;
 }
 
