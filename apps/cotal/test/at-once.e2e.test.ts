@@ -1,8 +1,8 @@
 // One command stands still or is killed at a chosen request, and another runs meanwhile (ADR 76).
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { Link } from '@plane3/link';
-import type { Plane3Error } from '@plane3/protocol';
+import { JetStreamApi, Link } from '@plane3/link';
+import { historyDurable, type Plane3Error } from '@plane3/protocol';
 import { readBackupSet, readMeshRecord, spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Mesh } from './cli.ts';
@@ -39,13 +39,16 @@ function filesOf(actor: string): string[] {
   return readdirSync(folder).flatMap((f) => (f.includes(actor) ? path.join(folder, f) : []));
 }
 
-const dial = (credential: Buffer): Promise<string> =>
+const linkOf = (credential: Buffer): Promise<Link> =>
   Link.open({
     name: 'old key',
     servers: [String(readMeshRecord(mesh.root, 'main')?.server)],
     transport: { kind: 'plain' },
     credentials: () => credential,
-  }).then(
+  });
+
+const dial = (credential: Buffer): Promise<string> =>
+  linkOf(credential).then(
     (link) => link.close().then(() => 'let in'),
     (e: Plane3Error) => e.code,
   );
@@ -71,6 +74,21 @@ test('`up` tells its own broker of a revocation that was recorded and never push
   expect(await dial(old)).toBe('let in');
   await mesh.ok('up');
   expect(await dial(old)).toBe('credential-refused');
+});
+
+test('the manager ends a read that a killed command has left', async () => {
+  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'hider', '--read', 'secret');
+  const link = await linkOf(readFileSync(filesOf('hider')[0] as string));
+  const name = historyDurable({ owner: 'local', actor: 'hider', uid });
+  const config = { name, filter_subject: 'cotal.main.chat.*.*.secret', deliver_subject: 'a.pal' };
+  const made = await new JetStreamApi(link).call(
+    `CONSUMER.CREATE.CHAT_main.${name}.${config.filter_subject}`,
+    { stream_name: 'CHAT_main', config: { ...config, direct: true, inactive_threshold: 1e15 } },
+  );
+  await link.close();
+  expect(made.kind).toBe('done');
+  await mesh.startAfter(at('CONSUMER.DELETE', 'die'), 'agent', 'retire', 'hider').exit();
+  await expect.poll(() => readFileSync(paths.managerLog, 'utf8')).toContain('manager.reads-ended');
 });
 
 test('a rotation that is killed at its last push is named, and finished', async () => {
