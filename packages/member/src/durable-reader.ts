@@ -10,7 +10,7 @@ export const PULL_WAIT_MAX_MS = 30_000;
  * take twenty times as much once they are parsed.
  */
 export const PULL_BYTES_MAX = 2 << 20;
-/** Subject and headers count as well; one message always fits. */
+/** Subject and headers count as well; one message of an agent always fits. */
 const HEAD_BYTES_MAX = 64 << 10;
 /**
  * The broker answers a pull that does not wait from a count, which lags behind what it has stored and
@@ -111,7 +111,11 @@ export class DurableReader {
   }
 
   async #ask(o: PullOptions): Promise<Asked> {
-    this.#last = await this.#pull(o).answer;
+    let outcome = await this.#pull(o).answer;
+    // The broker's own may be of any size, and would keep back all behind it (ADR 80).
+    if (outcome.kind === 'refused' && outcome.reason === 'too-large')
+      outcome = await this.#pull({ batch: 1, waitMs: 0 }).answer;
+    this.#last = outcome;
     const asked = { answered: this.#last.kind === 'done', reason: this.reason };
     if (this.#last.kind !== 'done') return asked;
     if (this.#last.value === 0) {

@@ -3,7 +3,7 @@ import { watchConnection } from '@plane3/endpoint/nats';
 import { JetStreamApi, type Link, type Msg, pulledBytesOf } from '@plane3/link';
 import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
 
-export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline';
+export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline' | 'too-large';
 
 /** The broker answers every pull; beyond its expiry and this, counted from its last message, nobody can say. */
 const PULL_GRACE_MS = 2_000;
@@ -24,7 +24,7 @@ export interface PullOptions {
   readonly batch: number;
   /** 0: what is there now. */
   readonly waitMs: number;
-  /** Of all copies together, with subject and headers; one that is larger by itself never comes. */
+  /** Of all copies together, with subject and headers; one that is larger by itself is `too-large`. */
   readonly bytesMax?: number;
 }
 
@@ -145,6 +145,8 @@ function statusOf(m: Msg, count: number, o: PullOptions): Outcome<number, PullRe
   if (code === NO_MESSAGES || code === REQUEST_TIMEOUT) return done(count);
   // The next one does not fit: the last that came says how many there are.
   if (code === CONFLICT && count > 0 && o.bytesMax !== undefined) return done(count);
+  if (code === CONFLICT && o.bytesMax !== undefined && m.headers?.has(HEADER.unserved) === true)
+    return refused('too-large', 'the next message is larger than the pull');
   if (code === NO_RESPONDERS) return refused('binding-lost', 'the consumer is not there');
   return unknown(`the broker ended the pull with ${code} ${m.headers?.description ?? ''}`.trim());
 }

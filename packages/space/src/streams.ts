@@ -23,6 +23,7 @@ export interface StreamConfig {
   readonly max_msgs: number;
   readonly max_bytes: number;
   readonly max_msgs_per_subject: number;
+  readonly max_msg_size?: number;
   readonly no_ack?: true;
   readonly max_consumers: number;
   readonly duplicate_window: number;
@@ -89,6 +90,8 @@ export interface StreamSettings {
  * down wherever each member may hold one.
  */
 export const CONSUMERS_MAX = 100_000;
+/** As a broker has it where nobody says otherwise. */
+export const PAYLOAD_BYTES_MAX_DEFAULT = 1 << 20;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 /** A copy that was answered longer ago has expired, whatever the ack wait is. */
 const ACK_AGE_MS_MAX = 3 * 3_600_000;
@@ -108,6 +111,17 @@ export function streamSpecs(names: SpaceNames, settings: StreamSettings = {}): S
       detail: `a lease TTL of ${leaseTtlMs} ms is below ${LEASE_TTL_MS_MIN} ms`,
     });
   return [...spaceSpecs(names, replicas, leaseTtlMs), ...vaultSpecs(names, replicas, leaseTtlMs)];
+}
+
+/**
+ * A stream of the agents' account takes no more than an agent can send: they can have far larger messages of the broker's
+ * aimed at any subject (ADR 80). A frame is larger than its post, by as much as a broker that is widened later allows.
+ */
+export function withSizeLimit(spec: StreamSpec, payloadBytesMax: number): StreamSpec {
+  if (spec.account !== 'space') return spec;
+  const bytes =
+    Math.max(payloadBytesMax, PAYLOAD_BYTES_MAX_DEFAULT) * (spec.role === 'dlv' ? 2 : 1);
+  return { ...spec, config: { ...spec.config, max_msg_size: bytes } };
 }
 
 export function streamSpec(specs: readonly StreamSpec[], role: StreamRole): StreamSpec {

@@ -2,7 +2,7 @@ import type { JetStreamApi, Link } from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
-import { PULL_BYTES, type Pulled, PullInbox } from './pull.ts';
+import { type Pulled, PullInbox } from './pull.ts';
 
 /** A pull that brought nothing ends at the broker after this. */
 const PULL_EXPIRES_MS = 30_000;
@@ -151,10 +151,13 @@ export class NatsPostRun implements PostRun {
     const count = Math.min(this.owed - asked, this.batchMax);
     if (count <= 0 || this.bytesAhead >= BYTES_AHEAD_MAX) return;
     if (this.isEndedEarly && this.pulls.length >= LARGE_PULLS_MAX) return;
-    this.pulls.push({ left: count, atMs: performance.now() });
     // More than were open together have ended since the last message.
     const isNextTooLarge = this.isEndedEarly && this.endedInARow > ENDED_IN_A_ROW_MAX / 2;
-    this.inbox?.pull(count, PULL_EXPIRES_MS, isNextTooLarge ? undefined : PULL_BYTES);
+    // Two of any size are more than a connection takes.
+    if (isNextTooLarge && this.pulls.length > 0) return;
+    this.pulls.push({ left: isNextTooLarge ? 1 : count, atMs: performance.now() });
+    if (isNextTooLarge) this.inbox?.pullOne(PULL_EXPIRES_MS);
+    else this.inbox?.pull(count, PULL_EXPIRES_MS);
   }
 
   private take(m: Pulled): void {
@@ -185,6 +188,8 @@ export class NatsPostRun implements PostRun {
     this.bytesAhead += bytes;
     this.ahead.push({ seq: m.post.seq, ackSubject: m.ackSubject, bytes });
     this.o.sink.post(m.post);
+    // Where it came alone, nothing asks for the rest.
+    if (this.pulls.length === 0 && !this.closed) this.pull();
   }
 
   private hint(status: number, unserved: number): void {

@@ -211,12 +211,12 @@ export class NatsPostSource implements PostSource {
       hint: () => {
         if (posts.length > 0 || isWidened || inbox.kind !== 'done') return short();
         isWidened = true;
-        inbox.value.pull(1, READ_WAIT_MS);
+        inbox.value.pullOne(READ_WAIT_MS);
       },
     });
     if (inbox.kind !== 'done') return inbox;
     waitAnew();
-    inbox.value.pull(range.postsMax, READ_WAIT_MS, PULL_BYTES);
+    inbox.value.pull(range.postsMax, READ_WAIT_MS);
     const stop = this.link.onLost(() => finish(unknown('connection lost')));
     const out = await ended;
     clearTimeout(timer);

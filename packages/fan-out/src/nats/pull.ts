@@ -7,8 +7,6 @@ const NS_DIGITS_IN_MS = 6;
 const NONE: readonly string[] = [];
 /** What one pull brings as a rule, the largest usual post with its subject: answers wait behind it (ADR 68). */
 export const PULL_BYTES = 1_152 << 10;
-/** For a message that did not fit: those that the broker makes may be above its own limit. */
-const PULL_BYTES_MAX = 8 << 20;
 /**
  * A pull whose bytes are used up exactly ends without a word from the broker, and is waited for in vain.
  * Each asks for up to so many more, by chance: no sender can aim at that, and no repeat meets it again.
@@ -72,15 +70,15 @@ export class PullInbox {
     return this.next;
   }
 
-  /** False while disconnected. A single message above `bytesMax` may not come: without it any does. */
-  pull(batch: number, expiresMs: number, bytesMax?: number): boolean {
-    const bytes = bytesMax ?? Math.max(PULL_BYTES_MAX, 2 * this.link.maxPayload);
-    const request = {
-      batch,
-      expires: expiresMs * NS_PER_MS,
-      max_bytes: bytes + Math.ceil(Math.random() * SPARE_BYTES_MAX),
-    };
-    return this.send(this.next, JSON.stringify(request), this.inbox);
+  /** False while disconnected. A message above {@link PULL_BYTES} may not come. */
+  pull(batch: number, expiresMs: number): boolean {
+    const max_bytes = PULL_BYTES + Math.ceil(Math.random() * SPARE_BYTES_MAX);
+    return this.request({ batch, expires: expiresMs * NS_PER_MS, max_bytes });
+  }
+
+  /** For one that did not fit: what the broker has made itself may be as large as its store takes, 32 MiB (ADR 80). */
+  pullOne(expiresMs: number): boolean {
+    return this.request({ batch: 1, expires: expiresMs * NS_PER_MS });
   }
 
   ack(ackSubject: string): void {
@@ -89,6 +87,10 @@ export class PullInbox {
 
   close(): void {
     this.subscription.unsubscribe();
+  }
+
+  private request(pull: object): boolean {
+    return this.send(this.next, JSON.stringify(pull), this.inbox);
   }
 
   private send(subject: string, text: string, reply: string | undefined): boolean {

@@ -10,7 +10,7 @@ import {
   unknown,
 } from '@plane3/protocol';
 import { compareStream, configBeside, RESTORING, type StreamReport } from '../stream-compare.ts';
-import type { StreamSpec } from '../streams.ts';
+import { type StreamSpec, withSizeLimit } from '../streams.ts';
 import { StreamApi, type StreamState } from './stream-api.ts';
 
 export type ProvisionRefusal = 'permission-denied' | 'rejected';
@@ -36,7 +36,7 @@ export async function provisionStreams(
       reports.push({ ...head(spec), lacks: [], kind: 'lost', beside });
       continue;
     }
-    const report = await settle(api, spec, state);
+    const report = await settle(api, withSizeLimit(spec, link.maxPayload), state);
     if (report.kind !== 'done') return report;
     reports.push(report.value);
   }
