@@ -73,9 +73,11 @@ export async function strangerOf(mesh: Pick<MeshContext, 'record'>): Promise<{
   return { pid: listener?.pid ?? null, root: listener === undefined ? null : rootOf(listener) };
 }
 
+const rootOf = ({ args }: Listener): string | null =>
+  rootOfConfig(args[args.indexOf('-c') + 1] ?? '');
+
 /** Brokers of a mesh are started with the configuration file below its root. */
-function rootOf({ args }: Listener): string | null {
-  const file = args[args.indexOf('-c') + 1] ?? '';
+export function rootOfConfig(file: string): string | null {
   const at = file.lastIndexOf(`${path.sep}${COTAL_FOLDER}${path.sep}`);
   return at <= 0 ? null : file.slice(0, at);
 }

@@ -103,7 +103,7 @@ export const sayWhere = ({ root, space, out }: Context, record: MeshRecord | und
  * Where a mesh was made there are its keys, or the folder of its broker if the keys were lost. Other
  * machines, of agents and of further daemons, have a copy of its record.
  */
-export const isMadeHere = ({ paths }: Context): boolean =>
+export const isMadeHere = ({ paths }: Pick<Context, 'paths'>): boolean =>
   [paths.trustFile, paths.brokerFolder].some((file) => existsSync(file));
 
 /** Says on standard error what it resolved; refuses where no mesh was made. */

@@ -9,8 +9,9 @@ import { lifecycleVerbs } from './commands/lifecycle.ts';
 import { memberVerbs } from './commands/member.ts';
 import { typingVerbs } from './commands/typing.ts';
 import type { Globals, Tools } from './commands/verb.ts';
-import { type Context, openContext, openMeshContext, sayWhere } from './context.ts';
+import { type Context, chosenPlace, openContext, openMeshContext, sayWhere } from './context.ts';
 import { EXAMPLES } from './examples.ts';
+import { otherRootRefusal } from './other-root.ts';
 import { Output } from './output.ts';
 import { versionText } from './version.ts';
 
@@ -35,15 +36,20 @@ export function program(
       .option('--json', 'machine-readable output')
       .option('--quiet', 'no messages on standard error');
   let agent: string | undefined;
-  p.hook('preAction', (_, command) => {
+  let refusal: Error | undefined;
+  p.hook('preAction', async (_, command) => {
     agent = agentOf(command);
+    // What cannot be read the verb tells in its own way.
+    refusal = await refusalOf(command).catch(() => undefined);
   });
   const context = (o: Globals): Context => {
     const out = new Output({ json: o.json === true, quiet: o.quiet === true, agent });
     onOutput(out);
     const isToStay = ['follow', 'foreground'].some((name) => name in o);
     if (!isToStay) out.working();
-    return openContext(o, out);
+    const ctx = openContext(o, out);
+    if (refusal !== undefined) throw refusal;
+    return ctx;
   };
   const place = (o: Globals): Context => {
     const ctx = context(o);
@@ -76,6 +82,12 @@ Examples:
 Exit codes: ${[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 70, 124].join(' ')} (docs/reference/cli.md)`,
   );
   return p;
+}
+
+async function refusalOf(command: Command): Promise<Error | undefined> {
+  const { root, space } = chosenPlace(command.opts<Globals>());
+  const verb = command.parent?.parent ? command.parent : command;
+  return otherRootRefusal(root, space, verb.name());
 }
 
 function agentOf(command: Command): string | undefined {

@@ -2,8 +2,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Bucket, Link, Publisher } from '@plane3/link';
-import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
+import { Bucket, JetStreamApi, Link, Publisher } from '@plane3/link';
+import { checkpointStatusKey, historyDurable, spaceNames } from '@plane3/protocol';
 import {
   mint,
   readBackupSet,
@@ -322,4 +322,31 @@ it('what an unfinished restore has made takes no message and goes into no backup
   const back = await mesh.ok<{ streams: { name: string }[] }>('restore', folder, '--older');
   expect(back.streams.find((s) => s.name === streams.chat)).toMatchObject({ messages: 3 });
   expect((await direct()).json()).toMatchObject({ seq: 1 });
+});
+
+it('going back revives no read of history that was ended since, and mixes with no later backup', async () => {
+  const { mesh, folder } = await meshes();
+  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret');
+  const name = historyDurable({ owner: 'local', actor: 'bob', uid });
+  const asBob = async <T>(act: (api: JetStreamApi) => Promise<T>): Promise<T> => {
+    const { link } = await peer(mesh, 'bob');
+    return act(new JetStreamApi(link)).finally(() => link.close());
+  };
+  const read = { durable_name: name, filter_subject: `${prefix}.chat.*.*.secret` };
+  proved(await asBob((api) => api.consumerCreate(streams.chat, read)));
+  await mesh.ok('backup', folder);
+  await mesh.ok('agent', 'set', 'bob', '--read', 'a,b', '--write', 'a,b');
+  await mesh.ok('post', 'a', 'of one history', '--as', 'bob');
+  await mesh.ok('backup', `${folder}2`);
+  await mesh.ok('down', '--keep-broker');
+  await mesh.ok('restore', folder, '--older');
+  expect(await asBob((api) => api.consumerInfo(streams.chat, name))).toMatchObject({
+    reason: 'not-found',
+  });
+
+  await mesh.ok('up');
+  await mesh.ok('post', 'b', 'of the other', '--as', 'bob');
+  await mesh.ok('down');
+  expect((await mesh.run('restore', `${folder}2`)).stderr).toContain('gone different ways');
+  expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
 });

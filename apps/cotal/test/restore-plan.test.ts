@@ -1,5 +1,6 @@
 import { KEPT_ROLES, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
+import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
 import { type Cursor, placeOf, planRestore, type Standing } from '../src/backup/plan.ts';
 
 /** A backup in which every stream ended at 10. */
@@ -73,4 +74,29 @@ test('a restore that was cut off goes on, though a stream came back with more th
     );
   expect(withEntriesUpTo(12)).toMatchObject({ keep: [{ role: 'inbox' }] });
   expect(withEntriesUpTo(13)).toMatch(/unseen/);
+});
+
+test('two histories of one stream are not mixed, whichever is the longer', () => {
+  const wentBackTo = (seq: number, lastSeq: number) => standing({ forks: { f1: seq }, lastSeq });
+  for (const role of ['members', 'chat', 'acl'])
+    for (const lastSeq of [6, 10, 20])
+      expect(plan({ [role]: wentBackTo(5, lastSeq) })).toMatch(
+        `different ways since an earlier restore: in ${role} each`,
+      );
+  // Nothing came after that restore, or this is the backup that it was of.
+  expect(plan({ dm: wentBackTo(5, 5) })).toEqual(['dm']);
+  expect(plan({ dm: wentBackTo(10, 20) })).toEqual([]);
+  expect(plan({ lease: wentBackTo(5, 20) })).toEqual([]);
+  expect(plan({ dm: wentBackTo(5, 20) }, { older: true })).toContain('dm');
+});
+
+test('a backup knows the restores that came before it, the last of many too', () => {
+  let config = {};
+  for (let seq = 1; seq <= 100; seq++) config = { metadata: forkMark(config, seq) };
+  const forks = forksOf(config);
+  expect(Math.max(...Object.values(forks))).toBe(100);
+  expect(Object.keys(forks).length).toBeLessThan(100);
+  expect(sharedSeq(forks, forks)).toBe(Infinity);
+  expect(sharedSeq({ ...forks, later: 120 }, forks)).toBe(120);
+  expect(sharedSeq(forks, { ...forks, later: 120 })).toBe(120);
 });

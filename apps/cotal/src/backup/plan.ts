@@ -1,10 +1,12 @@
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
+import { type Forks, forksOf, sharedSeq } from './forks.ts';
 
 /** A stream as the mesh has it. */
 export interface Standing {
   readonly incarnation: string;
   /** Of which it is what a power cut has left, and all that came since. */
   readonly earlier?: string | undefined;
+  readonly forks?: Forks;
   readonly lastSeq: number;
   readonly messages: number;
 }
@@ -62,7 +64,23 @@ export function planRestore(
       const stays = isAhead && isSame && (!older || NEWEST_WINS.includes(role));
       (stays ? keep : replace).push(copy);
     }
-  return (older ? undefined : lossOf({ keep, replace }, found)) ?? { keep, replace };
+  const loss = older ? undefined : (forkOf(copies, found) ?? lossOf({ keep, replace }, found));
+  return loss ?? { keep, replace };
+}
+
+/** Sequences say which is newer only as long as one history is the beginning of the other. */
+export function isForked(copy: StreamCopy, { streams }: Found): boolean {
+  const now = streams.get(placeOf(copy));
+  if (copy.role === 'lease' || now === undefined) return false;
+  if (![now.incarnation, now.earlier].includes(copy.incarnation)) return false;
+  const shared = sharedSeq(forksOf(copy.head.config), now.forks ?? {});
+  return Math.min(now.lastSeq, copy.head.state.last_seq) > shared;
+}
+
+function forkOf(copies: readonly StreamCopy[], found: Found): string | undefined {
+  const names = copies.filter((copy) => isForked(copy, found)).map((copy) => copy.name);
+  if (names.length === 0) return undefined;
+  return `the mesh and this backup have gone different ways since an earlier restore: in ${names.join(', ')} each has what the other lacks`;
 }
 
 function lossOf({ keep, replace }: Plan, { streams, cursors }: Found): string | undefined {

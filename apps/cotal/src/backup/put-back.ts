@@ -10,12 +10,17 @@ import {
 } from '@plane3/space';
 import { copyIn, putRows } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
+import { forkMark } from './forks.ts';
 
-const configAs = ({ head: { config } }: StreamCopy, incarnation: string) => ({
+const configAs = ({ head: { config, state } }: StreamCopy, incarnation: string) => ({
   ...config,
   // No daemon starts with one, and no update takes `persist_mode` away.
   ...Object.fromEntries(UNSET_FIELDS.map((field) => [field, undefined])),
-  metadata: { ...(config['metadata'] as object), ...incarnationMark(incarnation) },
+  metadata: {
+    ...(config['metadata'] as object),
+    ...incarnationMark(incarnation),
+    ...forkMark(config, state.last_seq),
+  },
 });
 
 const isClosed = (s: StreamCopy): boolean => CLOSED_ROLES.some((role) => role === s.role);

@@ -22,7 +22,7 @@ import {
   TrustStore,
   writeSecretFile,
 } from '@plane3/space';
-import type { AdminLinks } from '@plane3/space/nats';
+import { type AdminLinks, endForbiddenReads } from '@plane3/space/nats';
 import { ensureBroker, HOST } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
@@ -41,7 +41,8 @@ import {
 } from './cluster.ts';
 import { cursorsOf } from './cursors.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
-import { type Found, placeOf, planRestore, type Standing } from './plan.ts';
+import { forksOf } from './forks.ts';
+import { type Found, isForked, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
 
@@ -138,7 +139,8 @@ async function bringBack(
   // Now: the note that a daemon would refuse by may be replaced.
   const rights = coming.find((s) => s.name === bucketStream(ctx.names.buckets.acl));
   const vault = await links.get('operator-vault');
-  if (proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
+  const areForked = set.streams.some((s) => s.role === 'acl' && isForked(s, found));
+  if (areForked || proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
@@ -163,6 +165,9 @@ async function bringBack(
   // While it takes nothing: an agent that is younger than the backup begins at this very end.
   const dm = replace.find((s) => s.role === 'dm');
   if (dm !== undefined) await ensureDurables(ctx, links, dm.incarnation);
+  // A copy has the reads of history of its time too, and an agent's next key pulls from those.
+  if (replace.some((s) => s.role === 'chat'))
+    proved(await onceReady(vault, () => endForbiddenReads(links)));
   if (f.older) markGoneBack(ctx.paths, set);
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
@@ -297,6 +302,7 @@ async function lookAt(links: AdminLinks, set: BackupSet, isUnfinished: boolean):
     streams.set(placeOf(s), {
       incarnation: isUnfinished && isRemnant(now) ? RESTORING : incarnationOf(now),
       earlier: earlierLifeOf(now)?.incarnation,
+      forks: forksOf(now.config),
       lastSeq: now.state.last_seq,
       messages: now.state.messages,
     });

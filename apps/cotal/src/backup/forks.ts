@@ -1,0 +1,31 @@
+/**
+ * A stream that is put back keeps its incarnation and gives its later sequences anew, as the one that was copied
+ * has done or still does. Its metadata says where, and so does each backup of it (ADR 81).
+ */
+
+/** By a name of its own for each restore: the last sequence that was put back. */
+export type Forks = Readonly<Record<string, number>>;
+
+const KEY = 'plane3.forks';
+/** One that only the other still knows counts as a difference: more is refused, never less. */
+const FORKS_MAX = 64;
+
+type Config = { readonly metadata?: unknown };
+
+export function forksOf({ metadata }: Config): Forks {
+  const text = String((metadata as Record<string, unknown> | undefined)?.[KEY] ?? '');
+  return Object.fromEntries([...text.matchAll(/(f\w+):(\d+)/g)].map((m) => [m[1], Number(m[2])]));
+}
+
+/** For the metadata of a stream that is put back with this configuration, up to `lastSeq`. */
+export function forkMark(config: Config, lastSeq: number): Readonly<Record<string, string>> {
+  const forks = { ...forksOf(config), [`f${crypto.randomUUID().slice(0, 8)}`]: lastSeq };
+  const kept = Object.entries(forks).slice(-FORKS_MAX);
+  return { [KEY]: kept.map((fork) => fork.join(':')).join(' ') };
+}
+
+/** Up to where two streams of one incarnation have the same messages. */
+export function sharedSeq(a: Forks, b: Forks): number {
+  const own = Object.entries({ ...a, ...b }).filter(([name]) => !(name in a && name in b));
+  return Math.min(...own.map(([, seq]) => seq));
+}

@@ -1,0 +1,44 @@
+// A root that is copied or moved keeps the keys and the address of the original's broker (ADR 81).
+import { cpSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Mesh } from './cli.ts';
+
+const folderOf = (mesh: Mesh): string => path.join(mesh.root, '.cotal');
+
+async function running(): Promise<[Mesh, Mesh]> {
+  const [mesh, other] = [new Mesh(), new Mesh()];
+  for (const m of [other, mesh]) onTestFinished(() => m.end());
+  await mesh.ok('up');
+  return [mesh, other];
+}
+
+async function expectRefused(mesh: Mesh, verbs: string[], text: string): Promise<void> {
+  for (const verb of verbs) {
+    const { code, stderr } = await mesh.run(...verb.split(' '));
+    expect([verb, code === 0, stderr]).toEqual([verb, false, expect.stringContaining(text)]);
+  }
+}
+
+test('a copy does nothing to the mesh that runs, also after that was started anew', async () => {
+  const [mesh, copy] = await running();
+  cpSync(folderOf(mesh), folderOf(copy), { recursive: true });
+  const ofMesh = `is that of ${mesh.root}`;
+  await expectRefused(copy, ['down', 'up', 'agent add eve', 'restore any --older'], ofMesh);
+  await mesh.ok('down');
+  await mesh.ok('up');
+  await expectRefused(copy, ['agent add eve', 'creds rotate-sys'], ofMesh);
+  await mesh.ok('down');
+  await copy.ok('up');
+});
+
+test('another name of the same root is no copy, and a root that was moved is only stopped', async () => {
+  const [mesh, other] = await running();
+  symlinkSync(folderOf(mesh), folderOf(other));
+  await other.ok('agent', 'add', 'bob');
+  rmSync(folderOf(other));
+  renameSync(folderOf(mesh), folderOf(other));
+  await expectRefused(other, ['up', 'status', 'agent add eve'], `moved from ${mesh.root}`);
+  await other.ok('down');
+  await other.ok('up');
+});
