@@ -76,3 +76,5 @@ export function publishRefusalOf(
   if (e.err_code === C.messageTooLarge || e.err_code === C.headerTooLarge) return 'too-large';
   return 'rejected';
 }
+
+export type ApiRefusal = 'not-found' | 'permission-denied' | 'conflict' | 'rejected';

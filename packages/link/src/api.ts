@@ -1,7 +1,14 @@
 import type { ConsumerConfig, ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/nats-core';
 import { apiSubject, done, type Outcome, refused, shownSubject, unknown } from '@plane3/protocol';
-import { API_CODE, type ApiError, apiRefusalOf, detailOf, isTransient } from './api-codes.ts';
+import {
+  API_CODE,
+  type ApiError,
+  type ApiRefusal,
+  apiRefusalOf,
+  detailOf,
+  isTransient,
+} from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
 import { type ConsumerPage, consumerPageOf, MALFORMED_ANSWER } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
@@ -16,7 +23,7 @@ import {
 } from './replies.ts';
 import { type ApiMessage, fromApi, type StoredMessage } from './stored-message.ts';
 
-export type ApiRefusal = 'not-found' | 'permission-denied' | 'conflict' | 'rejected';
+export type { ApiRefusal };
 
 /** A consumer without a name would be one that nobody can find again. */
 export type NamedConsumerConfig = Partial<ConsumerConfig> &

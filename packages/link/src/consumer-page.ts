@@ -1,6 +1,6 @@
 import type { ConsumerInfo } from '@nats-io/jetstream';
 import { done, type Outcome } from '@plane3/protocol';
-import type { ApiRefusal, JetStreamApi } from './api.ts';
+import type { ApiRefusal } from './api-codes.ts';
 
 /** The cause of an answer that is no JSON. The broker sends no byte where it cannot write one. */
 export const MALFORMED_ANSWER = 'malformed answer';
@@ -18,7 +18,10 @@ export interface ConsumerPage {
   readonly isLast: boolean;
 }
 
-type Api = Pick<JetStreamApi, 'call' | 'consumerInfo'>;
+interface Api {
+  call<T>(operation: string, payload?: unknown): Promise<Outcome<T, ApiRefusal>>;
+  consumerInfo(stream: string, name: string): Promise<Outcome<ConsumerInfo, ApiRefusal>>;
+}
 type Listed<T> = { total: number; consumers: T[] | null; missing?: string[] };
 
 const isMalformed = (o: Outcome<unknown>): boolean =>
