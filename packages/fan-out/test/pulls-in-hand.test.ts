@@ -17,6 +17,8 @@ class Consumer {
   private inbox = '';
   private handedOut = 0;
   private sent = 0;
+  /** Posts that it has and does not give out. */
+  withheld = 0;
 
   get asked(): number {
     return this.pulls.reduce((sum, p) => sum + p.left, 0);
@@ -55,7 +57,7 @@ class Consumer {
             config: {},
             delivered,
             num_waiting,
-            num_pending: 0,
+            num_pending: this.withheld,
           });
           this.soon(() => ok(info));
         });
@@ -88,8 +90,7 @@ class Consumer {
   }
 }
 
-test('in a quiet hour no more is asked for than before it, however the ends of pulls and looks at them meet', async () => {
-  const consumer = new Consumer();
+async function runOf(consumer: Consumer, broken: (why: string) => void): Promise<NatsPostRun> {
   const { link, api } = consumer;
   const opened = await NatsPostRun.open({
     link,
@@ -104,11 +105,17 @@ test('in a quiet hour no more is asked for than before it, however the ends of p
         run.ask(1);
         run.passed(seq);
       },
-      broken: (why) => expect.fail(why),
+      broken,
     },
   });
   if (opened.kind !== 'done') throw new Error(opened.kind);
   const run = opened.value;
+  return run;
+}
+
+test('in a quiet hour no more is asked for than before it, however the ends of pulls and looks at them meet', async () => {
+  const consumer = new Consumer();
+  const run = await runOf(consumer, (why) => expect.fail(why));
   for (let i = 0; i < 4; i++) run.ask(128);
   for (let i = 0; i < 360; i++) {
     await vi.advanceTimersByTimeAsync(10_000);
@@ -118,4 +125,19 @@ test('in a quiet hour no more is asked for than before it, however the ends of p
   expect(consumer.asked).toBeGreaterThan(0);
   expect(consumer.asked).toBeLessThanOrEqual(512);
   run.close();
+});
+
+test('a run that asks for posts which wait, and gets none, says so', async () => {
+  const [consumer, broken] = [new Consumer(), vi.fn()];
+  const run = await runOf(consumer, broken);
+  consumer.withheld = 3;
+  await vi.advanceTimersByTimeAsync(60_000); // nobody has asked
+  run.ask(128);
+  for (let i = 0; i < 10; i++) {
+    await vi.advanceTimersByTimeAsync(5_000);
+    consumer.post();
+  }
+  expect(broken).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(broken.mock.calls).toEqual([['3 posts wait, and the consumer gives out none']]);
 });

@@ -14,6 +14,8 @@ const CHECK_EVERY_MS = 2_000;
 const HINT_EVERY_MS = 200;
 /** A consumer may count on a follower, which has a post later than the leader; but not so much later. */
 const LAG_MS_MAX = 1_500;
+/** A run that gets none of the posts that wait ends after this, whatever the cause: the next one counts them as its lag. */
+const STARVED_MS_MAX = 10_000;
 /** After so many that brought nothing a new pull waits for the next check. */
 const ENDED_IN_A_ROW_MAX = 8;
 /** While posts of so many bytes wait to be covered by the cursor, no more are asked for. */
@@ -84,6 +86,8 @@ export class NatsPostRun implements PostRun {
   private reachedSeq = 0;
   /** A post that the leader had, and the consumer did not know of. */
   private awaited: { readonly seq: number; readonly sinceMs: number } | undefined;
+  /** Since when posts wait that are asked for, with none on its way. */
+  private starvedSinceMs: number | undefined;
   private undo: (() => void)[] = [];
 
   private constructor(o: RunOptions) {
@@ -168,6 +172,7 @@ export class NatsPostRun implements PostRun {
     }
     this.consumerSeq = m.consumerSeq;
     this.endedInARow = 0;
+    this.starvedSinceMs = undefined;
     const pull = this.pulls[0];
     if (pull !== undefined && --pull.left <= 0) {
       this.pulls.shift();
@@ -253,6 +258,10 @@ export class NatsPostRun implements PostRun {
       return false;
     }
     this.missing = handedOut > this.consumerSeq ? handedOut : undefined;
+    if (this.isStarved(info.num_pending)) {
+      this.breakOff(`${info.num_pending} posts wait, and the consumer gives out none`);
+      return false;
+    }
     this.reachedSeq = info.delivered.stream_seq;
     this.batchMax = info.config.max_batch || Number.POSITIVE_INFINITY;
     this.renewPulls(info.num_waiting === 0);
@@ -282,6 +291,14 @@ export class NatsPostRun implements PostRun {
     }
     this.passedSeq = last;
     sink.passedOver?.(last);
+  }
+
+  private isStarved(waiting: number): boolean {
+    const isDue = waiting > 0 && this.owed > 0 && this.ahead.length === 0;
+    const nowMs = performance.now();
+    this.starvedSinceMs =
+      isDue && this.missing === undefined ? (this.starvedSinceMs ?? nowMs) : undefined;
+    return nowMs - (this.starvedSinceMs ?? nowMs) >= STARVED_MS_MAX;
   }
 
   private judgeUnseen(seq: number): void {
