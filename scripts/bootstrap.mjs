@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildBundles } from './bundles.mjs';
+import { fetchDebianBroker } from './debian-broker.mjs';
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '..');
 const pkg = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
@@ -80,6 +81,15 @@ else {
     die(
       'the install failed. It needs the npm registry once; after that everything here runs without a network.',
     );
+  if (existsSync('/etc/debian_version') && !process.env.NATS_SERVER_BIN)
+    try {
+      say(`Debian's ${fetchDebianBroker(path.join(root, 'node_modules', '.bin', 'nats-server'))}`);
+    } catch (e) {
+      const why = (e.stderr || e.message).trim().split('\n').at(-1);
+      say(
+        `no nats-server from Debian (${why}); the one that is there, or a third party's copy from npm, is used`,
+      );
+    }
   writeFileSync(stamp, want);
 }
 if (!process.argv.includes('--no-build')) {

@@ -204,7 +204,7 @@ export function brokerNamed(
   { source, bin }: LocatedBroker,
   isOwner: boolean,
 ): Readonly<Record<string, string>> {
-  if (source === 'npm package') return {}; // beside this program, and replaced with it
+  if (source === 'npm package' || source === 'node_modules') return {}; // beside this program, and replaced with it
   if (!isOwner && source !== 'PATH' && source !== 'NATS_SERVER_BIN')
     throw new Plane3Error('failed-precondition', {
       detail: `${bin} lies in the cache of another user than the one that the service runs as`,

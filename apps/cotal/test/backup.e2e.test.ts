@@ -221,10 +221,12 @@ it.each([
     await post(SMALL.bytes, 1, ['d']);
   });
   await mesh.ok('down');
-  await other.ok('restore', folder);
+  const back = await other.ok<{ streams: { name: string; last_seq: number }[] }>('restore', folder);
+  // A copy of nats-server 2.14 has what came while it was made, one of 2.15 has not.
+  const pending = Number(back.streams.find((s) => s.name === streams.chat)?.last_seq) - LARGE.posts;
   await other.ok('up');
   await other.ok('post', 'e', 'last', '--as', 'alice');
-  await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+  await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending });
   await expect.poll(() => other.ok('pending', 'carol')).not.toMatchObject({ pending: 0 });
   expect(await other.mail('carol')).toMatchObject([{ text: 'last' }]);
 });

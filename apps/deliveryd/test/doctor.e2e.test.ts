@@ -64,9 +64,9 @@ async function missTimer(): Promise<{ host: RunHost; dueMs: number }> {
   await expect
     .poll(async () => must(await api.lastOf(streams.timers, host.subject('t1', 'armed'))))
     .toBeDefined();
-  await update(streams.timers, { max_msgs: 1, discard: 'new' });
+  await update(streams.timers, { max_msg_size: 1 });
   await expect.poll(() => Date.now()).toBeGreaterThan(dueMs + 500);
-  await update(streams.timers, { max_msgs: -1, discard: 'old' });
+  await update(streams.timers, { max_msg_size: -1 });
   return { host, dueMs };
 }
 

@@ -102,8 +102,8 @@ test('S115 a writer of timers that does not serve is a warning of the status, an
   const api = new JetStreamApi(await world.links.get('provisioner'));
   const { timers } = NAMES.streams;
   const { config } = must(await api.streamInfo(timers));
-  must(await api.call(`STREAM.UPDATE.${timers}`, { ...config, max_msgs: 100, discard: 'new' }));
+  must(await api.call(`STREAM.UPDATE.${timers}`, { ...config, max_msgs: 100 }));
   await world.daemon();
   const shown = async () => (await json<{ warnings: string[] }>('status')).warnings.join();
-  await expect.poll(shown).toMatch(/schedule_writer: .*discards new messages/);
+  await expect.poll(shown).toMatch(/schedule_writer: .*max_msgs is 100/);
 });

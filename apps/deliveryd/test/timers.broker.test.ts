@@ -107,13 +107,18 @@ test('S115 a full request stream refuses the requester; what is armed fires', as
 });
 
 test('S115 a timer stream that discards new messages stops the writer by name, and only it', async () => {
-  await update(streams.timers, { max_msgs: 100, discard: 'new' });
+  await update(streams.timers, { max_msgs: 100 });
+  // From 2.15 a broker refuses that itself, and leaves the limit to be found.
+  const fault = await update(streams.timers, { discard: 'new' }).then(
+    () => 'discards new messages',
+    () => 'max_msgs is 100',
+  );
   await world.daemon(SETTINGS);
   const state = await eventually(async () => {
     const p = await part();
     return p?.state === 'unavailable' ? p : undefined;
   });
-  expect(state.reason).toContain(`${streams.timers}: discards new messages`);
+  expect(state.reason).toContain(`${streams.timers}: ${fault}`);
   await delivers();
   await update(streams.timers, { max_msgs: -1, discard: 'old' });
   await eventually(async () => (await part())?.state === 'serving');
@@ -145,9 +150,9 @@ test('S116 an arming that the broker does not fire is reported with its run, and
   must(await h.timers.request('t1', dueMs));
   await armed(h, 't1');
   // A store without room: the fire cannot be stored, and the broker does not try again.
-  await update(streams.timers, { max_msgs: 1, discard: 'new' });
+  await update(streams.timers, { max_msg_size: 1 });
   await sleep(dueMs + 1_000 - Date.now());
-  await update(streams.timers, { max_msgs: -1, discard: 'old' });
+  await update(streams.timers, { max_msg_size: -1 });
   expect(h.heard).toEqual([]);
   await eventually(() => h.heard.length === 1);
   expect(daemon.log.find((l) => l.event === 'timers.overdue')).toMatchObject({

@@ -99,6 +99,18 @@ describe('what lies about on this machine', () => {
     expect(hit).toMatchObject({ source: 'npm package', version: 'v2.14.0' });
   });
 
+  it('takes a program in node_modules before that package, unless it is too old', async () => {
+    const from = projectWithPackage(at('project'), 'v2.14.0');
+    const folder = at('project/node_modules/.bin');
+    fakeBroker(folder, 'v2.15.1');
+    expect(await locate({}, { from })).toMatchObject({
+      source: 'node_modules',
+      version: 'v2.15.1',
+    });
+    fakeBroker(folder, 'v2.10.27');
+    expect(await locate({}, { from })).toMatchObject({ source: 'npm package' });
+  });
+
   it('lists a too old one on PATH and goes on to a newer one behind it', async () => {
     fakeBroker(at('a'), 'v2.10.0');
     const bin = fakeBroker(at('b'), 'v2.12.4');
