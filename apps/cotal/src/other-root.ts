@@ -1,6 +1,5 @@
-import { statSync } from 'node:fs';
 import path from 'node:path';
-import { findBroker } from '@plane3/broker';
+import { findBroker, folderIdOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { readMeshRecord, type SpacePaths, spacePaths } from '@plane3/space';
 import { rootOfConfig, strangerOf } from './broker-look.ts';
@@ -22,22 +21,25 @@ export async function otherRootRefusal(
   verb: string,
 ): Promise<Plane3Error | undefined> {
   const paths = spacePaths(root, space);
-  const found = await findBroker(paths.brokerPid);
+  const idIn = (some: string) => folderIdOf(spacePaths(some, space).brokerFolder);
+  const [found, ours] = await Promise.all([findBroker(paths.brokerPid), idIn(root)]);
   if (found.kind !== 'running') {
     const other = BESIDE_STRANGER.includes(verb) ? null : await strangersRoot(paths, space);
-    return other === null || isSameMesh(paths, spacePaths(other, space)) ? undefined : copy(other);
+    return other === null || (await idIn(other)) === ours ? undefined : copy(other);
   }
-  const { pid, configFile } = found.record;
+  const { pid, configFile, configFolderId } = found.record;
   const other = rootOfConfig(configFile);
-  if (other === null || other === root) return undefined;
-  // As that process sees it: a container may have this very folder under another name.
-  const seen = [other, path.join(`/proc/${pid}/root`, other)].map((r) => spacePaths(r, space));
-  if (seen.some((theirs) => isSameMesh(paths, theirs))) return undefined;
-  const theirs = await findBroker(spacePaths(other, space).brokerPid);
-  if (theirs.kind === 'running' && theirs.record.pid === pid) return copy(other);
+  // A folder that is gone, or not ours to read, the verb tells in its own way.
+  if (other === null || (other === root && ours === undefined)) return undefined;
+  // Also as that process sees it: a container may have this very folder under another name.
+  const byPath = await Promise.all([other, path.join(`/proc/${pid}/root`, other)].map(idIn));
+  const theirs = configFolderId ?? byPath.find((id) => id !== undefined);
+  // A broker opens its files by their paths.
+  if (theirs !== undefined && byPath.includes(theirs))
+    return theirs === ours ? undefined : copy(other);
   if (verb === 'down') return undefined;
   return new Plane3Error('failed-precondition', {
-    detail: `this root was moved from ${other} while it ran, and what its broker takes may be lost`,
+    detail: `the mesh was moved from ${other} while it ran, and what its broker takes may be lost`,
     help: 'start it anew: cotal down && cotal up',
   });
 }
@@ -47,17 +49,8 @@ async function strangersRoot(paths: SpacePaths, space: string): Promise<string |
   return record?.broker === 'own' ? (await strangerOf({ record })).root : null;
 }
 
-function isSameMesh(ours: SpacePaths, theirs: SpacePaths): boolean {
-  try {
-    const [a, b] = [statSync(ours.brokerFolder), statSync(theirs.brokerFolder)];
-    return a.dev === b.dev && a.ino === b.ino;
-  } catch {
-    return false;
-  }
-}
-
 const copy = (other: string): Plane3Error =>
   new Plane3Error('failed-precondition', {
     detail: `the broker at this mesh's address is that of ${other}`,
-    help: `work there, by --root ${quoted(other)}; or, if this one is meant, stop that one first: cotal down --root ${quoted(other)}`,
+    help: `if that mesh is meant, add --root ${quoted(other)}; else stop it first: cotal down --root ${quoted(other)}`,
   });

@@ -3,7 +3,13 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, JetStreamApi, Link, Publisher } from '@plane3/link';
-import { checkpointStatusKey, historyDurable, spaceNames } from '@plane3/protocol';
+import {
+  bucketStream,
+  bucketSubject,
+  checkpointStatusKey,
+  historyDurable,
+  spaceNames,
+} from '@plane3/protocol';
 import {
   mint,
   readBackupSet,
@@ -351,4 +357,38 @@ it('going back revives no read of history that was ended since, and mixes with n
   await mesh.ok('down');
   expect((await mesh.run('restore', `${folder}2`)).stderr).toContain('gone different ways');
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
+});
+
+it('neither a consumer that the broker cannot write nor a lowered limit spoils a backup', async () => {
+  const { mesh, other, folder } = await meshes();
+  const { uid } = await mesh.ok<{ uid: string }>(
+    'agent',
+    'add',
+    'eve',
+    '--read',
+    'a',
+    '--write',
+    'a',
+  );
+  await mesh.ok('post', 'a', 'larger than the limit', '--as', 'eve');
+  const { link } = await peer(mesh, 'eve');
+  onTestFinished(() => link.close());
+  const start = {
+    deliver_policy: 'by_start_time',
+    opt_start_time: '2020-12-31T23:59:59+24:00',
+  } as const;
+  const { channels } = names.buckets;
+  for (const [stream, name, filter_subject] of [
+    [streams.chat, historyDurable({ owner: 'local', actor: 'eve', uid }), `${prefix}.chat.*.*.a`],
+    [bucketStream(channels), 'any', bucketSubject(channels, '>')],
+  ] as const) {
+    const config = { name, filter_subject, mem_storage: true, inactive_threshold: 1e15, ...start };
+    const made = await new JetStreamApi(link).consumerCreate(stream, config);
+    expect(made, 'the trick works').toMatchObject({ kind: 'unknown' });
+  }
+  await mesh.ok('backup', folder);
+  const set = readBackupSet(folder);
+  for (const s of set.streams) if (s.role === 'chat') s.head.config['max_msg_size'] = 10;
+  writeBackupSet(folder, set);
+  await other.ok('restore', folder);
 });

@@ -42,3 +42,12 @@ test('another name of the same root is no copy, and a root that was moved is onl
   await other.ok('down');
   await other.ok('up');
 });
+
+test('so is one that has left a link behind, as after a move to another disk', async () => {
+  const [mesh, other] = await running();
+  cpSync(folderOf(mesh), folderOf(other), { recursive: true });
+  rmSync(folderOf(mesh), { recursive: true, maxRetries: 5 });
+  symlinkSync(folderOf(other), folderOf(mesh));
+  for (const m of [mesh, other]) await expectRefused(m, ['status'], 'while it ran');
+  await mesh.ok('down');
+});

@@ -31,6 +31,7 @@ export {
   type BrokerRecord,
   type FoundBroker,
   findBroker,
+  folderIdOf,
   stopBroker,
 } from './record.ts';
 export { reloadBroker } from './reload.ts';

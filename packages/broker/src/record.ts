@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import { Plane3Error } from '@plane3/protocol';
 import { type PidRecord, readPidFile, removePidRecord, writePidRecord } from './pid-record.ts';
 import { readiness } from './readiness.ts';
@@ -23,6 +23,8 @@ export interface BrokerFacts {
   readonly monitorUrl?: string;
   readonly bin: string;
   readonly configFile: string;
+  /** {@link folderIdOf} the folder of that file at the start; its path may lead to another one by now. */
+  readonly configFolderId?: string | undefined;
   readonly logFile?: string;
   readonly startedAtMs: number;
 }
@@ -37,6 +39,13 @@ export type FoundBroker =
   | { readonly kind: 'stale'; readonly record: BrokerRecord }
   /** A file that is none of ours, or a process that cannot be proved from here. */
   | { readonly kind: 'unprovable'; readonly detail: string };
+
+/** Device and inode: the same under each name of a folder, and another for a copy. `undefined`: it cannot be seen. */
+export const folderIdOf = (folder: string): Promise<string | undefined> =>
+  stat(folder, { bigint: true }).then(
+    ({ dev, ino }) => `${dev}:${ino}`,
+    () => undefined,
+  );
 
 /** Where a broker writes the ports it got, beside its record. */
 export const portsFolderOf = (recordFile: string): string => `${recordFile}.ports`;

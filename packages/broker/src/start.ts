@@ -8,7 +8,7 @@ import { identify } from './identity.ts';
 import { takeStartLock, writePidRecord } from './pid-record.ts';
 import { isPortTaken, listenerOf } from './port.ts';
 import { readiness } from './readiness.ts';
-import { type BrokerRecord, findBroker, portsFolderOf, unprovable } from './record.ts';
+import { type BrokerRecord, findBroker, folderIdOf, portsFolderOf, unprovable } from './record.ts';
 import { type StopOptions, type Stopped, stopProcess } from './stop.ts';
 import { PORTS_FLAG, unrecordedBrokers } from './unrecorded.ts';
 
@@ -165,6 +165,7 @@ async function firstRecord(
     url: '',
     bin: o.bin,
     configFile: o.configFile,
+    configFolderId: await folderIdOf(path.dirname(o.configFile)),
     ...(o.output.kind === 'detached' ? { logFile: o.output.logFile } : {}),
     startedAtMs: Date.now(),
   };

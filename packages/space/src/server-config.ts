@@ -1,11 +1,11 @@
 import { Plane3Error } from '@plane3/protocol';
 import type { SpacePaths } from './layout.ts';
 import { AGENTS_NOTE, agentsBytesMax } from './store-bytes.ts';
-import { PAYLOAD_BYTES_MAX_DEFAULT } from './streams.ts';
 import { ACCOUNTS, type Trust } from './trust.ts';
 
 /** Room for a CONNECT line with a token that names many channels (wire contract section 4). */
 export const CONTROL_LINE_BYTES_MAX = 65_536;
+const PAYLOAD_BYTES_MAX_DEFAULT = 1_048_576;
 /**
  * How long the broker's log gets before it is moved aside. Whoever starts the broker has to say the same:
  * it reads a configuration anew only where both agree.

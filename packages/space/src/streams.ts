@@ -90,8 +90,8 @@ export interface StreamSettings {
  * down wherever each member may hold one.
  */
 export const CONSUMERS_MAX = 100_000;
-/** As a broker has it where nobody says otherwise. */
-export const PAYLOAD_BYTES_MAX_DEFAULT = 1 << 20;
+/** Than its post, at most, once the broker is widened and the streams not yet. */
+const FRAME_BYTES_MORE = 1 << 20;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 /** A copy that was answered longer ago has expired, whatever the ack wait is. */
 const ACK_AGE_MS_MAX = 3 * 3_600_000;
@@ -115,12 +115,11 @@ export function streamSpecs(names: SpaceNames, settings: StreamSettings = {}): S
 
 /**
  * A stream of the agents' account takes no more than an agent can send: they can have far larger messages of the broker's
- * aimed at any subject (ADR 80). A frame is larger than its post, by as much as a broker that is widened later allows.
+ * aimed at any subject (ADR 80).
  */
 export function withSizeLimit(spec: StreamSpec, payloadBytesMax: number): StreamSpec {
   if (spec.account !== 'space') return spec;
-  const bytes =
-    Math.max(payloadBytesMax, PAYLOAD_BYTES_MAX_DEFAULT) * (spec.role === 'dlv' ? 2 : 1);
+  const bytes = spec.role === 'dlv' ? payloadBytesMax + FRAME_BYTES_MORE : payloadBytesMax;
   return { ...spec, config: { ...spec.config, max_msg_size: bytes } };
 }
 

@@ -17,6 +17,8 @@ import {
 import {
   type AdminLinks,
   copyOut,
+  endForbiddenReads,
+  endStrays,
   readLaterRows,
   requireWhole,
   savedRow,
@@ -105,6 +107,9 @@ async function copyOne(d: Draft, role: StreamRole): Promise<StreamCopy> {
         help: 'try again when there is less traffic; or stop the mesh and copy its folder .cotal',
       });
     d.out.note(`${name}: ${o.cause}`);
+    // From 2.15 an agent's consumer whose settings cannot be written ends every copy. The next one tells if this failed.
+    if (role === 'chat') await endForbiddenReads(d.links);
+    if (role === 'channels-display') await endStrays(d.links);
   }
 }
 

@@ -31,6 +31,8 @@ const isMarked = (s: StreamCopy): boolean =>
 /** Of a transfer that is cut off a cluster keeps an empty stream with just this configuration. */
 const configMeanwhile = (s: StreamCopy) => ({
   ...configAs(s, isMarked(s) ? RESTORING : s.incarnation),
+  // It may have been lowered since a message was stored; `up` sets it again.
+  max_msg_size: -1,
   // Not to be guessed: an agent can aim a reply at any subject that it knows.
   ...(isClosed(s) ? { subjects: [`${RESTORING}.${crypto.randomUUID()}.>`] } : {}),
 });
