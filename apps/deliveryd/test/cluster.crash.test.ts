@@ -115,7 +115,8 @@ test('copies that expect the same fence are all stored, though a replicated stre
         p.publish(`${names.prefix}.dlv.local.m${i}.${'a'.repeat(26)}`, bytes('{}'), expected),
       ),
     );
-  const kinds = (answers: readonly { kind: string }[]) => new Set(answers.map((a) => a.kind));
+  const kinds = (answers: readonly { kind: string; cause?: string }[]) =>
+    new Set(answers.map((a) => a.cause ?? a.kind));
   expect(kinds(await copies(learns))).not.toContain('refused');
   expect(kinds(await copies(learns))).toEqual(new Set(['done']));
   expect(kinds(await copies(knows))).toEqual(new Set(['done']));

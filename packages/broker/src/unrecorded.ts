@@ -1,7 +1,7 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { identify, type ProcessIdentity } from './identity.ts';
-import { portsFolderOf } from './record.ts';
+import { folderIdOf, portsFolderOf } from './record.ts';
 
 /** Names the folder that belongs to one record: by it a broker is known that no record names. */
 export const PORTS_FLAG = '--ports_file_dir';
@@ -30,9 +30,7 @@ async function isStartedFor(pid: string, recordFile: string): Promise<boolean> {
     return false;
   const seen = path.isAbsolute(folder) ? `root${folder}` : `cwd/${folder}`;
   const [theirs, ours] = await Promise.all(
-    [`/proc/${pid}/${seen}/..`, path.dirname(recordFile)].map((f) =>
-      stat(f).catch(() => undefined),
-    ),
+    [`/proc/${pid}/${seen}/..`, path.dirname(recordFile)].map(folderIdOf),
   );
-  return theirs !== undefined && theirs.dev === ours?.dev && theirs.ino === ours.ino;
+  return theirs !== undefined && theirs === ours;
 }

@@ -35,6 +35,9 @@ export interface Plan {
 export const placeOf = (s: Pick<StreamCopy, 'account' | 'name'>): string =>
   `${s.account} ${s.name}`;
 
+const isLifeOf = (copy: StreamCopy, now: Standing | undefined): boolean =>
+  [now?.incarnation, now?.earlier].includes(copy.incarnation);
+
 /** Even if an older state is wanted: what was narrowed stays narrow, and fences stay behind the lease. */
 const NEWEST_WINS: readonly string[] = ['acl', 'lease'];
 
@@ -59,8 +62,7 @@ export function planRestore(
       const now = found.streams.get(placeOf(copy));
       const isAhead = now !== undefined && now.lastSeq >= copy.head.state.last_seq;
       // The revisions of leases are compared across buckets that were made anew.
-      const isSame =
-        role === 'lease' || [now?.incarnation, now?.earlier].includes(copy.incarnation);
+      const isSame = role === 'lease' || isLifeOf(copy, now);
       const stays = isAhead && isSame && (!older || NEWEST_WINS.includes(role));
       (stays ? keep : replace).push(copy);
     }
@@ -71,8 +73,7 @@ export function planRestore(
 /** Sequences say which is newer only as long as one history is the beginning of the other. */
 export function isForked(copy: StreamCopy, { streams }: Found): boolean {
   const now = streams.get(placeOf(copy));
-  if (copy.role === 'lease' || now === undefined) return false;
-  if (![now.incarnation, now.earlier].includes(copy.incarnation)) return false;
+  if (copy.role === 'lease' || now === undefined || !isLifeOf(copy, now)) return false;
   const shared = sharedSeq(forksOf(copy.head.config), now.forks ?? {});
   return Math.min(now.lastSeq, copy.head.state.last_seq) > shared;
 }
