@@ -392,3 +392,14 @@ it('neither a consumer that the broker cannot write nor a lowered limit spoils a
   writeBackupSet(folder, set);
   await other.ok('restore', folder);
 });
+
+it('a restore needs no $SYS key: a broker may refuse that of the backup', async () => {
+  const { mesh, folder } = await meshes();
+  const { trustFile } = spacePaths(mesh.root, 'main');
+  await mesh.ok('backup', folder);
+  const before = readFileSync(trustFile);
+  await mesh.ok('creds', 'rotate-sys');
+  await mesh.ok('down', '--keep-broker');
+  writeFileSync(trustFile, before);
+  await mesh.ok('restore', folder, '--older');
+});

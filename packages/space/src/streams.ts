@@ -90,7 +90,7 @@ export interface StreamSettings {
  * down wherever each member may hold one.
  */
 export const CONSUMERS_MAX = 100_000;
-/** Than its post, at most, once the broker is widened and the streams not yet. */
+/** A frame is larger than its post, and may pass the limit of posts where `max_payload` was raised since `cotal up`. */
 const FRAME_BYTES_MORE = 1 << 20;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 /** A copy that was answered longer ago has expired, whatever the ack wait is. */

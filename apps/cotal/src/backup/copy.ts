@@ -17,7 +17,7 @@ import {
 import {
   type AdminLinks,
   copyOut,
-  endForbiddenReads,
+  endListedReads,
   endStrays,
   readLaterRows,
   requireWhole,
@@ -108,7 +108,7 @@ async function copyOne(d: Draft, role: StreamRole): Promise<StreamCopy> {
       });
     d.out.note(`${name}: ${o.cause}`);
     // From 2.15 an agent's consumer whose settings cannot be written ends every copy. The next one tells if this failed.
-    if (role === 'chat') await endForbiddenReads(d.links);
+    if (role === 'chat') await endListedReads(d.links);
     if (role === 'channels-display') await endStrays(d.links);
   }
 }

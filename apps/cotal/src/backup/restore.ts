@@ -22,7 +22,7 @@ import {
   TrustStore,
   writeSecretFile,
 } from '@plane3/space';
-import { type AdminLinks, endForbiddenReads } from '@plane3/space/nats';
+import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker, HOST } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
@@ -167,7 +167,7 @@ async function bringBack(
   if (dm !== undefined) await ensureDurables(ctx, links, dm.incarnation);
   // A copy has the reads of history of its time too, and an agent's next key pulls from those.
   if (replace.some((s) => s.role === 'chat'))
-    proved(await onceReady(vault, () => endForbiddenReads(links)));
+    proved(await onceReady(vault, () => endListedReads(links)));
   if (f.older) markGoneBack(ctx.paths, set);
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);

@@ -16,13 +16,14 @@ import type { AdminLinks } from './links.ts';
  * that has missed or forgotten the revocation, and the agent's next key pulls from it for good (ADR 76).
  */
 export async function endForbiddenReads(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
-  const listed = await endListed(links);
+  const listed = await endListedReads(links);
   const hidden = await endHiddenReads(links);
   if (listed.kind !== 'done') return listed;
   return hidden.kind === 'done' ? done(listed.value + hidden.value) : hidden;
 }
 
-async function endListed(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
+/** Those of them that a list shows, which takes no `$SYS` key. A copy of the stream holds no others. */
+export async function endListedReads(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
   const { prefix, streams } = links.names;
   const api = new JetStreamApi(await links.get('deprovisioner'), {
     timeoutMs: CONSUMER_LIST_TIMEOUT_MS,
