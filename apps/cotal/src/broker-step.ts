@@ -14,6 +14,7 @@ import {
   checkedMeshRecord,
   LEASE_TTL_MS_DEFAULT,
   type MeshRecord,
+  PAYLOAD_BYTES_MAX_DEFAULT,
   readMeshRecord,
   serverConfig,
   type Trust,
@@ -200,7 +201,7 @@ export async function ensureBroker(
   ctx: Context,
   wanted: MeshRecord,
   trust: Trust | undefined,
-  agentsBytesMin = 0,
+  { agentsBytesMin = 0, payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT } = {},
 ): Promise<BrokerStep> {
   if (wanted.broker === 'external') {
     writeMeshRecord(ctx.root, wanted);
@@ -231,6 +232,7 @@ export async function ensureBroker(
     host,
     port,
     sync: wanted.sync,
+    payloadBytesMax,
     ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space'), agentsBytesMin),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });

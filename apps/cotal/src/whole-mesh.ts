@@ -11,6 +11,7 @@ import {
   writeMeshRecord,
 } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
+import { noteIfCopied } from './backup/copied-store.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
@@ -92,6 +93,7 @@ export async function ensureMesh(
   });
   if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
+  await noteIfCopied(mesh, broker.started);
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
   await finishRotation(mesh);
   ctx.out.step('waiting until manager and daemon serve');

@@ -1,6 +1,7 @@
 // A root that is copied or moved keeps the keys and the address of the original's broker (ADR 81).
-import { cpSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
+import { spacePaths } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
 import { Mesh } from './cli.ts';
 
@@ -50,4 +51,26 @@ test('so is one that has left a link behind, as after a move to another disk', a
   symlinkSync(folderOf(other), folderOf(mesh));
   for (const m of [mesh, other]) await expectRefused(m, ['status'], 'while it ran');
   await mesh.ok('down');
+});
+
+test('a stopped mesh that was copied and has run mixes with no later backup of the original', async () => {
+  const [mesh, cold] = await running();
+  const [before, after] = [path.join(mesh.root, 'before'), path.join(mesh.root, 'after')];
+  await mesh.ok('agent', 'add', 'bob', '--read', '>', '--write', '>');
+  await mesh.ok('backup', before);
+  await mesh.ok('down');
+  cpSync(folderOf(mesh), folderOf(cold), { recursive: true, preserveTimestamps: true });
+  await mesh.ok('up');
+  await mesh.ok('post', 'a', 'of one history', '--as', 'bob');
+  await mesh.ok('backup', after);
+  await mesh.ok('down');
+  // Back into the very folder, which is the harder to tell.
+  const folder = spacePaths(mesh.root, 'main').brokerFolder;
+  for (const f of readdirSync(folder)) rmSync(path.join(folder, f), { recursive: true });
+  cpSync(folderOf(cold), folderOf(mesh), { recursive: true, preserveTimestamps: true });
+  await mesh.ok('up');
+  await mesh.ok('post', 'b', 'of the other', '--as', 'bob');
+  await mesh.ok('down', '--keep-broker');
+  expect((await mesh.run('restore', after)).stderr).toContain('gone different ways');
+  expect((await mesh.run('restore', before)).stdout).toContain('nothing to do');
 });

@@ -81,7 +81,7 @@ test('two histories of one stream are not mixed, whichever is the longer', () =>
   for (const role of ['members', 'chat', 'acl'])
     for (const lastSeq of [6, 10, 20])
       expect(plan({ [role]: wentBackTo(5, lastSeq) })).toMatch(
-        `different ways since an earlier restore: in ${role} each`,
+        `different ways since a restore or a copy of its folder: in ${role} each`,
       );
   // Nothing came after that restore, or this is the backup that it was of.
   expect(plan({ dm: wentBackTo(5, 5) })).toEqual(['dm']);

@@ -15,6 +15,7 @@ export {
   type StreamCopy,
   writeBackupSet,
 } from './backup-set.ts';
+export { type CopyNeeds, needsOf } from './copy-needs.ts';
 export { hasCurrentRights } from './current-rights.ts';
 export {
   COTAL_FOLDER,
@@ -71,6 +72,7 @@ export { renderGrants } from './render.ts';
 export {
   BROKER_LOG_BYTES_MAX,
   type ClusterNode,
+  PAYLOAD_BYTES_MAX_DEFAULT,
   type ServerSettings,
   type ServerTls,
   serverConfig,

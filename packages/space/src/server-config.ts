@@ -5,7 +5,8 @@ import { ACCOUNTS, type Trust } from './trust.ts';
 
 /** Room for a CONNECT line with a token that names many channels (wire contract section 4). */
 export const CONTROL_LINE_BYTES_MAX = 65_536;
-const PAYLOAD_BYTES_MAX_DEFAULT = 1_048_576;
+/** The `max_payload` of a broker of ours: headers and body of one message. */
+export const PAYLOAD_BYTES_MAX_DEFAULT = 1_048_576;
 /**
  * How long the broker's log gets before it is moved aside. Whoever starts the broker has to say the same:
  * it reads a configuration anew only where both agree.

@@ -81,7 +81,7 @@ export function isForked(copy: StreamCopy, { streams }: Found): boolean {
 function forkOf(copies: readonly StreamCopy[], found: Found): string | undefined {
   const names = copies.filter((copy) => isForked(copy, found)).map((copy) => copy.name);
   if (names.length === 0) return undefined;
-  return `the mesh and this backup have gone different ways since an earlier restore: in ${names.join(', ')} each has what the other lacks`;
+  return `the mesh and this backup have gone different ways since a restore or a copy of its folder: in ${names.join(', ')} each has what the other lacks`;
 }
 
 function lossOf({ keep, replace }: Plan, { streams, cursors }: Found): string | undefined {

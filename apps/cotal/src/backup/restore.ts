@@ -42,6 +42,7 @@ import {
 import { cursorsOf } from './cursors.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
+import { isWidened, type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
 import { type Found, isForked, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -88,14 +89,20 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     requireSameKeys(ctx, set);
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
-    const bytes = bytesNeeded(ctx.names, set.streams, 'space');
-    const { started } = await ensureBroker(ctx, record, trust, bytes).catch((e: unknown) => {
+    const needs = readNeeds(from, set.streams);
+    let { started } = await ensureBroker(ctx, record, trust, {
+      agentsBytesMin: bytesNeeded(ctx.names, set.streams, 'space'),
+      payloadBytesMax: payloadBytesFor(needs),
+    }).catch((e: unknown) => {
       if (isNew) takeKeysBack(ctx);
       throw e;
     });
     try {
       const mesh = openMeshContext(ctx);
-      const streams = await withAdmin(mesh, (l) => bringBack(mesh, l, set, from, f));
+      const streams = await withAdmin(mesh, async (links) => {
+        started ||= record.broker === 'own' && isWidened(await links.get('operator-vault'), needs);
+        return bringBack(mesh, links, { set, from, needs }, f);
+      });
       return report(ctx, set, streams, isNew);
     } catch (e) {
       if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
@@ -110,8 +117,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
 async function bringBack(
   ctx: MeshContext,
   links: AdminLinks,
-  set: BackupSet,
-  from: string,
+  { set, from, needs }: { set: BackupSet; from: string; needs: Needs },
   f: RestoreFlags,
 ): Promise<readonly Restored[]> {
   ctx.out.step('looking at what the mesh has');
@@ -127,6 +133,7 @@ async function bringBack(
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
   const { replace } = plan;
+  requireTaken(await links.get('operator-vault'), ctx.record.broker, needs, replace);
   const going = goingFor(ctx.names, replace);
   const written = set.streams.filter((s) => found.streams.get(placeOf(s))?.lastSeq);
   if (replace.length > 0) await requirePeers(looksAt(links, written));
