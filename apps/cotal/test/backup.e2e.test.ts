@@ -332,6 +332,11 @@ it('what an unfinished restore has made takes no message and goes into no backup
   expect((await direct()).json()).toMatchObject({ seq: 1 });
 });
 
+/** As an earlier version took a backup. */
+const WITH_CONSUMERS = `
+const { stringify } = JSON;
+JSON.stringify = (v, ...rest) => stringify(v?.no_consumers ? { ...v, no_consumers: false } : v, ...rest);`;
+
 it('going back revives no read of history that was ended since, and mixes with no later backup', async () => {
   const { mesh, folder } = await meshes();
   const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret');
@@ -342,7 +347,7 @@ it('going back revives no read of history that was ended since, and mixes with n
   };
   const read = { durable_name: name, filter_subject: `${prefix}.chat.*.*.secret` };
   proved(await asBob((api) => api.consumerCreate(streams.chat, read)));
-  await mesh.ok('backup', folder);
+  expect(await mesh.startAfter(WITH_CONSUMERS, 'backup', folder).exit()).toMatchObject({ code: 0 });
   await mesh.ok('agent', 'set', 'bob', '--read', 'a,b', '--write', 'a,b');
   await mesh.ok('post', 'a', 'of one history', '--as', 'bob');
   await mesh.ok('backup', `${folder}2`);
@@ -359,7 +364,7 @@ it('going back revives no read of history that was ended since, and mixes with n
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
 });
 
-it('neither a consumer that the broker cannot write nor a lowered limit spoils a backup', async () => {
+it('neither a consumer that the broker cannot write or make again, nor a lowered limit spoils a backup', async () => {
   const { mesh, other, folder } = await meshes();
   const { uid } = await mesh.ok<{ uid: string }>(
     'agent',
@@ -386,6 +391,14 @@ it('neither a consumer that the broker cannot write nor a lowered limit spoils a
     const made = await new JetStreamApi(link).consumerCreate(stream, config);
     expect(made, 'the trick works').toMatchObject({ kind: 'unknown' });
   }
+  // In memory it needs no folder of that name; a restore makes one.
+  const long = {
+    name: 'n'.repeat(256),
+    filter_subject: bucketSubject(channels, '>'),
+    mem_storage: true,
+    inactive_threshold: 1e15,
+  };
+  await new JetStreamApi(link).consumerCreate(bucketStream(channels), long);
   await mesh.ok('backup', folder);
   const set = readBackupSet(folder);
   for (const s of set.streams) if (s.role === 'chat') s.head.config['max_msg_size'] = 10;

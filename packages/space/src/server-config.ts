@@ -131,6 +131,8 @@ async function trustLines(
     `  dir: ${quoted(resolverFolder)}`,
     // Nobody may take an account away over the wire; stopping the broker does.
     '  allow_delete: false',
+    // All accounts are preloaded. For one that an agent makes up, a worker of the API would wait 2 s (ADR 84).
+    '  timeout: "1us"',
     ...(node === undefined ? [] : [`  interval: "${TOKENS_COMPARED_EVERY_S}s"`]),
     '}',
     'resolver_preload {',

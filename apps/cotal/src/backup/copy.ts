@@ -17,8 +17,6 @@ import {
 import {
   type AdminLinks,
   copyOut,
-  endListedReads,
-  endStrays,
   readLaterRows,
   requireWhole,
   savedRow,
@@ -34,6 +32,11 @@ const ANSWER_WAIT_MS = 15_000;
 const PROFILE = { space: 'backup', vault: 'backup-vault' } as const;
 /** Small and seldom written; and when a channel's row was stored decides which posts are held. */
 const STILL_ROLES: readonly StreamRole[] = ['acl', 'channels'];
+/**
+ * Where agents can make consumers. From 2.15 a single one can fail every copy, or every restore of it (ADR 84);
+ * and whoever needs one there makes it anew.
+ */
+const AGENTS_FOLLOW: readonly StreamRole[] = ['chat', 'channels-display', 'channels'];
 
 export interface Draft {
   readonly out: MeshContext['out'];
@@ -107,9 +110,6 @@ async function copyOne(d: Draft, role: StreamRole): Promise<StreamCopy> {
         help: 'try again when there is less traffic; or stop the mesh and copy its folder .cotal',
       });
     d.out.note(`${name}: ${o.cause}`);
-    // From 2.15 an agent's consumer whose settings cannot be written ends every copy. The next one tells if this failed.
-    if (role === 'chat') await endListedReads(d.links);
-    if (role === 'channels-display') await endStrays(d.links);
   }
 }
 
@@ -124,7 +124,7 @@ async function tryCopy(
   // Its copy would come back as unfinished, however often it is restored.
   if (incarnation === RESTORING) requireWhole([{ ...of, lacks: [], kind: 'unfinished' }]);
   const [file, head] = await intoFile(d, `${account}.${role}.copy`, (write) =>
-    copyOut(link, name, write),
+    copyOut(link, name, write, { withConsumers: !AGENTS_FOLLOW.includes(role) }),
   );
   if (head.kind !== 'done') return head;
   const { config, state } = head.value;

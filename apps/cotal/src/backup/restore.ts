@@ -172,7 +172,7 @@ async function bringBack(
   // While it takes nothing: an agent that is younger than the backup begins at this very end.
   const dm = replace.find((s) => s.role === 'dm');
   if (dm !== undefined) await ensureDurables(ctx, links, dm.incarnation);
-  // A copy has the reads of history of its time too, and an agent's next key pulls from those.
+  // A copy of an earlier version has the reads of history of its time too, and an agent's next key pulls from those.
   if (replace.some((s) => s.role === 'chat'))
     proved(await onceReady(vault, () => endListedReads(links)));
   if (f.older) markGoneBack(ctx.paths, set);

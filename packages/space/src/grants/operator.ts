@@ -126,6 +126,13 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
   ];
 }
 
+const endsStrays = (stream: string): GrantLine[] => [
+  pub(`$JS.API.CONSUMER.LIST.${stream}`, 'finds followers that outlive their makers'),
+  pub(`$JS.API.CONSUMER.NAMES.${stream}`, 'where one spoils that list'),
+  consumerInfo(stream, '*', 'finds that one'),
+  consumerDelete(stream, '*', 'ends them'),
+];
+
 export function provisionerVaultLines(names: SpaceNames, userKey: string): GrantLine[] {
   const { channels } = names.buckets;
   return [
@@ -133,6 +140,7 @@ export function provisionerVaultLines(names: SpaceNames, userKey: string): Grant
     ...makesStreams(names, 'vault'),
     pub(bucketSubject(channels, CHANNEL_DEFAULTS_KEY), 'defaults of a new space'),
     leaderRead(bucketStream(channels), 'never overwrites the defaults'),
+    ...endsStrays(bucketStream(channels)),
   ];
 }
 
@@ -236,14 +244,7 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
     pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
-    ...[buckets.presence, buckets.channels]
-      .map(bucketStream)
-      .flatMap((s) => [
-        pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds followers that outlive their makers'),
-        pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
-        consumerInfo(s, '*', 'finds that one'),
-        consumerDelete(s, '*', 'ends them'),
-      ]),
+    ...[buckets.presence, buckets.channels].map(bucketStream).flatMap(endsStrays),
   ];
 }
 

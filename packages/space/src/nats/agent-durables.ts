@@ -217,11 +217,17 @@ async function ensureDurable(
  */
 export async function endStrays(links: AdminLinks): Promise<Outcome<void, ApiRefusal>> {
   const { presence, channels } = links.names.buckets;
-  const api = new JetStreamApi(await links.get('deprovisioner'), {
-    timeoutMs: CONSUMER_LIST_TIMEOUT_MS,
-  });
-  const ended = await endStraysOf(api, bucketStream(presence));
-  return ended.kind === 'done' ? endStraysOf(api, bucketStream(channels)) : ended;
+  for (const [profile, bucket] of [
+    // Of the same name, so that an agent who knows the vault's key can make them there (ADR 84).
+    ['provisioner-vault', channels],
+    ['deprovisioner', presence],
+    ['deprovisioner', channels],
+  ] as const) {
+    const api = new JetStreamApi(await links.get(profile), { timeoutMs: CONSUMER_LIST_TIMEOUT_MS });
+    const ended = await endStraysOf(api, bucketStream(bucket));
+    if (ended.kind !== 'done') return ended;
+  }
+  return done(undefined);
 }
 
 /**

@@ -21,7 +21,7 @@ export interface SnapshotHead {
 }
 
 /**
- * Copies a stream with its consumers out, piece by piece. The head is of the moment it began.
+ * Copies a stream out, by default with its consumers, piece by piece. The head is of the moment it began.
  * What is stored or removed meanwhile may or may not be in the copy, so a row that is replaced may be
  * missing altogether: see `readLaterRows`. What `write` throws ends it.
  */
@@ -29,6 +29,7 @@ export async function copyOut(
   link: Link,
   stream: string,
   write: (piece: Uint8Array) => void,
+  { withConsumers = true } = {},
 ): Promise<Outcome<SnapshotHead, ApiRefusal>> {
   const subject = `${link.inboxPrefix}.copy.${crypto.randomUUID()}`;
   let settle: (o: Outcome<void, ApiRefusal>) => void = () => {};
@@ -69,6 +70,7 @@ export async function copyOut(
       {
         deliver_subject: subject,
         chunk_size: PIECE_BYTES,
+        no_consumers: !withConsumers,
       },
     );
     if (head.kind !== 'done') return head;
