@@ -1,6 +1,6 @@
 import { ERRORS } from '@plane3/protocol';
 import { failureOf } from '@plane3/space';
-import ora, { type Ora } from 'ora';
+import type { Ora } from 'ora';
 import pc from 'picocolors';
 import { located, named, type Place } from './hints.ts';
 
@@ -32,7 +32,10 @@ export class Output {
   /** Shows at a terminal what goes on, once it has taken a second and until there is a result. */
   working(): void {
     if (this.#o.quiet || this.#o.json || widthOf(process.stderr) === undefined) return;
-    this.#slow = setTimeout(() => {
+    this.#slow = setTimeout(async () => {
+      // Not before: its patterns for emoji take a fifth of the time of a short command.
+      const { default: ora } = await import('ora');
+      if (this.#slow === undefined) return;
       this.#spinner = ora({
         text: this.#step,
         stream: process.stderr,
@@ -52,6 +55,7 @@ export class Output {
   /** Nothing goes on any more. */
   rest(): void {
     clearTimeout(this.#slow);
+    this.#slow = undefined;
     this.#spinner?.stop();
     this.#spinner = undefined;
   }

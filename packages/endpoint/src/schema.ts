@@ -22,6 +22,7 @@ const compile = (schema: JsonSchema): ValidateFunction => {
     // takes longer than all that a command line asks.
     meta: false,
     validateSchema: false,
+    code: { optimize: false }, // the engine does that, for those that are used often
   });
   return validator.compile(schema);
 };
