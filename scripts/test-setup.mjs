@@ -106,6 +106,8 @@ export function setup(project) {
   dir = mkdtempSync(path.join(os.tmpdir(), PREFIX));
   writeFileSync(path.join(dir, 'owner'), String(process.pid));
   process.env.PLANE3_RUN_DIR = dir;
+  // No test leaves this machine, and Node would read them all at each start: 0.1 s.
+  delete process.env.NODE_EXTRA_CA_CERTS;
   process.env.PLANE3_TEST_NATS_BIN ??= locate();
 }
 export function teardown() {

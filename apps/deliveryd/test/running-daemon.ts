@@ -1,6 +1,5 @@
 import { isPlane3Error } from '@plane3/protocol';
 import { eventually, type Relay } from '@plane3/testkit';
-import { afterEach } from 'vitest';
 import {
   createLogger,
   type Delivery,
@@ -27,13 +26,7 @@ export interface LogLine {
 }
 
 const LINES_TOLD_MAX = 8;
-const serving = new Set<RunningDaemon>();
-
-// A failure may never come again, and its message is all that is left of a run elsewhere.
-afterEach(({ task }) => {
-  const [error] = task.result?.errors ?? [];
-  if (error !== undefined) for (const daemon of serving) error.message += `\n${daemon.told()}`;
-});
+export const serving = new Set<RunningDaemon>();
 
 /** One daemon in this process; everything it says to the broker goes through `relay`. */
 export class RunningDaemon {
