@@ -74,7 +74,7 @@ test('nothing that an agent is given, or can ask or trace, has the key of the va
     trace,
     evil.nc.info,
     await world.joinAs(mallory, 'team'),
-    await world.callAs(mallory, 'describe', null),
+    await world.callAs(mallory, 'describe' as 'list', null as never),
     await world.callAs(mallory, 'health', {}),
     await world.callAs(mallory, 'list', {}),
   ]);
