@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Mesh } from './cli.ts';
 
 const PUSH = '$SYS.REQ.CLAIMS.UPDATE';
-const mesh = new Mesh();
+const mesh = new Mesh({ isAlwaysBuilt: true });
 const paths = spacePaths(mesh.root, 'main');
 const mark = path.join(mesh.root, 'stands');
 beforeAll(() => mesh.ok('up'));
@@ -129,7 +129,7 @@ test('a retirement leaves the credential of who got the name meanwhile', async (
 });
 
 test('of two meshes that back up to one folder the later is refused, and spoils nothing', async () => {
-  const other = new Mesh();
+  const other = new Mesh({ isAlwaysBuilt: true });
   onTestFinished(() => other.end());
   await other.ok('up');
   const folder = path.join(mesh.root, 'backup');

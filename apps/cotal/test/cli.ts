@@ -7,18 +7,36 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isPortTaken, runningOf, stopProcess } from '@plane3/broker';
 import { runProgram } from '@plane3/testkit';
+import { inWorker, type Ran } from './in-worker.ts';
 
 const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
 const BROKER = process.env['PLANE3_TEST_NATS_BIN'] ?? '';
 
-export interface Answer {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
+export interface Answer extends Ran {
   /** Standard output as one JSON value. */
   json<T = Record<string, unknown>>(): T;
   /** Standard output as JSON lines. */
   lines<T = Record<string, unknown>>(): T[];
+}
+
+function answerOf(args: readonly string[], ran: Ran): Answer {
+  const { code, stdout, stderr } = ran;
+  const parse = <T>(text: string): T => {
+    try {
+      return JSON.parse(text) as T;
+    } catch {
+      throw new Error(`no JSON from ${args.join(' ')} (exit ${code}): ${text}\n${stderr}`);
+    }
+  };
+  return {
+    ...ran,
+    json: () => parse(stdout),
+    lines: () =>
+      stdout
+        .split('\n')
+        .filter((l) => l !== '')
+        .map((l) => parse(l)),
+  };
 }
 
 /** SIGKILL to the process of a record; answers when it is dead, which takes it a while. */
@@ -47,6 +65,13 @@ export class Mesh {
     XDG_CONFIG_HOME: `${this.root}/config`,
   };
 
+  readonly #isAlwaysBuilt: boolean;
+
+  /** `isAlwaysBuilt`: for the tests of those verbs that `ok` would run in this process. */
+  constructor({ isAlwaysBuilt = false } = {}) {
+    this.#isAlwaysBuilt = isAlwaysBuilt;
+  }
+
   run(...args: string[]): Promise<Answer> {
     return this.runIn(this.root, ...args);
   }
@@ -57,30 +82,17 @@ export class Mesh {
     const port = isFirstUp && !isPlaced ? ['--port', await lastingPort()] : [];
     const program = this.startIn(cwd, ...args, ...port);
     const { code } = await program.exit();
-    const { stdout, stderr } = program;
-    const parse = <T>(text: string): T => {
-      try {
-        return JSON.parse(text) as T;
-      } catch {
-        throw new Error(`no JSON from ${args.join(' ')} (exit ${code}): ${text}\n${stderr}`);
-      }
-    };
-    return {
-      code,
-      stdout,
-      stderr,
-      json: () => parse(stdout),
-      lines: () =>
-        stdout
-          .split('\n')
-          .filter((l) => l !== '')
-          .map((l) => parse(l)),
-    };
+    return answerOf(args, { code, stdout: program.stdout, stderr: program.stderr });
   }
 
-  /** Runs with --json and fails the test unless it ends with 0. */
+  async #quickly(...args: string[]): Promise<Answer> {
+    const ran = this.#isAlwaysBuilt ? undefined : await inWorker([...args, '--root', this.root]);
+    return ran === undefined ? this.run(...args) : answerOf(args, ran);
+  }
+
+  /** Runs with --json, [in this process](./in-worker.ts) where it can, and fails the test unless it ends with 0. */
   async ok<T = Record<string, unknown>>(...args: string[]): Promise<T> {
-    const a = await this.run(...args, '--json');
+    const a = await this.#quickly(...args, '--json');
     if (a.code !== 0)
       throw new Error(`${args.join(' ')} ended with ${a.code}:\n${a.stderr}\n${a.stdout}`);
     return a.json<T>();
@@ -148,7 +160,7 @@ export class Mesh {
   }
 
   async end(): Promise<void> {
-    await this.run('down');
+    await this.#quickly('down');
     for (const folder of [this.root, `${this.root}.elsewhere`])
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   }

@@ -62,7 +62,7 @@ async function storedFor(mesh: Mesh, name: string): Promise<{ inbox: number; dlv
 }
 
 describe('a mesh, by its command line', () => {
-  const mesh = new Mesh();
+  const mesh = new Mesh({ isAlwaysBuilt: true });
   beforeAll(async () => {
     await mesh.ok('up', '--lease-ttl', '20s');
   });

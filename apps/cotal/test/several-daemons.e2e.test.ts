@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
 
 it('I44: down ends every daemon of its root in order, and no record stays', async () => {
-  const mesh = new Mesh();
+  const mesh = new Mesh({ isAlwaysBuilt: true });
   onTestFinished(() => mesh.end());
   const records = () =>
     readdirSync(path.join(mesh.root, '.cotal')).filter((f) => /^delivery.*\.pid$/.test(f));

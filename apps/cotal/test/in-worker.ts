@@ -1,0 +1,43 @@
+// The verbs by which tests set a scene, run from the sources in this very process: to start the program takes
+// ten times as long as they do.
+import { vi } from 'vitest';
+import { runVerb } from '../src/run-verb.ts';
+
+/** They start no program, and read nothing of their environment. */
+const VERBS = ['agent', 'channel', 'join', 'leave', 'post', 'pending', 'down'];
+const STREAMS = ['stdout', 'stderr'] as const;
+
+let isBusy = false;
+
+/** `undefined`: the program has to be started. So for a second one at once, since locks are by process. */
+export function inWorker(args: readonly string[]): Promise<Ran> | undefined {
+  if (isBusy || !VERBS.includes(args[0] ?? '')) return undefined;
+  isBusy = true;
+  return run(args).finally(() => {
+    isBusy = false;
+  });
+}
+
+export interface Ran {
+  readonly code: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+async function run(args: readonly string[]): Promise<Ran> {
+  const said = { stdout: '', stderr: '' };
+  const spies = STREAMS.flatMap((name) => [
+    vi.spyOn(process[name], 'write').mockImplementation((text) => {
+      said[name] += text;
+      return true;
+    }),
+    vi.spyOn(process[name], 'on').mockReturnThis(), // its listeners are for the life of a process
+  ]);
+  try {
+    await runVerb(args);
+    return { code: Number(process.exitCode ?? 0), ...said };
+  } finally {
+    process.exitCode = undefined;
+    for (const spy of spies) spy.mockRestore();
+  }
+}
