@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   awaitBroker,
@@ -7,6 +7,7 @@ import {
   locateBroker,
   reloadBroker,
   startBroker,
+  stopBroker,
 } from '@plane3/broker';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
@@ -207,6 +208,9 @@ export async function ensureBroker(
     writeMeshRecord(ctx.root, wanted);
     return { record: wanted, started: false };
   }
+  // One that takes more is for a restore alone. If that was cut off, agents could post as much (ADR 83).
+  const widened = path.join(ctx.paths.brokerFolder, 'widened');
+  if (existsSync(widened)) await stopBroker(ctx.paths.brokerPid).then(() => rmSync(widened));
   const before = readMeshRecord(ctx.root, ctx.space);
   const isNew = before === undefined;
   const { tls, transport } = wanted;
@@ -236,6 +240,7 @@ export async function ensureBroker(
     ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space'), agentsBytesMin),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });
+  if (payloadBytesMax > PAYLOAD_BYTES_MAX_DEFAULT) writeFileSync(widened, '');
   writeFileSync(ctx.paths.brokerConfig, config, { mode: 0o600 });
   const binary = await locateBroker({ log: (line) => ctx.out.note(line) });
   // Should this be interrupted, the next one takes the broker over by what stands there.

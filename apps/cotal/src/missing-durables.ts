@@ -1,4 +1,8 @@
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { JetStreamApi } from '@plane3/link';
 import type { Lifecycle } from '@plane3/protocol';
+import { TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents, makeMissingDurables } from '@plane3/space/nats';
 import type { MeshContext } from './context.ts';
 import { onceReady } from './once-ready.ts';
@@ -11,15 +15,26 @@ export const skippedText = (lifecycle: Lifecycle): string =>
  * A failure is a warning: one agent's durable must not keep the mesh from all others.
  */
 export async function ensureDurables(
-  { out }: MeshContext,
+  mesh: MeshContext,
   links: AdminLinks,
   dmIncarnation?: string,
 ): Promise<boolean> {
-  const made = await onceReady(await links.get('provisioner'), async () => {
-    const agents = await new Agents(links).list();
-    if (agents.kind !== 'done') return agents;
-    return makeMissingDurables(links, agents.value, (m) => out.warn(skippedText(m)), dmIncarnation);
-  });
+  const { out } = mesh;
+  const link = await links.get('provisioner');
+  const make = () =>
+    onceReady(link, async () => {
+      const agents = await new Agents(links).list();
+      if (agents.kind !== 'done') return agents;
+      return makeMissingDurables(
+        links,
+        agents.value,
+        (m) => out.warn(skippedText(m)),
+        dmIncarnation,
+      );
+    });
+  let made = await make();
+  if (made.kind === 'refused' && (await removeUnloaded(mesh, new JetStreamApi(link))))
+    made = await make();
   if (made.kind !== 'done') {
     const why = made.kind === 'unknown' ? made.cause : made.detail;
     out.warn(
@@ -29,4 +44,31 @@ export async function ensureDurables(
   }
   if (made.value > 0) out.note(`durables for direct messages and tasks: ${made.value} created`);
   return made.value > 0;
+}
+
+/**
+ * A broker loads no durable that an agent has set to 2^63 or beyond, and makes none of that name while its
+ * folder is there (ADR 84). Answers whether an own broker had such folders.
+ */
+async function removeUnloaded(mesh: MeshContext, api: JetStreamApi): Promise<boolean> {
+  if (mesh.record.broker !== 'own') return false;
+  const account = new TrustStore(mesh.root).open(mesh.space).accountKey('space');
+  let hasRemoved = false;
+  for (const stream of [mesh.names.streams.dm, mesh.names.streams.task]) {
+    const folder = path.join(
+      mesh.paths.jetStreamFolder,
+      'jetstream',
+      account,
+      'streams',
+      stream,
+      'obs',
+    );
+    for (const name of existsSync(folder) ? readdirSync(folder) : []) {
+      const info = await api.consumerInfo(stream, name);
+      if (info.kind !== 'refused' || info.reason !== 'not-found') continue;
+      rmSync(path.join(folder, name), { recursive: true, force: true });
+      hasRemoved = true;
+    }
+  }
+  return hasRemoved;
 }

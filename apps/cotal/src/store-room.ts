@@ -1,4 +1,4 @@
-import { readdirSync, statfsSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import path from 'node:path';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
@@ -36,7 +36,8 @@ export function storeSettings(
   agentsBytesMin = 0,
 ): Pick<ServerSettings, 'storeBytesMax' | 'usedBytes'> {
   const freeBytes = freeBytesOf(folder);
-  const { all: usedBytes, agents } = bytesBelow(folder, agentsAccount);
+  const usedBytes = bytesBelow(folder);
+  const agents = agentsAccount ? bytesBelow(folder, 'jetstream', agentsAccount) : 0;
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
   // An account whose limit is beyond the broker's gets no streams at all.
   const toCome = Math.min(Math.max(0, agentsBytesMin - agents), Math.floor(share) - usedBytes);
@@ -67,18 +68,19 @@ export function roomBeside(folder: string, freeBytes = freeBytesOf): () => void 
   };
 }
 
-function bytesBelow(folder: string, agentsAccount: string | undefined) {
-  const ofAgents = agentsAccount && path.join(folder, 'jetstream', agentsAccount, path.sep);
-  const bytes = { all: 0, agents: 0 };
-  for (const e of readdirSync(folder, { recursive: true, withFileTypes: true })) {
-    if (!e.isFile()) continue;
-    const file = path.join(e.parentPath, e.name);
-    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-    bytes.all += size;
-    if (ofAgents && file.startsWith(ofAgents)) bytes.agents += size;
-  }
-  return bytes;
+/** By the bytes of the names: agents name the folders of their consumers, and need not do so in UTF-8. */
+function bytesAt(place: Buffer): number {
+  const found = lstatSync(place, { throwIfNoEntry: false });
+  if (!found?.isDirectory()) return found?.size ?? 0;
+  return readdirSync(place, 'buffer').reduce(
+    (sum, name) => sum + bytesAt(Buffer.concat([place, Buffer.from(path.sep), name])),
+    0,
+  );
 }
+
+/** With a separator at its end a link to a folder is followed. */
+const bytesBelow = (...folder: string[]): number =>
+  bytesAt(Buffer.from(path.join(...folder, path.sep)));
 
 /** Where a broker can run full: all of it, and each account with a limit. What is unknown is left out. */
 export function roomsOf(

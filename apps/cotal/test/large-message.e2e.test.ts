@@ -43,13 +43,13 @@ test('a backup with a message above the limit of the broker comes back, and the 
     await setLimit(PAYLOAD_BYTES_MAX_DEFAULT);
     expect((await mesh.run('restore', folder, '--older')).stderr).toContain('cotal down');
     expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
-    // As a restore that was killed leaves it.
-    await setLimit(LARGE_BYTES);
-    expect(await mesh.ok('restore', folder, '--older')).toMatchObject(back);
-    expect(await runningOf(brokerPid)).toBeUndefined();
   }
   await mesh.ok('down');
   expect(await mesh.ok('restore', folder, '--older')).toMatchObject(back);
+  // Killed when it would stop its broker.
+  const cutOff = `const { kill } = process; process.kill = (pid, signal) => signal ? kill(process.pid, 'SIGKILL') : kill(pid, signal);`;
+  await mesh.startAfter(cutOff, 'restore', folder, '--older', '--dry-run').exit();
+  expect(await runningOf(brokerPid)).toBeDefined();
   await mesh.ok('up');
   expect((await asBob()).maxPayload).toBe(PAYLOAD_BYTES_MAX_DEFAULT);
 });

@@ -99,4 +99,6 @@ test('a backup knows the restores that came before it, the last of many too', ()
   expect(sharedSeq(forks, forks)).toBe(Infinity);
   expect(sharedSeq({ ...forks, later: 120 }, forks)).toBe(120);
   expect(sharedSeq(forks, { ...forks, later: 120 })).toBe(120);
+  // The mesh has forgotten the oldest for it.
+  expect(sharedSeq(forks, forksOf({ metadata: forkMark(config, 120) }))).toBe(120);
 });

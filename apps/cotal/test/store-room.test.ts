@@ -22,4 +22,10 @@ test('the agents count with what they have, or with what a restore will put in i
   }
   expect(storeSettings(store, 'AGENTS', 10).usedBytes).toEqual({ all: 35, agents: 30 });
   expect(storeSettings(store, 'AGENTS', 100).usedBytes).toEqual({ all: 105, agents: 100 });
+
+  // As an agent may name a consumer.
+  const odd = Buffer.concat([Buffer.from(`${store}/jetstream/AGENTS/n`), Buffer.of(0xff)]);
+  mkdirSync(odd);
+  writeFileSync(Buffer.concat([odd, Buffer.from('/o.dat')]), Buffer.alloc(2));
+  expect(storeSettings(store, 'AGENTS').usedBytes).toEqual({ all: 37, agents: 32 });
 });

@@ -5,6 +5,7 @@ import { Plane3Error } from '@plane3/protocol';
 import { COTAL_FOLDER, TrustStore, writeBackupSet } from '@plane3/space';
 import { type MeshContext, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
+import { ensureDurables } from '../missing-durables.ts';
 import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
 
@@ -30,7 +31,13 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
     makeGivenFolder(draft, { mode: 0o700 });
     const takenAt = Date.now();
     const streams = await withAdmin(mesh, (links) =>
-      copyAll({ out: mesh.out, links, folder: draft, requireRoom: roomBeside(draft) }),
+      copyAll({
+        out: mesh.out,
+        links,
+        folder: draft,
+        requireRoom: roomBeside(draft),
+        mendDurables: () => ensureDurables(mesh, links),
+      }),
     );
     writeBackupSet(draft, {
       v: 1,

@@ -9,24 +9,31 @@ import { forkMark } from './forks.ts';
 
 const PROFILE = { space: 'provisioner', vault: 'provisioner-vault' } as const;
 
-/** No program that copies a file can give it that time. */
-const changedNs = (file: string): string =>
-  String(statSync(file, { bigint: true, throwIfNoEntry: false })?.ctimeNs);
+const sealOf = ({ paths }: MeshContext): string => path.join(paths.brokerFolder, 'seal');
+const timeFileOf = (mesh: MeshContext): string => `${sealOf(mesh)}.time`;
 
-/**
- * Notes a fork in the streams of an own broker, if its folder is a copy. A note too many, as after a `chown`,
- * refuses no backup of this mesh.
- */
+/** No program that copies a file can give it that time. */
+const changedNs = (mesh: MeshContext): string =>
+  String(statSync(sealOf(mesh), { bigint: true, throwIfNoEntry: false })?.ctimeNs);
+
+function seal(mesh: MeshContext): void {
+  writePrivateFile(sealOf(mesh), crypto.randomUUID());
+  writePrivateFile(timeFileOf(mesh), changedNs(mesh));
+}
+
+/** For a store that no `up` has made. */
+export function sealIfNew(mesh: MeshContext): void {
+  if (mesh.record.broker === 'own' && !existsSync(timeFileOf(mesh))) seal(mesh);
+}
+
+/** Notes a fork in the streams of an own broker, if its folder is a copy; or seems one, as after a `chown`. */
 export async function noteIfCopied(mesh: MeshContext, hasBrokerStarted: boolean): Promise<void> {
   if (mesh.record.broker !== 'own') return;
-  const seal = path.join(mesh.paths.brokerFolder, 'seal');
-  const sealedAt = `${seal}.time`;
-  const isCopy = existsSync(sealedAt) && readFileSync(sealedAt, 'utf8') !== changedNs(seal);
+  const file = timeFileOf(mesh);
+  const isCopy = existsSync(file) && readFileSync(file, 'utf8') !== changedNs(mesh);
   if (isCopy) await noteFork(mesh);
   // Anew for each start: a program that copies only what differs has to bring the old one back too.
-  if (!isCopy && !hasBrokerStarted) return;
-  writePrivateFile(seal, crypto.randomUUID());
-  writePrivateFile(sealedAt, changedNs(seal));
+  if (isCopy || hasBrokerStarted) seal(mesh);
 }
 
 const noteFork = (mesh: MeshContext): Promise<void> =>

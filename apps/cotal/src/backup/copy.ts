@@ -44,6 +44,8 @@ export interface Draft {
   readonly folder: string;
   /** Throws when there is too little. */
   readonly requireRoom: () => void;
+  /** Those of direct messages and tasks: no broker takes back one that an agent has set far beyond the end. */
+  readonly mendDurables: () => Promise<unknown>;
 }
 
 /**
@@ -123,6 +125,7 @@ async function tryCopy(
   const incarnation = incarnationOf(proved(await api.streamInfo(name)));
   // Its copy would come back as unfinished, however often it is restored.
   if (incarnation === RESTORING) requireWhole([{ ...of, lacks: [], kind: 'unfinished' }]);
+  if (role === 'dm') await d.mendDurables();
   const [file, head] = await intoFile(d, `${account}.${role}.copy`, (write) =>
     copyOut(link, name, write, { withConsumers: !AGENTS_FOLLOW.includes(role) }),
   );

@@ -7,7 +7,7 @@
 export type Forks = Readonly<Record<string, number>>;
 
 const KEY = 'plane3.forks';
-/** One that only the other still knows counts as a difference: more is refused, never less. */
+/** Two that have none in common any more count as different from the oldest on: more is refused, never less. */
 const FORKS_MAX = 64;
 
 type Config = { readonly metadata?: unknown };
@@ -26,6 +26,11 @@ export function forkMark(config: Config, lastSeq: number): Readonly<Record<strin
 
 /** Up to where two streams of one incarnation have the same messages. */
 export function sharedSeq(a: Forks, b: Forks): number {
-  const own = Object.entries({ ...a, ...b }).filter(([name]) => !(name in a && name in b));
-  return Math.min(...own.map(([, seq]) => seq));
+  return Math.min(...ownSeqs(a, b), ...ownSeqs(b, a));
+}
+
+/** Before a fork that both know they were one, whether or not the other has forgotten how. */
+function ownSeqs(forks: Forks, other: Forks): number[] {
+  const all = Object.entries(forks);
+  return all.slice(all.findLastIndex(([name]) => name in other) + 1).map(([, seq]) => seq);
 }

@@ -20,10 +20,6 @@ export const readNeeds = (folder: string, copies: readonly StreamCopy[]): Needs 
 export const payloadBytesFor = (needs: Needs): number =>
   Math.max(PAYLOAD_BYTES_MAX_DEFAULT, ...[...needs.values()].map((n) => n?.payloadBytesMin ?? 0));
 
-/** That broker was started for such copies, by a restore that was cut off. `up` would let agents post as much. */
-export const isWidened = (link: Pick<Link, 'maxPayload'>, needs: Needs): boolean =>
-  link.maxPayload > PAYLOAD_BYTES_MAX_DEFAULT && link.maxPayload === payloadBytesFor(needs);
-
 /** @throws Plane3Error `failed-precondition` */
 export function requireTaken(
   link: Pick<Link, 'serverVersion' | 'maxPayload'>,

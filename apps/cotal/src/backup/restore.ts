@@ -39,10 +39,11 @@ import {
   outwaitTransfers,
   requirePeers,
 } from './cluster.ts';
+import { sealIfNew } from './copied-store.ts';
 import { cursorsOf } from './cursors.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
-import { isWidened, type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
+import { type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
 import { type Found, isForked, placeOf, planRestore, type Standing } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -90,7 +91,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
     const needs = readNeeds(from, set.streams);
-    let { started } = await ensureBroker(ctx, record, trust, {
+    const { started } = await ensureBroker(ctx, record, trust, {
       agentsBytesMin: bytesNeeded(ctx.names, set.streams, 'space'),
       payloadBytesMax: payloadBytesFor(needs),
     }).catch((e: unknown) => {
@@ -99,10 +100,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     });
     try {
       const mesh = openMeshContext(ctx);
-      const streams = await withAdmin(mesh, async (links) => {
-        started ||= record.broker === 'own' && isWidened(await links.get('operator-vault'), needs);
-        return bringBack(mesh, links, { set, from, needs }, f);
-      });
+      sealIfNew(mesh);
+      const streams = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
       return report(ctx, set, streams, isNew);
     } catch (e) {
       if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);

@@ -63,8 +63,9 @@ export async function makeDurables(
 }
 
 /**
- * The direct and role durables that living agents lack; answers how many. No row is written: that could
- * hide from a daemon that the rights have lost their end (ADR 48).
+ * The direct and role durables that living agents lack; answers how many. Those that stand beyond the end are
+ * brought back (ADR 37). No row is written: that could hide from a daemon that the rights have lost
+ * their end (ADR 48).
  * @param onSkip its direct durable begins at the end, for want of a known place
  * @param incarnation of the stream of direct messages, while a restore has not marked it yet
  */
@@ -79,19 +80,17 @@ export async function makeMissingDurables(
   const info = await api.streamInfo(names.streams.dm);
   if (info.kind !== 'done') return info;
   const { last_seq: lastSeq, messages } = info.value.state;
-  const ensure = (stream: string, config: DurableConfig) =>
-    ensureDurable(api, stream, config, { bringsBack: false });
   const living = agents.filter((a) => a.row.retiredAt === undefined);
   const steps = living.map(({ lifecycle, row }) => async () => {
     const begin = beginIn(info.value, row.directBegin, incarnation);
     const config = directDurableConfig(names, lifecycle, begin?.frontier ?? lastSeq);
-    const dm = await ensure(names.streams.dm, config);
+    const dm = await ensureDurable(api, names.streams.dm, config);
     if (dm.kind === 'done' && dm.value === 'made' && begin === undefined && messages > 0)
       onSkip(lifecycle);
     return dm;
   });
   for (const role of new Set(living.flatMap((a) => a.row.role ?? [])))
-    steps.push(() => ensure(names.streams.task, roleDurableConfig(names, role)));
+    steps.push(() => ensureDurable(api, names.streams.task, roleDurableConfig(names, role)));
   let made = 0;
   while (steps.length > 0)
     for (const o of await Promise.all(steps.splice(0, DURABLES_AT_ONCE).map((step) => step()))) {

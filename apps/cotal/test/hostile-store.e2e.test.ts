@@ -1,0 +1,55 @@
+// What an agent without any right can leave in the broker's store, for a backup or the next start (ADR 84).
+import path from 'node:path';
+import { JetStreamApi } from '@plane3/link';
+import { bucketStream, bucketSubject, roleDurable, spaceNames } from '@plane3/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { proved } from '../src/proved.ts';
+import { Mesh } from './cli.ts';
+import { peer } from './peer.ts';
+
+const { prefix, streams, buckets } = spaceNames('main');
+const ROLE = roleDurable('r');
+
+test('a durable that was set beyond all numbers comes back from a backup, and at the next start', async () => {
+  const [mesh, other] = [new Mesh(), new Mesh()];
+  for (const m of [mesh, other]) onTestFinished(() => m.end());
+  const linkOf = async (m: Mesh, name: string) => {
+    const { link } = await peer(m, name);
+    onTestFinished(() => link.close());
+    return link;
+  };
+  const durableIn = async (m: Mesh) =>
+    proved(await new JetStreamApi(await linkOf(m, 'worker')).consumerInfo(streams.task, ROLE));
+  await mesh.ok('up');
+  await mesh.ok('agent', 'add', 'worker', '--role', 'r');
+  await mesh.ok('agent', 'add', 'mallory', '--small-messages');
+  const evil = await linkOf(mesh, 'mallory');
+  const send = (subject: string, body: string) =>
+    evil.nc.request(subject, body, { timeout: 30_000 });
+  await send(`${prefix}.svc.r.local.mallory`, 'a task');
+  /** Her presence is delivered as the request. */
+  const reset = async () => {
+    await send(bucketSubject(buckets.presence, 'local.mallory'), `{"seq":${2n ** 64n - 1n}}`);
+    const [api, presence] = [new JetStreamApi(evil), bucketStream(buckets.presence)];
+    const config = {
+      name: 'reset',
+      filter_subject: bucketSubject(buckets.presence, '>'),
+      deliver_subject: `$JS.API.CONSUMER.RESET.${streams.task}.${ROLE}`,
+    };
+    proved(await api.consumerCreate(presence, config));
+    const position = async () => (await durableIn(mesh)).delivered.stream_seq;
+    await expect.poll(position, { message: 'the trick works' }).toBeGreaterThan(2 ** 63);
+    proved(await api.consumerDelete(presence, config.name));
+  };
+
+  await reset();
+  await mesh.ok('backup', path.join(mesh.root, 'backup'));
+  await reset();
+  await mesh.ok('down');
+  await other.ok('restore', path.join(mesh.root, 'backup'));
+  for (const m of [mesh, other]) {
+    await m.ok('up');
+    expect(await durableIn(m)).toMatchObject({ num_pending: 1 });
+    await m.ok('down');
+  }
+});
