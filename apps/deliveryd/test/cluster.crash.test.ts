@@ -271,6 +271,9 @@ test('ADR 78: no revocation succeeds beside a read of history that no broker can
   expect(await answered(() => hiddenReads(cluster.links)), 'that one is not asked').toEqual([]);
   version.mockReturnValue('2.15.1');
   const [held] = await answered(() => hiddenReads(cluster.links));
+  // In whatever order the brokers answer, the one without a store among them.
+  const looks = await Promise.all(Array.from({ length: 10 }, () => hiddenReads(cluster.links)));
+  expect(looks.filter((o) => o.kind === 'done').length, JSON.stringify(looks)).toBeGreaterThan(7);
   await expect
     .poll(() => agents.revoke(lifecycle), ELECTED)
     .toMatchObject({

@@ -33,7 +33,8 @@ const streamSchema = z.object({
 });
 const answerSchema = z.object({
   server: z.object({ name: z.string() }),
-  data: z.object({ stream_detail: z.array(streamSchema).default([]) }).optional(),
+  /** `null`: a broker of the cluster that keeps no streams. */
+  data: z.object({ stream_detail: z.array(streamSchema).default([]) }).nullish(),
 });
 type StreamDetail = z.infer<typeof streamSchema>;
 
@@ -126,7 +127,7 @@ async function holdersOf(
   for await (const m of await link.nc.requestMany(subject, asked, { maxWait: ANSWERS_WITHIN_MS })) {
     const { server, data } = answerSchema.parse(m.json());
     const detail = data?.stream_detail.find((s) => s.name === stream);
-    if (detail === undefined && data !== undefined && !link.isClustered) return held;
+    if (detail === undefined && data && !link.isClustered) return held;
     if (detail === undefined) continue;
     held.set(server.name, detail);
     const { leader, replicas = [] } = detail.cluster ?? {};
