@@ -2,7 +2,9 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } fro
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'tsup';
+import type { Options } from 'tsup';
+
+export type Plugin = NonNullable<Options['esbuildPlugins']>[number];
 
 // `import.meta.dirname` would be that of the app whose configuration takes this one in.
 const deliveryd = fileURLToPath(new URL('apps/deliveryd', import.meta.url));
@@ -14,9 +16,9 @@ const charts = path.dirname(
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
 
 /** The daemon's status page lies beside the bundle: the daemon reads it when it is to be shown. */
-const page = {
+const page: Plugin = {
   name: 'page',
-  setup(build: { initialOptions: { outdir?: string }; onEnd(run: () => void): void }) {
+  setup(build) {
     build.onEnd(() => {
       const outdir = build.initialOptions.outdir ?? 'bundle';
       mkdirSync(outdir, { recursive: true }); // what esbuild made is written after this
@@ -43,27 +45,24 @@ function notices(inputs: readonly string[]): string {
   return `${texts.join(`\n\n${'-'.repeat(80)}\n\n`)}\n`;
 }
 
-const licences = {
+const licences = (besides: ReadonlySet<string>): Plugin => ({
   name: 'licences',
-  setup(build: {
-    initialOptions: { outdir?: string; metafile?: boolean };
-    onEnd(run: (r: { metafile?: { inputs: Record<string, unknown> } }) => void): void;
-  }) {
+  setup(build) {
     build.initialOptions.metafile = true;
     build.onEnd(({ metafile }) => {
       const outdir = build.initialOptions.outdir ?? 'bundle';
       mkdirSync(outdir, { recursive: true });
       writeFileSync(
         path.join(outdir, 'LICENCES.txt'),
-        notices([...Object.keys(metafile?.inputs ?? {}), `${charts}/`]),
+        notices([...Object.keys(metafile?.inputs ?? {}), ...besides, `${charts}/`]),
       );
     });
   },
-};
+});
 
 // A few files with everything in them: half the start time, and nothing left to install. What is
 // imported on demand is a file of its own (ADR 54).
-export default defineConfig({
+const common: Options = {
   entry: ['src/main.ts'],
   format: ['esm'],
   platform: 'node',
@@ -75,7 +74,6 @@ export default defineConfig({
   splitting: true,
   noExternal: [/.*/],
   define: { 'process.env.PLANE3_VERSION': JSON.stringify(version) },
-  esbuildPlugins: [page, licences],
   esbuildOptions(options) {
     // Keys and tokens by the platform: see the comment there.
     options.alias = {
@@ -96,4 +94,10 @@ export default defineConfig({
       "const __dirname = __fileURLToPath(new URL('.', import.meta.url));",
     ].join('\n'),
   },
-});
+};
+
+/** `own`: plugins of the app; they note in `inputs` the files that they bundle by themselves. */
+export function appConfig(...own: ((inputs: Set<string>) => Plugin)[]): Options {
+  const inputs = new Set<string>();
+  return { ...common, esbuildPlugins: [...own.map((p) => p(inputs)), page, licences(inputs)] };
+}

@@ -1,1 +1,3 @@
-export { default } from '../../tsup.app.config.ts';
+import { appConfig } from '../../tsup.app.config.ts';
+
+export default appConfig();

@@ -34,8 +34,8 @@ export class Output {
     if (this.#o.quiet || this.#o.json || widthOf(process.stderr) === undefined) return;
     this.#slow = setTimeout(async () => {
       // Not before: its patterns for emoji take a fifth of the time of a short command.
-      const ora = await import('ora').catch(() => undefined); // an upgrade may have taken its file
-      if (ora === undefined || this.#slow === undefined) return;
+      const ora = await import('ora');
+      if (this.#slow === undefined) return;
       this.#spinner = ora
         .default({
           text: this.#step,

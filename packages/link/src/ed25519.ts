@@ -7,16 +7,24 @@ import {
   verify,
 } from 'node:crypto';
 
-/** What stands before the 32 bytes of a private and of a public Ed25519 key in their DER forms. */
+/** What stands before the 32 bytes of a private Ed25519 key in its DER form. */
 const PRIVATE_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
-const PUBLIC_HEAD = Buffer.from('302a300506032b6570032100', 'hex');
 const KEY_BYTES = 32;
+const KIND = { kty: 'OKP', crv: 'Ed25519' };
 
+const textOf = (key: Uint8Array): string => Buffer.from(key).toString('base64url');
+
+/**
+ * Node 20 takes 1 ms to read DER and a tenth of that for a JWK, whose public half it does not look at.
+ * Later ones read DER as fast, and Node 26 refuses a JWK without that half.
+ */
 export const privateKeyOf = (seed: Uint8Array): KeyObject =>
-  createPrivateKey({ key: Buffer.concat([PRIVATE_HEAD, seed]), format: 'der', type: 'pkcs8' });
+  process.version.startsWith('v20.')
+    ? createPrivateKey({ key: { ...KIND, d: textOf(seed), x: '' }, format: 'jwk' })
+    : createPrivateKey({ key: Buffer.concat([PRIVATE_HEAD, seed]), format: 'der', type: 'pkcs8' });
 
 const publicKeyOf = (key: Uint8Array): KeyObject =>
-  createPublicKey({ key: Buffer.concat([PUBLIC_HEAD, key]), format: 'der', type: 'spki' });
+  createPublicKey({ key: { ...KIND, x: textOf(key) }, format: 'jwk' });
 
 /**
  * What the token library uses of `tweetnacl`, by the platform's own signatures. The programs are
@@ -37,8 +45,8 @@ export default {
     keyPair: {
       /** As there, the secret key is the seed and the public key. */
       fromSeed: (seed: Uint8Array): { publicKey: Uint8Array; secretKey: Uint8Array } => {
-        const der = createPublicKey(privateKeyOf(seed)).export({ format: 'der', type: 'spki' });
-        const publicKey = new Uint8Array(der.subarray(PUBLIC_HEAD.length));
+        const { x = '' } = privateKeyOf(seed).export({ format: 'jwk' });
+        const publicKey = new Uint8Array(Buffer.from(x, 'base64url'));
         return { publicKey, secretKey: Buffer.concat([seed, publicKey]) };
       },
     },
