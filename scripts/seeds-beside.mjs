@@ -10,8 +10,8 @@ const SIM = fileURLToPath(new URL('./sim.mjs', import.meta.url));
 /** `.ci/run` asks for many, which give way to all else. A few are played at once, whoever else is busy. */
 const ASKED = process.env.PLANE3_SIM_SEEDS;
 const FEW = '20';
-/** No seed begins later than this, but for those that all hard cases need: a slow machine plays fewer. */
-const WITHIN_S = '1200';
+/** No seed begins later than this, unless a hard case is missing: a slow machine plays fewer. */
+const WITHIN_S = '1000';
 
 let child;
 export function setup() {

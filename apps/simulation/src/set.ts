@@ -2,7 +2,7 @@ import { type ChildProcess, fork, type StdioOptions } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { HARD_CASES, SEEDS_FOR_ALL_CASES } from './hard-cases.ts';
+import { HARD_CASES, RARE_SEEDS, SEEDS_FOR_ALL_CASES } from './hard-cases.ts';
 import type { Order } from './worker.ts';
 import type { RunResult } from './world/run.ts';
 
@@ -43,7 +43,7 @@ export function playSet(o: {
   readonly jobs?: number;
   /** No seed begins after this; the set is smaller then. */
   readonly withinMs?: number;
-  /** As many as all hard cases need are played however long it takes. */
+  /** Rare seeds come first, and a set that is large enough goes on while a hard case is missing. */
   readonly allCases?: boolean;
   readonly onRun?: (r: RunResult) => void;
 }): Promise<SetResult> {
@@ -51,7 +51,12 @@ export function playSet(o: {
   const sometimes: Record<string, number> = {};
   const failures: SetResult['failures'] = [];
   const outcomes: string[] = [];
-  let next = o.first;
+  const all = Array.from({ length: o.seeds }, (_, i) => o.first + i);
+  const early = o.allCases === true ? RARE_SEEDS.filter((seed) => all.includes(seed)) : [];
+  const seeds = [...new Set([...early, ...all])];
+  const needsAllCases = o.allCases === true && o.seeds >= SEEDS_FOR_ALL_CASES;
+  const missing = (): string[] => HARD_CASES.filter((c) => !(c in sometimes));
+  let begun = 0;
   let played = 0;
   let simulatedMs = 0;
   let processorMs = 0;
@@ -73,11 +78,11 @@ export function playSet(o: {
           processorMs += m.processorMs;
           count(m.run);
         }
-        const isLate =
-          next >= o.first + (o.allCases === true ? SEEDS_FOR_ALL_CASES : 0) &&
-          performance.now() - startedMs >= (o.withinMs ?? Number.POSITIVE_INFINITY);
-        const isOver = isLate || next >= o.first + o.seeds || failures.length >= FAILURES_MAX;
-        order(isOver ? { kind: 'end' } : { kind: 'play', seed: next++ });
+        const isLate = performance.now() - startedMs >= (o.withinMs ?? Number.POSITIVE_INFINITY);
+        const isWanting = needsAllCases && begun < SEEDS_FOR_ALL_CASES && missing().length > 0;
+        const isOver = (isLate && !isWanting) || failures.length >= FAILURES_MAX;
+        const seed = isOver ? undefined : seeds[begun++];
+        order(seed === undefined ? { kind: 'end' } : { kind: 'play', seed });
       });
       child.on('exit', (code) => (code === 0 ? ok() : fail(new Error(`a worker ended: ${code}`))));
     });
@@ -91,7 +96,7 @@ export function playSet(o: {
     wall_seconds: Math.round((performance.now() - startedMs) / 100) / 10,
     processor_seconds: Math.round(processorMs / 100) / 10,
     failures,
-    missed: played < SEEDS_FOR_ALL_CASES ? [] : HARD_CASES.filter((c) => !(c in sometimes)),
+    missed: needsAllCases || played >= SEEDS_FOR_ALL_CASES ? missing() : [],
   }));
 }
 
