@@ -155,10 +155,10 @@ test('a broker that is there and does not answer it for too long ends it, which 
 test('of a term that is over the daemon keeps nothing in memory', async () => {
   const d = await start();
   const inMemory = queryObjects(NatsMembershipStore);
-  expect(inMemory).toBe(1);
+  expect(inMemory).toBeGreaterThan(0); // files before this one in the worker keep their last daemon
   await d.doubt();
   await expect.poll(() => d.count('daemon.ready')).toBe(2);
-  await expect.poll(() => queryObjects(NatsMembershipStore)).toBe(inMemory);
+  await expect.poll(() => queryObjects(NatsMembershipStore)).toBeLessThanOrEqual(inMemory);
   await d.end();
 });
 
