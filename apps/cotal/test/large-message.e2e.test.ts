@@ -1,8 +1,8 @@
 // From 2.15 a broker takes back no copy of a stream with a message above its `max_payload` (ADR 83).
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { atLeast, runningOf } from '@plane3/broker';
-import { spaceNames } from '@plane3/protocol';
+import { runningOf } from '@plane3/broker';
+import { atLeast, spaceNames } from '@plane3/protocol';
 import { PAYLOAD_BYTES_MAX_DEFAULT, spacePaths } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
 import { Mesh } from './cli.ts';

@@ -43,4 +43,4 @@ export {
   startBroker,
 } from './start.ts';
 export { STOP_GRACE_MS, type StopOptions, type Stopped, stopProcess } from './stop.ts';
-export { atLeast, versionOf } from './version.ts';
+export { versionOf } from './version.ts';

@@ -2,6 +2,7 @@ import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { atLeast } from '@plane3/protocol';
 import { cachedBroker, cacheFolder, matchesRecord } from './cache.ts';
 import { ChecksumError, fromNpm, fromRelease } from './download.ts';
 import { notLocated } from './not-located.ts';
@@ -13,7 +14,7 @@ import {
   RELEASE_PLATFORM,
   SYSTEM_FOLDERS,
 } from './platform.ts';
-import { atLeast, BROKER_VERSION_MIN, versionOf } from './version.ts';
+import { BROKER_VERSION_MIN, versionOf } from './version.ts';
 
 export type BrokerSource =
   | 'setting'

@@ -187,3 +187,4 @@ export {
   terminatedSubject,
   timerSubject,
 } from './subjects.ts';
+export { atLeast } from './version.ts';

@@ -1,7 +1,6 @@
 // What a broker would refuse only when the streams that the copies replace are deleted (ADR 83).
-import { atLeast } from '@plane3/broker';
 import type { Link } from '@plane3/link';
-import { Plane3Error } from '@plane3/protocol';
+import { atLeast, Plane3Error } from '@plane3/protocol';
 import {
   type CopyNeeds,
   type MeshRecord,

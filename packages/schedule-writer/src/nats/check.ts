@@ -1,5 +1,6 @@
 import type { ApiRefusal, ConsumerInfo, JetStreamApi, StreamInfo } from '@plane3/link';
 import {
+  atLeast,
   done,
   type NotDone,
   type Outcome,
@@ -22,23 +23,13 @@ export interface DurableWish {
 const NS_PER_MS = 1_000_000;
 
 export function checkVersion(version: string): Outcome<void, OpenRefusal> {
-  const have = numbersOf(version);
-  const want = numbersOf(SCHEDULES_VERSION_MIN);
-  for (let i = 0; i < want.length; i++) {
-    const a = have[i] ?? 0;
-    const b = want[i] ?? 0;
-    if (a > b) break;
-    if (a < b)
-      return refused('broker-too-old', `${minor(version)} < ${minor(SCHEDULES_VERSION_MIN)}`);
-  }
-  return done(undefined);
+  return atLeast(version, SCHEDULES_VERSION_MIN)
+    ? done(undefined)
+    : refused('broker-too-old', `${minor(version)} < ${minor(SCHEDULES_VERSION_MIN)}`);
 }
 
 /** `2.11.4` to `2.11`. */
 const minor = (version: string): string => version.replace(/^v?(\d+\.\d+).*$/, '$1');
-
-const numbersOf = (version: string): readonly number[] =>
-  /^v?(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number) ?? [];
 
 /** Reads back what the space was made with: a setting that an old broker dropped shows here. */
 export async function checkStreams(

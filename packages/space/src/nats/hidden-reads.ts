@@ -1,5 +1,12 @@
 import { type ApiRefusal, JetStreamApi, type Link } from '@plane3/link';
-import { done, HISTORY_DURABLE_PREFIX, type Outcome, refused, unknown } from '@plane3/protocol';
+import {
+  atLeast,
+  done,
+  HISTORY_DURABLE_PREFIX,
+  type Outcome,
+  refused,
+  unknown,
+} from '@plane3/protocol';
 import * as z from 'zod';
 import { isHeard } from './followers.ts';
 import type { AdminLinks } from './links.ts';
@@ -85,8 +92,7 @@ async function whereToAsk(
   const info = await api.streamInfo(links.names.streams.chat);
   if (info.kind !== 'done') return info;
   if (info.value.config.num_replicas === 1) return done('one broker');
-  const isOld = link.serverVersion.localeCompare(CLUSTER_ASKED_FROM, 'en', { numeric: true }) < 0;
-  return done(isOld ? 'nowhere' : 'cluster');
+  return done(atLeast(link.serverVersion, CLUSTER_ASKED_FROM) ? 'cluster' : 'nowhere');
 }
 
 /** A real mirror's is none, and is made again by that mirror. */
