@@ -25,6 +25,7 @@ import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { storeSettings } from './store-room.ts';
+import { removePlanted } from './stored-consumers.ts';
 
 export interface UpFlags {
   readonly open?: boolean;
@@ -232,6 +233,7 @@ export async function ensureBroker(
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
+  if (trust !== undefined) removePlanted(ctx, trust);
   const config = await serverConfig(ctx.paths, trust, {
     host,
     port,

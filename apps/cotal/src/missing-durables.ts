@@ -6,6 +6,7 @@ import { TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents, makeMissingDurables } from '@plane3/space/nats';
 import type { MeshContext } from './context.ts';
 import { onceReady } from './once-ready.ts';
+import { consumersFolder } from './stored-consumers.ts';
 
 export const skippedText = (lifecycle: Lifecycle): string =>
   `the direct durable of ${lifecycle.actor} was lost, and where it began is not on record: direct messages that were unread are skipped`;
@@ -55,14 +56,7 @@ async function removeUnloaded(mesh: MeshContext, api: JetStreamApi): Promise<boo
   const account = new TrustStore(mesh.root).open(mesh.space).accountKey('space');
   let hasRemoved = false;
   for (const stream of [mesh.names.streams.dm, mesh.names.streams.task]) {
-    const folder = path.join(
-      mesh.paths.jetStreamFolder,
-      'jetstream',
-      account,
-      'streams',
-      stream,
-      'obs',
-    );
+    const folder = consumersFolder(mesh.paths.jetStreamFolder, account, stream);
     for (const name of existsSync(folder) ? readdirSync(folder) : []) {
       const info = await api.consumerInfo(stream, name);
       if (info.kind !== 'refused' || info.reason !== 'not-found') continue;

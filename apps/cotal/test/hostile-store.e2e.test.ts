@@ -1,14 +1,19 @@
 // What an agent without any right can leave in the broker's store, for a backup or the next start (ADR 84).
+import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { headers } from '@nats-io/transport-node';
 import { JetStreamApi } from '@plane3/link';
 import { bucketStream, bucketSubject, roleDurable, spaceNames } from '@plane3/protocol';
+import { spacePaths, TrustStore } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
 import { proved } from '../src/proved.ts';
+import { consumersFolder } from '../src/stored-consumers.ts';
 import { Mesh } from './cli.ts';
 import { peer } from './peer.ts';
 
 const { prefix, streams, buckets } = spaceNames('main');
 const ROLE = roleDurable('r');
+const CLAIM = 'Nats-Request-Info';
 
 test('a durable that was set beyond all numbers comes back from a backup, and at the next start', async () => {
   const [mesh, other] = [new Mesh(), new Mesh()];
@@ -52,4 +57,40 @@ test('a durable that was set beyond all numbers comes back from a backup, and at
     expect(await durableIn(m)).toMatchObject({ num_pending: 1 });
     await m.ok('down');
   }
+});
+
+test('what she has left in the vault, knowing its key, does not wake at the next start', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  await mesh.ok('up');
+  await mesh.ok('agent', 'add', 'bob', '--read', 'team', '--write', 'team');
+  await mesh.ok('agent', 'add', 'mallory', '--small-messages');
+  const [bob, { link: evil }] = [await peer(mesh, 'bob'), await peer(mesh, 'mallory')];
+  await bob.link.close();
+  const vault = new TrustStore(mesh.root).open('main').accountKey('vault');
+  const stream = bucketStream(buckets.channels);
+  const config = {
+    filter_subject: bucketSubject(buckets.channels, '>'),
+    deliver_subject: bucketSubject(buckets.acl, `local.bob.${bob.uid}`),
+    idle_heartbeat: 1e8,
+    inactive_threshold: 1e16,
+  };
+  // As in deliveryd's hostile-accounts test.
+  const forged = headers();
+  forged.set('Nats-Trace-Dest', `${prefix}.inst.${CLAIM}${CLAIM}.x.local.mallory`);
+  forged.set(CLAIM, `{"acc":"${vault}"}`);
+  evil.nc.publish(
+    `$JS.API.CONSUMER.CREATE.${stream}.planted.${config.filter_subject}`,
+    JSON.stringify({ stream_name: stream, config }),
+    { headers: forged, reply: `${evil.inboxPrefix}.x` },
+  );
+  const store = spacePaths(mesh.root, 'main').jetStreamFolder;
+  const planted = path.join(consumersFolder(store, vault, stream), 'planted');
+  await expect.poll(() => existsSync(planted), { message: 'the trick works' }).toBe(true);
+  await evil.close();
+
+  await mesh.ok('down');
+  await mesh.ok('up');
+  await mesh.ok('join', 'team', '--as', 'bob');
+  expect(existsSync(planted)).toBe(false);
 });

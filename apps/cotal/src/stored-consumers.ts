@@ -1,0 +1,20 @@
+// Consumers as the folders that an own broker keeps of them: what agents leave there outlasts its end (ADR 84).
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { bucketStream } from '@plane3/protocol';
+import type { Trust } from '@plane3/space';
+import type { Context } from './context.ts';
+
+/** Has a folder for each. `account`: its public key. */
+export const consumersFolder = (store: string, account: string, stream: string): string =>
+  path.join(store, 'jetstream', account, 'streams', stream, 'obs');
+
+/**
+ * Before the broker starts. An agent that knows the vault's key can make a consumer of its bucket of channels,
+ * which would wake then and write over any row. Our own followers are in memory.
+ */
+export function removePlanted({ paths, names }: Context, trust: Trust): void {
+  const stream = bucketStream(names.buckets.channels);
+  const folder = consumersFolder(paths.jetStreamFolder, trust.accountKey('vault'), stream);
+  rmSync(folder, { recursive: true, force: true });
+}
