@@ -154,7 +154,7 @@ test('a broker that is there and does not answer it for too long ends it, which 
 
 test('of a term that is over the daemon keeps nothing in memory', async () => {
   const d = await start();
-  const inMemory = queryObjects(NatsMembershipStore);
+  const inMemory = Number(queryObjects(NatsMembershipStore));
   expect(inMemory).toBeGreaterThan(0); // files before this one in the worker keep their last daemon
   await d.doubt();
   await expect.poll(() => d.count('daemon.ready')).toBe(2);
