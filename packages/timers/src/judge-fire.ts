@@ -28,10 +28,14 @@ export function judgeFire(
   if (checkpoint === undefined) return ignore('no-checkpoint');
   const isCurrent =
     checkpoint.deadlineGeneration === timer.generation && checkpoint.deadline === timer.deadlineMs;
+  // Its handler may have asked for the next one before it failed.
+  const hasSettled = checkpoint.expiredBy === f.seq;
+  if (hasSettled && timer.generation < checkpoint.deadlineGeneration)
+    return { kind: 'again', timer };
   if (!isCurrent) return ignore('stale');
   if (checkpoint.state === 'resumed') return ignore('settled');
   if (checkpoint.state === 'expired')
-    return checkpoint.expiredBy === f.seq ? { kind: 'again', timer } : ignore('duplicate');
+    return hasSettled ? { kind: 'again', timer } : ignore('duplicate');
   const waitMs = Math.min(timer.deadlineMs - f.nowMs, EARLY_WAIT_MS_MAX);
   return waitMs > 0 ? { kind: 'early', waitMs } : { kind: 'expire', timer };
 }
