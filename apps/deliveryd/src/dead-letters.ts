@@ -268,6 +268,8 @@ export class DeadLetterBook {
     if (there.value?.state.kind === 'dead-lettered') return done({ id, result: 'leaving' });
     if (there.value === undefined) {
       const stored = await this.#putBack(entry, id);
+      if (stored.kind === 'refused' && stored.reason === 'too-large')
+        return done({ id, result: 'no-entry', detail: 'too large for the member store' });
       if (stored.kind !== 'done') return stored;
       ids.value.add(entry.entryId);
     } else {

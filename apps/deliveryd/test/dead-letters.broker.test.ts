@@ -2,7 +2,8 @@ import type { DeadLetterFacts } from '@plane3/endpoint';
 import { JetStreamApi, Publisher } from '@plane3/link';
 import { HEADER, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { entriesOf } from './behind.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
@@ -178,4 +179,22 @@ test('explain answers for every post: by the release rule where it is stored, by
       world.ask('explain', { member: 'local.m5', channel: 'team', seq: letter?.seq ?? 0 }),
     )
     .toMatchObject({ state: 'dead-lettered', reason: 'refused', letter: letter?.id });
+});
+
+test('a letter that is too large to go back keeps no other from being retried', async () => {
+  const [agent] = await refusing('m20', 'large', 'small');
+  await expect.poll(() => entriesOf(world, agent)).toBe(0);
+  const publish = Publisher.prototype.publish;
+  using _ = vi.spyOn(Publisher.prototype, 'publish').mockImplementation(function (
+    this: Publisher,
+    subject,
+    body,
+    ...more
+  ) {
+    const isLarge = subject.includes('.dinbox.') && Buffer.from(body).includes('large');
+    return publish.call(this, subject, isLarge ? Buffer.alloc(2 << 20) : body, ...more);
+  });
+  const { results } = await world.ask('dead-letter-retry', { ids: await idsOf(agent) });
+  expect(results.map((r) => r.result)).toEqual(['no-entry', 'retried']);
+  expect(await idsOf(agent)).toHaveLength(1);
 });

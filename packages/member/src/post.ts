@@ -68,7 +68,8 @@ export function sendTo(
   const body = new TextEncoder().encode(JSON.stringify(message));
   if ('channel' in target) {
     // The broker would store a little more, but no member could be handed a copy of that.
-    const around = encodeFrame(target.channel, NOTHING).length + HAND_OVER_HEADERS_MAX;
+    const headers = HAND_OVER_HEADERS_MAX + target.channel.length; // one of them names it
+    const around = encodeFrame(target.channel, NOTHING).length + headers;
     const most = from.payloadMax() - around;
     if (body.length > most)
       return Promise.resolve(refused('too-large', `${body.length} bytes, at most ${most}`));

@@ -57,6 +57,9 @@ test('what the broker would store and nobody could be handed is refused to its s
   const post = (length: number) => alice.post('team', 'x'.repeat(length));
   expect(await post(1_047_800)).toMatchObject({ kind: 'refused', reason: 'too-large' });
   expect(await post(1_047_000)).toMatchObject({ kind: 'done' });
+  // Its name is in the message, in the frame, and in a header of each copy.
+  const far = await alice.post('c'.repeat(1_000), 'x'.repeat(1_045_000));
+  expect(far).toMatchObject({ kind: 'refused', reason: 'too-large' });
 });
 
 test('a message whose numbers are longer in our JSON is read to its end in slices', async () => {
