@@ -1,3 +1,4 @@
+import { FanOut } from '@plane3/fan-out';
 import type { Member } from '@plane3/member';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
@@ -138,5 +139,47 @@ test('what a handler has failed at before the member left is not tried again aft
   await poster.post('team', 'new');
   await eventually(() => calls.includes('new'));
   expect(calls).toEqual(['new']);
+  await stop();
+});
+
+test('a mention that is posted while a leave is under way is owed, and comes with its answer', async () => {
+  const settle = FanOut.prototype.settle;
+  const held: (() => void)[] = [];
+  using _ = vi.spyOn(FanOut.prototype, 'settle').mockImplementationOnce(async function (
+    this: FanOut,
+    ...a
+  ) {
+    await new Promise<void>((ok) => void held.push(ok));
+    return settle.apply(this, a);
+  });
+  await poster.post('talk', 'before', { mentions: ['bob'] });
+  await eventually(() => member.state().receiving.unconfirmed === 1);
+  const left = member.leave('talk');
+  await eventually(() => held.length === 1);
+  const seq = await poster.post('talk', 'meanwhile', { mentions: ['bob'] });
+  await expect
+    .poll(() => world.ask('pending', { member: 'local.bob' }))
+    .toMatchObject({ members: [{ handedOver: 2 }] });
+  held[0]?.();
+  expect(await left).toMatchObject({ value: { leaveCursor: seq - 1, disposed: 1 } });
+  expect((await member.receive()).items).toMatchObject([{ text: 'meanwhile' }]);
+});
+
+test('a second process that does not read keeps two windows of what the first has confirmed, no more', async () => {
+  const idle = await world.member(bob);
+  await member.join('team');
+  const seen = new Set<string>();
+  const stop = member.handle(({ text }) => void seen.add(text));
+  const post = async (count: number, text: string): Promise<void> => {
+    const all = seen.size + count;
+    while (all > posted) await poster.post('team', `${posted++}${text}`);
+    await expect.poll(() => seen.size).toBe(all);
+    await expect.poll(() => world.pending(bob)).toBe(0);
+  };
+  let posted = 0;
+  await post(200, '');
+  await expect.poll(() => idle.state().receiving.unconfirmed).toBe(128);
+  await post(30, 'x'.repeat(200_000));
+  await expect.poll(() => idle.state().receiving.unconfirmed).toBe(10);
   await stop();
 });

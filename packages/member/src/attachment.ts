@@ -5,8 +5,8 @@ import type { DirectReceiver } from './direct-hand-over.ts';
 import { FrameVerifier } from './frame-signature.ts';
 
 /** The unconfirmed copies that this client takes. */
-const WINDOW = 64;
-const WINDOW_BYTES = 1 << 20;
+export const WINDOW = 64;
+export const WINDOW_BYTES = 1 << 20;
 /** Pings wait behind a window of direct copies: where that takes too long, each connection ends before its attach. */
 const WINDOW_BYTES_MIN = 64 << 10;
 const ATTACH_DEADLINE_MS = 2_000;

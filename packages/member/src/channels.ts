@@ -18,6 +18,8 @@ export interface ChannelsPorts
   readonly mailbox: Mailbox;
   /** Nothing that is here of the channel surfaces any more. */
   readonly drop: (channel: string) => void;
+  /** A daemon has answered that leave. */
+  readonly leftUpTo: (channel: string, leaveCursor: number) => void;
 }
 
 interface Leave {
@@ -142,7 +144,7 @@ export class Channels {
     const known = this.#joins.get(channel);
     if (known !== undefined) return known;
     const { mailbox, names } = this.#p;
-    const onLeft = (leaveCursor: number): void => mailbox.leftUpTo(channel, leaveCursor);
+    const onLeft = (leaveCursor: number): void => this.#p.leftUpTo(channel, leaveCursor);
     const onJoined = (joinCursor: number): void => mailbox.joinedAt(channel, joinCursor);
     const onGone = (): void => {
       this.#joins.delete(channel);

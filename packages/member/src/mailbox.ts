@@ -43,6 +43,8 @@ export type Put =
   | { readonly kind: 'acknowledge'; readonly token: string }
   /** The host refused its live copy. */
   | { readonly kind: 'refuse'; readonly token: string; readonly reason: string }
+  /** The leave of its channel is not answered yet. */
+  | { readonly kind: 'undecided' }
   | { readonly kind: 'ignored' };
 
 /** Of a channel that was left: copies up to that sequence are over, all until a daemon has answered. */
@@ -125,7 +127,9 @@ export class Mailbox {
     if (this.#isOver(copy.channel, seq)) {
       // Left here while the daemon may not know yet: neither surfaced nor acknowledged.
       this.counts.afterLeave++;
-      return { kind: 'ignored' };
+      return {
+        kind: this.#isOver(copy.channel, Number.MAX_SAFE_INTEGER) ? 'undecided' : 'ignored',
+      };
     }
     const key = this.#keyOf(copy, (digest) => this.#keys.idlessDurable(digest, seq));
     const verdict = this.#dedup.arrive({ path: 'durable', key, token, again, atMs: now() });
@@ -192,6 +196,16 @@ export class Mailbox {
       if (found !== undefined) return found;
     }
     return undefined;
+  }
+
+  /** Drops the oldest posts beyond so many, and answers them. The newest stays, however large. */
+  trim(entries: number, bytes: number): readonly Waiting[] {
+    const posts = this.#lists.durable;
+    const gone: Waiting[] = [];
+    while (posts.length > entries || (posts.length > 1 && bytesOf(posts) > bytes))
+      gone.push(...posts.splice(0, 1));
+    for (const { seen } of gone) this.forget(seen);
+    return gone;
   }
 
   takeOne(w: Waiting): void {

@@ -180,6 +180,7 @@ export class Member {
       caller,
       mailbox,
       drop: (c) => receiver.left(c, this.#handling?.idle ?? []),
+      leftUpTo: (c, cursor) => receiver.leftUpTo(c, cursor),
       list: () => listing.ask(),
       frontier: (c) => reader.frontier(c),
       onWaiting: () => this.#beat.changed(),

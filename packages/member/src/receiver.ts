@@ -4,7 +4,7 @@ import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Link, type Msg, within } from '@plane3/link';
 import { directDurable, HEADER, handOverDurable, type Lifecycle } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
-import type { Asked, Attachment } from './attachment.ts';
+import { type Asked, type Attachment, WINDOW, WINDOW_BYTES } from './attachment.ts';
 import { Backlog } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
@@ -21,6 +21,7 @@ import {
   type Received,
   type ReceiveOptions,
 } from './model.ts';
+import { Parked } from './parked.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
@@ -30,6 +31,11 @@ const REPULL_PAUSE_MS = 500;
 const DIRECT_FRESH_MS = 50;
 /** The daemon counts a copy until it has heard of its confirm: it is asked again after each of these. */
 const RECOUNT_PAUSES_MS = [10, 50, 200, 700];
+/**
+ * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
+ * keep them coming. One that is dropped and still owed comes again.
+ */
+const WINDOWS_MAX = 2;
 
 export interface ReceiverPorts {
   readonly link: Link;
@@ -68,6 +74,7 @@ export class Receiver {
   readonly #direct: DurableReader;
   readonly #held = new Held();
   readonly #backlog = new Backlog();
+  readonly #parked = new Parked();
   /** What the host was given. */
   readonly items: Items;
   readonly #slicer: Slicer;
@@ -169,6 +176,8 @@ export class Receiver {
   /** A copy that was handed over directly: it is here, whoever reads. */
   put(copy: DurableCopy, token: string): void {
     this.#keep(copy, handToken(token));
+    const beyond = this.#p.mailbox.trim(WINDOWS_MAX * WINDOW, WINDOWS_MAX * WINDOW_BYTES);
+    for (const { seen } of beyond) this.#held.drop(seen);
     this.wake();
   }
 
@@ -181,6 +190,16 @@ export class Receiver {
       if (seen.stage === 'handling') seen.stage = 'back';
     }
     this.items.left(channel, idle);
+    this.#parked.take(channel);
+  }
+
+  /** The leave is answered: what came meanwhile from behind its cursor is owed, as a mention is. */
+  leftUpTo(channel: string, leaveCursor: number): void {
+    this.#p.mailbox.leftUpTo(channel, leaveCursor);
+    const owed = this.#parked.take(channel, leaveCursor);
+    this.#p.mailbox.counts.afterLeave -= owed.length;
+    for (const { copy, token } of owed) this.#keep(copy, token);
+    if (owed.length > 0) this.wake();
   }
 
   async #receive(o: ReceiveOptions, by: 'surfaced' | 'handling'): Promise<Received> {
@@ -352,6 +371,7 @@ export class Receiver {
     const put = this.#p.mailbox.putDurable(copy, token);
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
+    if (put.kind === 'undecided' && copy.kind === 'post') this.#parked.add(copy, token);
     if (put.kind !== 'held' || !this.#held.add(put.seen, copy)) return;
     if (copy.kind === 'post') this.#backlog.came();
   }

@@ -181,7 +181,7 @@ export interface Disposing {
   /** Unset: every generation. */
   readonly generation?: number;
   /**
-   * Mention copies of posts up to this one, and of other channel streams, are meant too: within the
+   * Mention copies of posts up to this one, and of other channel streams, are meant too, and no others: within the
    * interval of a membership such a copy stands for the membership's own.
    */
   readonly mentionsThrough?: { readonly incarnation: string; readonly seq: number };
@@ -195,11 +195,12 @@ export const isMeant =
     e.entry.member === d.member &&
     (d.channel === undefined || d.channel === e.channel) &&
     (d.generation === undefined ||
-      d.generation === e.entry.generation ||
-      (e.kind === 'mention' && isThrough(e, d.mentionsThrough)));
+      (e.kind === 'mention' && d.mentionsThrough !== undefined
+        ? isThrough(e, d.mentionsThrough)
+        : d.generation === e.entry.generation));
 
-const isThrough = ({ entry }: EntryFacts, last: Disposing['mentionsThrough']): boolean =>
-  last !== undefined && (entry.incarnation !== last.incarnation || entry.seq <= last.seq);
+const isThrough = ({ entry }: EntryFacts, last: Required<Disposing>['mentionsThrough']): boolean =>
+  entry.incarnation !== last.incarnation || entry.seq <= last.seq;
 
 /**
  * Takes the meant entries out of the store and answers how many, once all are out. One that may not

@@ -225,9 +225,13 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
   closeBoundary(s, t, left.generation, end, out);
 }
 
-/** No membership ends, as on a live channel: what waits of it are mentions. */
+/** No membership ends, as on a live channel: what waits of it are mentions. One that is posted from now on is owed. */
 function closeMentions(s: State, t: Task, out: Out): void {
-  closeBoundary(s, t, MENTION_GENERATION, undefined, out);
+  if (t.positions === undefined) {
+    readPositions(s, t, false, out);
+    return;
+  }
+  closeBoundary(s, t, MENTION_GENERATION, t.positions.frontier.seq, out);
   if (t.waiting === 'close') t.mentions = 'going';
 }
 

@@ -164,6 +164,7 @@ describe('a leave that ends no membership', () => {
     const { space, closing, p } = await held();
     const left = p.registry.leave(team);
     if (how === 'given up') {
+      await setImmediate();
       p.timers.run(DEFAULT_SETTINGS.answerWithinMs);
       expect(codeOf(await left)).toBe('unavailable unknown');
       // No row says that it was begun, so a step that fails is not taken again.
