@@ -273,8 +273,14 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** On a connection that stays. */
-const HINDER_ANSWERS = ['answers late', 'answers lost', 'requests lost', 'slow network'];
+/** On a connection that stays, or of a dead daemon, whose successor has counted the store before (seed 100365498). */
+const HINDER_ANSWERS = [
+  'answers late',
+  'answers lost',
+  'requests lost',
+  'slow network',
+  'last words late',
+];
 
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */
 const DENSE_SHARE = 0.3;
