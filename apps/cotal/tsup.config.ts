@@ -10,7 +10,7 @@ const HEAD = `'use strict'; const __fileUrl = require('node:url').pathToFileURL(
 /** Every function: the engine would leave each to its first call. */
 function compileWhole(file: string): void {
   setFlagsFromString('--no-lazy');
-  const script = scriptOf(file, readFileSync(file));
+  const script = scriptOf(VERBS, readFileSync(file)); // stack traces keep this name; the folder is a draft
   setFlagsFromString('--lazy'); // bytecode is for the flags with which it is written
   writeBytecode(file, script);
 }

@@ -10,7 +10,7 @@ import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 
-/** Of its own broker `up` writes the configuration and sees the folders. Any other has to be asked (ADR 74, 75). */
+/** What only a broker itself can say: its folders may be there, and empty, and one elsewhere shows none (ADR 74, 75). */
 
 /** Before any stream is made or changed there. Answers whether one that is there is to get more replicas. */
 export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
@@ -18,13 +18,15 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
     const apart = await clocksApart(mesh, links.trust);
     if (apart !== undefined) mesh.out.warn(apart);
     await requireRevoked(mesh, links);
-    if (mesh.record.broker === 'own' || !wasStored(mesh.paths)) return false;
+    if (!wasStored(mesh.paths)) return false;
     const link = await links.get('provisioner-vault');
     const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
     const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
     // Beside nothing at all no stream counts as lost.
     if (!giveUpLost && found.every((r) => r.kind === 'missing'))
-      throw emptyStore(mesh.record.server);
+      throw emptyStore(
+        mesh.record.broker === 'own' ? mesh.paths.jetStreamFolder : mesh.record.server,
+      );
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
   });
 }

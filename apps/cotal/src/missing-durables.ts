@@ -3,7 +3,12 @@ import path from 'node:path';
 import { JetStreamApi } from '@plane3/link';
 import type { Lifecycle } from '@plane3/protocol';
 import { TrustStore } from '@plane3/space';
-import { type AdminLinks, Agents, makeMissingDurables } from '@plane3/space/nats';
+import {
+  type AdminLinks,
+  Agents,
+  type DurablesWish,
+  makeMissingDurables,
+} from '@plane3/space/nats';
 import type { MeshContext } from './context.ts';
 import { onceReady } from './once-ready.ts';
 import { consumersFolder } from './stored-consumers.ts';
@@ -18,7 +23,7 @@ export const skippedText = (lifecycle: Lifecycle): string =>
 export async function ensureDurables(
   mesh: MeshContext,
   links: AdminLinks,
-  dmIncarnation?: string,
+  wish: DurablesWish = {},
 ): Promise<boolean> {
   const { out } = mesh;
   const link = await links.get('provisioner');
@@ -26,12 +31,7 @@ export async function ensureDurables(
     onceReady(link, async () => {
       const agents = await new Agents(links).list();
       if (agents.kind !== 'done') return agents;
-      return makeMissingDurables(
-        links,
-        agents.value,
-        (m) => out.warn(skippedText(m)),
-        dmIncarnation,
-      );
+      return makeMissingDurables(links, agents.value, (m) => out.warn(skippedText(m)), wish);
     });
   let made = await make();
   if (made.kind === 'refused' && (await removeUnloaded(mesh, new JetStreamApi(link))))

@@ -1,9 +1,9 @@
-import { lstatSync, readdirSync, statfsSync } from 'node:fs';
-import path from 'node:path';
+import { statfsSync } from 'node:fs';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import { type ServerSettings, storeBytesAllowed, vaultBytesMax } from '@plane3/space';
 import type { MeshContext } from './context.ts';
+import { bytesBelow } from './store-files.ts';
 
 /** Of what the disk has for the store; the rest is for logs, keys and whoever else uses it. */
 const SHARE = 0.85;
@@ -67,20 +67,6 @@ export function roomBeside(folder: string, freeBytes = freeBytesOf): () => void 
     });
   };
 }
-
-/** By the bytes of the names: agents name the folders of their consumers, and need not do so in UTF-8. */
-function bytesAt(place: Buffer): number {
-  const found = lstatSync(place, { throwIfNoEntry: false });
-  if (!found?.isDirectory()) return found?.size ?? 0;
-  return readdirSync(place, 'buffer').reduce(
-    (sum, name) => sum + bytesAt(Buffer.concat([place, Buffer.from(path.sep), name])),
-    0,
-  );
-}
-
-/** With a separator at its end a link to a folder is followed. */
-const bytesBelow = (...folder: string[]): number =>
-  bytesAt(Buffer.from(path.join(...folder, path.sep)));
 
 /** Where a broker can run full: all of it, and each account with a limit. What is unknown is left out. */
 export function roomsOf(

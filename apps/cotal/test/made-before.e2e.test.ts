@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { eventually } from '@plane3/testkit';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
 
 interface Status {
@@ -10,6 +10,11 @@ interface Status {
   readonly daemon: { readonly incarnation: string; readonly pid: number };
   readonly broker: { readonly pid: number };
 }
+
+const TELLS_SYNCS = `const fs = require('node:fs');
+const { fsyncSync, rmSync } = fs;
+fs.fsyncSync = (fd) => (console.error('synced', fs.readlinkSync('/proc/self/fd/' + fd)), fsyncSync(fd));
+fs.rmSync = (file, o) => (console.error('removed', file), rmSync(file, o));`;
 
 /** A mistake on top of a mesh that is there must cost nothing of it. */
 describe('an up on a mesh that was made before', () => {
@@ -83,6 +88,19 @@ describe('an up on a mesh that was made before', () => {
     expect((await mesh.mail('ben', '--peek', '--wait', '5s')).map((m) => m.text)).toEqual(['kept']);
   });
 
+  it('so it is where the broker has its folders and no stream, as after a power cut', async () => {
+    await mesh.ok('down');
+    const store = paths.jetStreamFolder;
+    renameSync(store, `${store}.away`);
+    mkdirSync(path.join(store, 'jetstream'), { recursive: true });
+    const up = await mesh.run('up');
+    expect([up.code, up.stderr]).toEqual([3, expect.stringContaining('is its disk mounted?')]);
+    await mesh.ok('down');
+    rmSync(store, { recursive: true });
+    renameSync(`${store}.away`, store);
+    await mesh.ok('up');
+  });
+
   it('its keys come back with the last backup, beside a store that is newer', async () => {
     const folder = path.join(mesh.root, 'backup');
     for (const name of ['dan', 'eve']) await mesh.ok('agent', 'add', name, '--read', 'team');
@@ -107,5 +125,19 @@ describe('an up on a mesh that was made before', () => {
     expect([eve.code, eve.stderr]).toEqual([7, expect.stringContaining('[credential-refused]')]);
     const mail = await mesh.mail('ben', '--peek', '--wait', '5s');
     expect(mail.map((m) => m.text)).toEqual(['kept', 'later']);
+  });
+
+  it('what a restore has brought back is on the disk before it says so', async () => {
+    const other = new Mesh();
+    onTestFinished(() => other.end());
+    const restore = other.startAfter(TELLS_SYNCS, 'restore', path.join(mesh.root, 'backup'));
+    expect(await restore.exit()).toMatchObject({ code: 0 });
+    const { jetStreamFolder, restoreMark } = spacePaths(other.root, 'main');
+    const [before = '', after] = restore.stderr.split(`removed ${restoreMark}\n`);
+    const kept = readdirSync(jetStreamFolder, { recursive: true, encoding: 'utf8' }).filter((f) =>
+      /streams.[^/]+(.msgs(.1\.blk)?|.meta\.inf)?$/.test(f),
+    );
+    expect([kept.length > 40, after]).toEqual([true, expect.any(String)]);
+    expect(kept.filter((f) => !before.includes(`synced ${jetStreamFolder}/${f}\n`))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-import { KEPT_ROLES, type StreamCopy } from '@plane3/space';
+import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
 import { type Cursor, placeOf, planRestore, type Standing } from '../src/backup/plan.ts';
@@ -49,13 +49,40 @@ test('what a mesh still has is kept: a restore brings back what was lost, and no
 
 test('what would lose posts, or pass them unseen, is refused', () => {
   expect(plan({ chat: undefined })).toMatch(/lost.*members, inbox, state.*unseen/);
-  expect(plan({ chat: standing({ incarnation: 'i2' }) })).toMatch(/made anew.*5 posts/);
+  expect(plan({ chat: standing({ incarnation: 'i2' }) })).toMatch(/made anew.*5 messages/);
   expect(plan({ members: undefined })).toMatch(/members ends at 10.*15 was seen/);
   expect(plan({ acl: undefined })).toEqual(['acl']);
   // A member that joined since would miss the next posts: their numbers are below its join.
   expect(plan({ chat: undefined, inbox: undefined, state: undefined })).toMatch(/members/);
   const none = Object.fromEntries(COPIES.map((c) => [c.role, undefined]));
   expect(plan(none)).toEqual(COPIES.map((c) => c.role));
+});
+
+test.each(['acl', 'members', 'dm', 'task', 'chat'])(
+  '%s that was made anew is replaced only while it has taken nothing',
+  (role) => {
+    const anew = (messages: number, incarnation = 'i2') => ({
+      inbox: undefined,
+      state: undefined,
+      members: undefined,
+      [role]: standing({ incarnation, lastSeq: messages, messages }),
+    });
+    for (const messages of [1, 30]) expect(plan(anew(messages))).toMatch(`${role} was made anew`);
+    expect(plan(anew(0))).toEqual(expect.arrayContaining([role]));
+    expect(plan(anew(5, RESTORING))).toEqual(expect.arrayContaining([role]));
+    expect(plan(anew(5), { older: true })).toEqual(expect.arrayContaining([role]));
+  },
+);
+
+test('a fork is not forgotten, however many follow', () => {
+  let config = { metadata: forkMark({}, 5) };
+  for (let n = 0; n < 200; n++) {
+    config = { metadata: forkMark(config, 20) };
+    expect(sharedSeq(forksOf(config), {})).toBe(5);
+    expect(sharedSeq(forksOf(config), forksOf({ metadata: forkMark(config, 30) }))).toBe(30);
+  }
+  const other = forksOf({ metadata: { 'plane3.forks': 'forgotten:9 f1:20' } });
+  expect(sharedSeq(forksOf(config), other)).toBe(5);
 });
 
 test('the older state is had whole when it is wanted, but for rights and the lease', () => {

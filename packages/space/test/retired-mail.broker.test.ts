@@ -132,6 +132,8 @@ test('a missing durable is made with no write to the rights, and a renewal learn
   await loseDurable(cid);
   value(await agents.retire(local('bob')));
   const rows = value(await agents.list());
+  // Beside a retirement, as in a backup, one that is missing may have just been removed.
+  expect(value(await makeMissingDurables(links, rows, vi.fn(), { makes: false }))).toBe(0);
   expect(value(await makeMissingDurables(links, rows, vi.fn()))).toBe(1);
   expect(value(await agents.list())).toEqual(rows);
   await sendTo('cid');

@@ -36,7 +36,7 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
         links,
         folder: draft,
         requireRoom: roomBeside(draft),
-        mendDurables: () => ensureDurables(mesh, links),
+        mendDurables: () => ensureDurables(mesh, links, { makes: false }),
       }),
     );
     writeBackupSet(draft, {

@@ -7,8 +7,9 @@
 export type Forks = Readonly<Record<string, number>>;
 
 const KEY = 'plane3.forks';
-/** Two that have none in common any more count as different from the oldest on: more is refused, never less. */
 const FORKS_MAX = 64;
+/** Stands first, for the lowest of all older ones: two that have none in common any more are different from there on. */
+const FORGOTTEN = 'forgotten';
 
 type Config = { readonly metadata?: unknown };
 
@@ -20,7 +21,10 @@ export function forksOf({ metadata }: Config): Forks {
 /** For the metadata of a stream that is put back with this configuration, up to `lastSeq`. */
 export function forkMark(config: Config, lastSeq: number): Readonly<Record<string, string>> {
   const forks = { ...forksOf(config), [`f${crypto.randomUUID().slice(0, 8)}`]: lastSeq };
-  const kept = Object.entries(forks).slice(-FORKS_MAX);
+  const all = Object.entries(forks);
+  const older = all.slice(0, -FORKS_MAX).map(([, seq]) => seq);
+  const kept = all.slice(-FORKS_MAX);
+  if (older.length > 0) kept.unshift([FORGOTTEN, Math.min(...older)]);
   return { [KEY]: kept.map((fork) => fork.join(':')).join(' ') };
 }
 
@@ -32,5 +36,7 @@ export function sharedSeq(a: Forks, b: Forks): number {
 /** Before a fork that both know they were one, whether or not the other has forgotten how. */
 function ownSeqs(forks: Forks, other: Forks): number[] {
   const all = Object.entries(forks);
-  return all.slice(all.findLastIndex(([name]) => name in other) + 1).map(([, seq]) => seq);
+  return all
+    .slice(all.findLastIndex(([name]) => name !== FORGOTTEN && name in other) + 1)
+    .map(([, seq]) => seq);
 }

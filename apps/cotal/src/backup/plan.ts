@@ -41,6 +41,9 @@ const isLifeOf = (copy: StreamCopy, now: Standing | undefined): boolean =>
 /** Even if an older state is wanted: what was narrowed stays narrow, and fences stay behind the lease. */
 const NEWEST_WINS: readonly string[] = ['acl', 'lease'];
 
+/** All that one of these has is what somebody was told is kept: rights, memberships, direct messages, tasks. */
+const EMPTY_AT_FIRST: readonly string[] = ['acl', 'members', 'dm', 'task'];
+
 /** Hold positions in the channel stream: cursors, intervals of memberships, changes of class. */
 const COUNT_IN_CHAT: readonly string[] = ['inbox', 'members', 'state'];
 
@@ -84,12 +87,24 @@ function forkOf(copies: readonly StreamCopy[], found: Found): string | undefined
   return `the mesh and this backup have gone different ways since a restore or a copy of its folder: in ${names.join(', ')} each has what the other lacks`;
 }
 
-function lossOf({ keep, replace }: Plan, { streams, cursors }: Found): string | undefined {
-  const chat = replace.find((c) => c.role === 'chat');
-  const posted = chat === undefined ? undefined : streams.get(placeOf(chat));
-  if (posted !== undefined && posted.incarnation !== RESTORING && posted.messages > 0)
-    return `the channel stream was made anew since, and its ${posted.messages} posts would be lost`;
-  if (chat !== undefined) {
+/** The messages of a stream that was made in the place of the copy's. */
+export function takenAnew(copy: StreamCopy, { streams }: Found): number {
+  const now = streams.get(placeOf(copy));
+  return now === undefined || now.incarnation === RESTORING || isLifeOf(copy, now)
+    ? 0
+    : now.messages;
+}
+
+function lossOf({ keep, replace }: Plan, found: Found): string | undefined {
+  const { streams, cursors } = found;
+  for (const copy of replace) {
+    const now = streams.get(placeOf(copy));
+    // Posts that it has are never given up unasked, also where it is the same stream.
+    const posts = copy.role === 'chat' && now?.incarnation !== RESTORING ? now?.messages : 0;
+    const lost = EMPTY_AT_FIRST.includes(copy.role) ? takenAnew(copy, found) : (posts ?? 0);
+    if (lost > 0) return `${copy.name} was made anew since, and its ${lost} messages would be lost`;
+  }
+  if (replace.some((c) => c.role === 'chat')) {
     const beyond = keep.filter(
       (c) =>
         COUNT_IN_CHAT.includes(c.role) &&

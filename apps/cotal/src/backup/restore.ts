@@ -31,6 +31,7 @@ import { ensureDurables } from '../missing-durables.ts';
 import { onceReady } from '../once-ready.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
+import { syncBelow } from '../store-files.ts';
 import {
   awaitFollowers,
   deleteStream,
@@ -44,11 +45,13 @@ import { cursorsOf } from './cursors.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
-import { type Found, isForked, placeOf, planRestore, type Standing } from './plan.ts';
+import { type Found, isForked, placeOf, planRestore, type Standing, takenAnew } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
 
 const PROFILE = { space: 'restorer', vault: 'restorer-vault' } as const;
+/** A daemon writes rows of its own into these, so that their count cannot refuse a restore. */
+const WARNED_ANEW: readonly string[] = ['dead', 'channels', 'records'];
 /** Exit code: nothing of what was asked was needed. */
 const NOTHING_DONE = 1;
 
@@ -145,11 +148,15 @@ async function bringBack(
   // Now: the note that a daemon would refuse by may be replaced.
   const rights = coming.find((s) => s.name === bucketStream(ctx.names.buckets.acl));
   const vault = await links.get('operator-vault');
-  const areForked = set.streams.some((s) => s.role === 'acl' && isForked(s, found));
-  if (areForked || proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
+  const areOthers = set.streams.some(
+    (s) => s.role === 'acl' && (isForked(s, found) || takenAnew(s, found) > 0),
+  );
+  if (areOthers || proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
+  for (const s of replace.filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0))
+    ctx.out.warn(`${s.name} was made anew since the backup: what it has taken since is lost`);
   if (f.dryRun) return coming;
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(links, going);
@@ -170,13 +177,18 @@ async function bringBack(
   }
   // While it takes nothing: an agent that is younger than the backup begins at this very end.
   const dm = replace.find((s) => s.role === 'dm');
-  if (dm !== undefined) await ensureDurables(ctx, links, dm.incarnation);
+  if (dm !== undefined) await ensureDurables(ctx, links, { dmIncarnation: dm.incarnation });
   // A copy of an earlier version has the reads of history of its time too, and an agent's next key pulls from those.
   if (replace.some((s) => s.role === 'chat'))
     proved(await onceReady(vault, () => endListedReads(links)));
+  const sync = (): void => {
+    if (ctx.record.broker === 'own') syncBelow(ctx.paths.jetStreamFolder);
+  };
+  sync(); // before anything says that it is finished
   if (f.older) markGoneBack(ctx.paths, set);
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
+  sync();
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];

@@ -62,18 +62,24 @@ export async function makeDurables(
   );
 }
 
+export interface DurablesWish {
+  /** Of the stream of direct messages, while a restore has not marked it yet. */
+  readonly dmIncarnation?: string;
+  /** `false`: none is made. For whoever works beside a retirement, which may have just removed one. */
+  readonly makes?: boolean;
+}
+
 /**
  * The direct and role durables that living agents lack; answers how many. Those that stand beyond the end are
  * brought back (ADR 37). No row is written: that could hide from a daemon that the rights have lost
  * their end (ADR 48).
  * @param onSkip its direct durable begins at the end, for want of a known place
- * @param incarnation of the stream of direct messages, while a restore has not marked it yet
  */
 export async function makeMissingDurables(
   links: AdminLinks,
   agents: readonly { readonly lifecycle: Lifecycle; readonly row: AgentRow }[],
   onSkip: (member: Lifecycle) => void,
-  incarnation?: string,
+  { dmIncarnation, makes = true }: DurablesWish = {},
 ): Promise<Outcome<number, ApiRefusal>> {
   const { names } = links;
   const api = new JetStreamApi(await links.get('provisioner'));
@@ -82,15 +88,17 @@ export async function makeMissingDurables(
   const { last_seq: lastSeq, messages } = info.value.state;
   const living = agents.filter((a) => a.row.retiredAt === undefined);
   const steps = living.map(({ lifecycle, row }) => async () => {
-    const begin = beginIn(info.value, row.directBegin, incarnation);
+    const begin = beginIn(info.value, row.directBegin, dmIncarnation);
     const config = directDurableConfig(names, lifecycle, begin?.frontier ?? lastSeq);
-    const dm = await ensureDurable(api, names.streams.dm, config);
+    const dm = await ensureDurable(api, names.streams.dm, config, { makes });
     if (dm.kind === 'done' && dm.value === 'made' && begin === undefined && messages > 0)
       onSkip(lifecycle);
     return dm;
   });
   for (const role of new Set(living.flatMap((a) => a.row.role ?? [])))
-    steps.push(() => ensureDurable(api, names.streams.task, roleDurableConfig(names, role)));
+    steps.push(() =>
+      ensureDurable(api, names.streams.task, roleDurableConfig(names, role), { makes }),
+    );
   let made = 0;
   while (steps.length > 0)
     for (const o of await Promise.all(steps.splice(0, DURABLES_AT_ONCE).map((step) => step()))) {
@@ -194,8 +202,8 @@ async function ensureDurable(
   api: JetStreamApi,
   stream: string,
   config: DurableConfig,
-  { bringsBack = true } = {},
-): Promise<Outcome<'made' | 'found', ApiRefusal>> {
+  { bringsBack = true, makes = true } = {},
+): Promise<Outcome<'made' | 'found' | 'missing', ApiRefusal>> {
   const known = await api.consumerInfo(stream, config.durable_name);
   if (known.kind === 'done') {
     if (!bringsBack) return done('found');
@@ -203,6 +211,7 @@ async function ensureDurable(
     return back.kind === 'done' ? done('found') : back;
   }
   if (known.kind === 'unknown' || known.reason !== 'not-found') return known;
+  if (!makes) return done('missing');
   const made = await api.consumerCreate(stream, config as NamedConsumerConfig);
   if (made.kind === 'done') return done('made');
   // The daemon makes missing ones too, and may have been first, with settings of its own.

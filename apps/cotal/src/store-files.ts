@@ -1,0 +1,50 @@
+// The files of an own broker's store.
+import { closeSync, fsyncSync, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
+import path from 'node:path';
+
+/**
+ * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
+ * their consumers, and need not do so in UTF-8.
+ */
+function* below(place: Buffer): Generator<readonly [Buffer, Stats]> {
+  const found = lstatSync(place, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  for (const name of found.isDirectory()
+    ? (unlessGone(() => readdirSync(place, 'buffer')) ?? [])
+    : [])
+    yield* below(Buffer.concat([place, Buffer.from(path.sep), name]));
+  yield [place, found];
+}
+
+/** A broker that runs removes some. */
+function unlessGone<T>(run: () => T): T | undefined {
+  try {
+    return run();
+  } catch (e) {
+    if ((e as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw e;
+  }
+}
+
+/** The folder itself may be a link. */
+const inside = (...names: string[]): Buffer => Buffer.from(`${path.join(...names)}${path.sep}.`);
+
+export function bytesBelow(...names: string[]): number {
+  let bytes = 0;
+  for (const [, found] of below(inside(...names))) if (!found.isDirectory()) bytes += found.size;
+  return bytes;
+}
+
+/** A broker does not sync what it unpacks of a copy, whatever its `sync_interval`, nor when it ends. */
+export function syncBelow(folder: string): void {
+  for (const [place, found] of below(inside(folder))) {
+    if (!found.isFile() && !found.isDirectory()) continue;
+    const fd = unlessGone(() => openSync(place, 'r'));
+    if (fd === undefined) continue;
+    try {
+      fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
+}
