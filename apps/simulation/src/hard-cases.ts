@@ -2,12 +2,6 @@
 export const SEEDS_FOR_ALL_CASES = 300;
 
 /**
- * Where the rarest occur first, so that a set which has little time need not play all before them. When
- * the code changes what they meet, such a set only takes longer.
- */
-export const RARE_SEEDS = [90, 96, 120, 170, 172, 179, 279];
-
-/**
  * What a set of runs has to have met. One that never did proves less than it seems to: either
  * the workload or the daemon has changed.
  */

@@ -2,7 +2,7 @@ import { type ChildProcess, fork, type StdioOptions } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { HARD_CASES, RARE_SEEDS, SEEDS_FOR_ALL_CASES } from './hard-cases.ts';
+import { HARD_CASES, SEEDS_FOR_ALL_CASES } from './hard-cases.ts';
 import type { Order } from './worker.ts';
 import type { RunResult } from './world/run.ts';
 
@@ -43,7 +43,7 @@ export function playSet(o: {
   readonly jobs?: number;
   /** No seed begins after this; the set is smaller then. */
   readonly withinMs?: number;
-  /** Rare seeds come first, and a set that is large enough goes on while a hard case is missing. */
+  /** However late it is, a set that is large enough goes on while a hard case is missing. */
   readonly allCases?: boolean;
   readonly onRun?: (r: RunResult) => void;
 }): Promise<SetResult> {
@@ -51,9 +51,6 @@ export function playSet(o: {
   const sometimes: Record<string, number> = {};
   const failures: SetResult['failures'] = [];
   const outcomes: string[] = [];
-  const all = Array.from({ length: o.seeds }, (_, i) => o.first + i);
-  const early = o.allCases === true ? RARE_SEEDS.filter((seed) => all.includes(seed)) : [];
-  const seeds = [...new Set([...early, ...all])];
   const needsAllCases = o.allCases === true && o.seeds >= SEEDS_FOR_ALL_CASES;
   const missing = (): string[] => HARD_CASES.filter((c) => !(c in sometimes));
   let begun = 0;
@@ -80,9 +77,9 @@ export function playSet(o: {
         }
         const isLate = performance.now() - startedMs >= (o.withinMs ?? Number.POSITIVE_INFINITY);
         const isWanting = needsAllCases && begun < SEEDS_FOR_ALL_CASES && missing().length > 0;
-        const isOver = (isLate && !isWanting) || failures.length >= FAILURES_MAX;
-        const seed = isOver ? undefined : seeds[begun++];
-        order(seed === undefined ? { kind: 'end' } : { kind: 'play', seed });
+        const isOver =
+          (isLate && !isWanting) || begun >= o.seeds || failures.length >= FAILURES_MAX;
+        order(isOver ? { kind: 'end' } : { kind: 'play', seed: o.first + begun++ });
       });
       child.on('exit', (code) => (code === 0 ? ok() : fail(new Error(`a worker ended: ${code}`))));
     });
