@@ -1,3 +1,4 @@
+import { stopBroker } from '@plane3/broker';
 import { JetStreamApi } from '@plane3/link';
 import { isPlane3Error } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
@@ -23,10 +24,11 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
     const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
     const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
     // Beside nothing at all no stream counts as lost.
-    if (!giveUpLost && found.every((r) => r.kind === 'missing'))
-      throw emptyStore(
-        mesh.record.broker === 'own' ? mesh.paths.jetStreamFolder : mesh.record.server,
-      );
+    if (!giveUpLost && found.every((r) => r.kind === 'missing')) {
+      if (mesh.record.broker !== 'own') throw emptyStore(mesh.record.server);
+      await stopBroker(mesh.paths.brokerPid); // it would not read a store that is put back beneath it
+      throw emptyStore(mesh.paths.jetStreamFolder);
+    }
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
   });
 }

@@ -95,7 +95,6 @@ describe('an up on a mesh that was made before', () => {
     mkdirSync(path.join(store, 'jetstream'), { recursive: true });
     const up = await mesh.run('up');
     expect([up.code, up.stderr]).toEqual([3, expect.stringContaining('is its disk mounted?')]);
-    await mesh.ok('down');
     rmSync(store, { recursive: true });
     renameSync(`${store}.away`, store);
     await mesh.ok('up');

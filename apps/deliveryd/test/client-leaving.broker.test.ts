@@ -142,28 +142,37 @@ test('what a handler has failed at before the member left is not tried again aft
   await stop();
 });
 
-test('a mention that is posted while a leave is under way is owed, and comes with its answer', async () => {
-  const settle = FanOut.prototype.settle;
-  const held: (() => void)[] = [];
-  using _ = vi.spyOn(FanOut.prototype, 'settle').mockImplementationOnce(async function (
-    this: FanOut,
-    ...a
-  ) {
-    await new Promise<void>((ok) => void held.push(ok));
-    return settle.apply(this, a);
-  });
-  await poster.post('talk', 'before', { mentions: ['bob'] });
-  await eventually(() => member.state().receiving.unconfirmed === 1);
-  const left = member.leave('talk');
-  await eventually(() => held.length === 1);
-  const seq = await poster.post('talk', 'meanwhile', { mentions: ['bob'] });
-  await expect
-    .poll(() => world.ask('pending', { member: 'local.bob' }))
-    .toMatchObject({ members: [{ handedOver: 2 }] });
-  held[0]?.();
-  expect(await left).toMatchObject({ value: { leaveCursor: seq - 1, disposed: 1 } });
-  expect((await member.receive()).items).toMatchObject([{ text: 'meanwhile' }]);
-});
+test.each(['direct', 'dlv'] as const)(
+  'a mention that is posted while a leave is under way is owed, and does not wait for its ack wait: %s',
+  async (handOver) => {
+    await member.close();
+    await daemon.stop();
+    await world.daemon({ ackWaitMs: 600_000 });
+    member = await world.member(bob, { handOver });
+    const settle = FanOut.prototype.settle;
+    const held: (() => void)[] = [];
+    using _ = vi.spyOn(FanOut.prototype, 'settle').mockImplementationOnce(async function (
+      this: FanOut,
+      ...a
+    ) {
+      await new Promise<void>((ok) => void held.push(ok));
+      return settle.apply(this, a);
+    });
+    await poster.post('talk', 'before', { mentions: ['bob'] });
+    expect((await member.receive({ waitMs: 20_000 })).items).toHaveLength(1);
+    const left = member.leave('talk');
+    await eventually(() => held.length === 1);
+    const seq = await poster.post('talk', 'meanwhile', { mentions: ['bob'] });
+    await expect
+      .poll(() => world.ask('pending', { member: 'local.bob' }))
+      .toMatchObject({ members: [{ handedOver: 2 }] });
+    await member.receive(); // pulls it
+    expect(member.state().counts.afterLeave).toBe(1);
+    held[0]?.();
+    expect(await left).toMatchObject({ value: { leaveCursor: seq - 1, disposed: 1 } });
+    expect(await next()).toBe('meanwhile');
+  },
+);
 
 test('a second process that does not read keeps two windows of what the first has confirmed, no more', async () => {
   const idle = await world.member(bob);

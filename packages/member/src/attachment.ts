@@ -137,6 +137,17 @@ export class Attachment {
     this.#mode = 'none';
   }
 
+  /** Has the daemon take back what it has handed over, and hand over what is owed now. */
+  anew(): void {
+    const renew = (): void => {
+      this.lost();
+      this.#again();
+    };
+    // One that is under way may have passed the point of taking back.
+    if (this.#calling === undefined) renew();
+    else void this.#calling.then(renew, renew);
+  }
+
   restored(): void {
     this.#without = undefined;
     this.#again();

@@ -43,8 +43,6 @@ export type Put =
   | { readonly kind: 'acknowledge'; readonly token: string }
   /** The host refused its live copy. */
   | { readonly kind: 'refuse'; readonly token: string; readonly reason: string }
-  /** The leave of its channel is not answered yet. */
-  | { readonly kind: 'undecided' }
   | { readonly kind: 'ignored' };
 
 /** Of a channel that was left: copies up to that sequence are over, all until a daemon has answered. */
@@ -52,6 +50,8 @@ interface Left {
   readonly upTo: number;
   readonly untilMs: number;
   readonly isJoinedAgain?: true;
+  /** The highest of the copies that were held off. */
+  heldOffSeq: number;
 }
 
 const NO_COUNTS: Counts = {
@@ -127,9 +127,9 @@ export class Mailbox {
     if (this.#isOver(copy.channel, seq)) {
       // Left here while the daemon may not know yet: neither surfaced nor acknowledged.
       this.counts.afterLeave++;
-      return {
-        kind: this.#isOver(copy.channel, Number.MAX_SAFE_INTEGER) ? 'undecided' : 'ignored',
-      };
+      const left = this.#left.get(copy.channel ?? '');
+      if (left !== undefined) left.heldOffSeq = Math.max(left.heldOffSeq, seq ?? 0);
+      return { kind: 'ignored' };
     }
     const key = this.#keyOf(copy, (digest) => this.#keys.idlessDurable(digest, seq));
     const verdict = this.#dedup.arrive({ path: 'durable', key, token, again, atMs: now() });
@@ -278,7 +278,9 @@ export class Mailbox {
   /** The member left: whatever waits of the channel is dropped, and what still comes of it too. */
   left(channel: string): void {
     for (const [other, { untilMs }] of this.#left) if (untilMs < now()) this.#left.delete(other);
-    this.#left.set(channel, { upTo: Number.POSITIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY });
+    const { heldOffSeq = 0 } = this.#left.get(channel) ?? {};
+    const all = Number.POSITIVE_INFINITY;
+    this.#left.set(channel, { upTo: all, untilMs: all, heldOffSeq });
     for (const kind of KINDS) {
       const gone = this.#lists[kind].filter((w) => w.copy.channel === channel);
       this.counts.afterLeave += gone.length;
@@ -288,9 +290,15 @@ export class Mailbox {
     }
   }
 
-  /** A daemon knows of the leave. What it still hands over is owed, as a mention is to anybody. */
-  leftUpTo(channel: string, upTo: number): void {
-    if (this.hasLeft(channel)) this.#left.set(channel, { upTo, untilMs: now() + UNDER_WAY_MS });
+  /**
+   * A daemon knows of the leave. What it still hands over is owed, as a mention is to anybody.
+   * Answers whether a copy from behind the cursor was held off meanwhile.
+   */
+  leftUpTo(channel: string, upTo: number): boolean {
+    if (!this.hasLeft(channel)) return false;
+    const { heldOffSeq = 0 } = this.#left.get(channel) ?? {};
+    this.#left.set(channel, { upTo, untilMs: now() + UNDER_WAY_MS, heldOffSeq: 0 });
+    return heldOffSeq > upTo;
   }
 
   /** What an answered leave has ended stays over; one without an answer has ended nothing. */

@@ -21,7 +21,6 @@ import {
   type Received,
   type ReceiveOptions,
 } from './model.ts';
-import { Parked } from './parked.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
@@ -74,7 +73,6 @@ export class Receiver {
   readonly #direct: DurableReader;
   readonly #held = new Held();
   readonly #backlog = new Backlog();
-  readonly #parked = new Parked();
   /** What the host was given. */
   readonly items: Items;
   readonly #slicer: Slicer;
@@ -190,16 +188,14 @@ export class Receiver {
       if (seen.stage === 'handling') seen.stage = 'back';
     }
     this.items.left(channel, idle);
-    this.#parked.take(channel);
   }
 
-  /** The leave is answered: what came meanwhile from behind its cursor is owed, as a mention is. */
+  /**
+   * The leave is answered. What was held off from behind its cursor may be an owed mention, or an ended post of an
+   * earlier channel stream: only the daemon knows, so it is asked to hand over anew.
+   */
   leftUpTo(channel: string, leaveCursor: number): void {
-    this.#p.mailbox.leftUpTo(channel, leaveCursor);
-    const owed = this.#parked.take(channel, leaveCursor);
-    this.#p.mailbox.counts.afterLeave -= owed.length;
-    for (const { copy, token } of owed) this.#keep(copy, token);
-    if (owed.length > 0) this.wake();
+    if (this.#p.mailbox.leftUpTo(channel, leaveCursor)) this.#p.attachment.anew();
   }
 
   async #receive(o: ReceiveOptions, by: 'surfaced' | 'handling'): Promise<Received> {
@@ -371,7 +367,6 @@ export class Receiver {
     const put = this.#p.mailbox.putDurable(copy, token);
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
-    if (put.kind === 'undecided' && copy.kind === 'post') this.#parked.add(copy, token);
     if (put.kind !== 'held' || !this.#held.add(put.seen, copy)) return;
     if (copy.kind === 'post') this.#backlog.came();
   }

@@ -531,6 +531,18 @@ test('after a leave nothing of the channel surfaces, buffered or under way', asy
   expect(alice.state().counts.afterLeave).toBe(2);
 });
 
+test('nor one that comes before its answer with a higher sequence, as of an earlier channel stream', async () => {
+  const daemon = await DirectDaemon.start();
+  const alice = await open();
+  await alice.join('team');
+  await alice.receive();
+  const left = alice.leave('team');
+  daemon.hand(messageOf({ text: 'ended' }), { seq: 1_000_000 });
+  expect((await left).kind).toBe('done');
+  expect(texts(await alice.receive())).toEqual([]);
+  expect(alice.state().counts.afterLeave).toBe(1);
+});
+
 test('nor does a copy of before the leave that comes behind a new join, which hears all that is new', async () => {
   const daemon = await DirectDaemon.start();
   const alice = await open();

@@ -120,8 +120,9 @@ describe('after a leave', () => {
       return box.putDurable({ kind: 'post', channel: 'talk', ...rest } as never, `t${seq}`).kind;
     };
     box.left('talk');
-    expect(put(60)).toBe('undecided');
-    box.leftUpTo('talk', 50);
+    expect(put(60)).toBe('ignored');
+    box.left('talk');
+    expect([box.leftUpTo('talk', 50), box.size]).toEqual([true, 0]);
     expect([put(10), put(60)]).toEqual(['ignored', 'held']);
     clock.mockReturnValue(180_000);
     expect(put(10)).toBe('held');

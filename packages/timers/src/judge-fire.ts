@@ -28,9 +28,13 @@ export function judgeFire(
   if (checkpoint === undefined) return ignore('no-checkpoint');
   const isCurrent =
     checkpoint.deadlineGeneration === timer.generation && checkpoint.deadline === timer.deadlineMs;
-  // Its handler may have asked for the next one before it failed.
+  // Its handler may have asked for the next one before it failed. After a cancel it would only ask again.
   const hasSettled = checkpoint.expiredBy === f.seq;
-  if (hasSettled && timer.generation < checkpoint.deadlineGeneration)
+  if (
+    hasSettled &&
+    checkpoint.state === 'waiting' &&
+    timer.generation < checkpoint.deadlineGeneration
+  )
     return { kind: 'again', timer };
   if (!isCurrent) return ignore('stale');
   if (checkpoint.state === 'resumed') return ignore('settled');

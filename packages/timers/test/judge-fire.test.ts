@@ -68,14 +68,12 @@ describe('the checkpoint decides what a fire means', () => {
     expect(verdict(status({ state: 'expired', expiredBy: 7 }))).toEqual({ kind: 'again', timer });
   });
 
-  it.each(['waiting', 'resumed'])(
-    'so it is where its handler has asked anew and then failed: %s',
-    (state) => {
-      const next = { state, deadlineGeneration: 3, deadline: DUE + 9 };
-      expect(verdict(status({ ...next, expiredBy: 7 }))).toEqual({ kind: 'again', timer });
-      expect(verdict(status({ ...next, expiredBy: 6 }))).toEqual({ kind: 'ignore', why: 'stale' });
-    },
-  );
+  it('so it is where its handler has asked anew and then failed, unless that was cancelled', () => {
+    const next = { deadlineGeneration: 3, deadline: DUE + 9, expiredBy: 7 };
+    expect(verdict(status(next))).toEqual({ kind: 'again', timer });
+    for (const other of [{ expiredBy: 6 }, { state: 'resumed' }])
+      expect(verdict(status({ ...next, ...other }))).toEqual({ kind: 'ignore', why: 'stale' });
+  });
 
   it('one that is not due by this clock waits for it', () => {
     expect(verdict(status(), DUE - 20)).toEqual({ kind: 'early', waitMs: 20 });
