@@ -34,16 +34,14 @@ export class Output {
     if (this.#o.quiet || this.#o.json || widthOf(process.stderr) === undefined) return;
     this.#slow = setTimeout(async () => {
       // Not before: its patterns for emoji take a fifth of the time of a short command.
-      const ora = await import('ora');
+      const { default: ora } = await import('ora');
       if (this.#slow === undefined) return;
-      this.#spinner = ora
-        .default({
-          text: this.#step,
-          stream: process.stderr,
-          color: pc.isColorSupported ? 'cyan' : false,
-          discardStdin: false,
-        })
-        .start();
+      this.#spinner = ora({
+        text: this.#step,
+        stream: process.stderr,
+        color: pc.isColorSupported ? 'cyan' : false,
+        discardStdin: false,
+      }).start();
     }, SLOW_MS);
     this.#slow.unref();
   }
