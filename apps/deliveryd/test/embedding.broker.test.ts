@@ -127,7 +127,7 @@ test('a start that is stopped waits for no secret', async () => {
 
 test('a start whose metrics are refused leaves no listener', async () => {
   const listening = () => process.getActiveResourcesInfo().filter((r) => r === 'TCPServerWrap');
-  const before = listening().length;
+  const before = listening();
   const metrics = new Registry();
   new Gauge({ name: 'deliveryd_serving', help: 'taken', registers: [metrics] });
   const flags = { space: main.space, root: main.root, http: '127.0.0.1:0' };
@@ -135,7 +135,7 @@ test('a start whose metrics are refused leaves no listener', async () => {
   await expect(startDelivery({ ...hostOf(main).options, settings, metrics })).rejects.toThrow(
     'deliveryd_serving',
   );
-  await expect.poll(() => listening().length).toBeLessThanOrEqual(before);
+  await expect.poll(listening).toEqual(before);
 });
 
 test('a host gives the ways to the broker, the secrets, the log and the registry of metrics; it gets no file, no signal handler and no exit', async () => {
