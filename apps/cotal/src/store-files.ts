@@ -9,10 +9,8 @@ import path from 'node:path';
 function* below(place: Buffer): Generator<readonly [Buffer, Stats]> {
   const found = lstatSync(place, { throwIfNoEntry: false });
   if (found === undefined) return;
-  for (const name of found.isDirectory()
-    ? (unlessGone(() => readdirSync(place, 'buffer')) ?? [])
-    : [])
-    yield* below(Buffer.concat([place, Buffer.from(path.sep), name]));
+  const names = found.isDirectory() ? unlessGone(() => readdirSync(place, 'buffer')) : [];
+  for (const name of names ?? []) yield* below(Buffer.concat([place, Buffer.from(path.sep), name]));
   yield [place, found];
 }
 
