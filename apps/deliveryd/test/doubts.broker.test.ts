@@ -153,12 +153,24 @@ test('a broker that is there and does not answer it for too long ends it, which 
 });
 
 test('of a term that is over the daemon keeps nothing in memory', async () => {
+  // No spy, which would keep them; and no count of all, for other files of the worker leave theirs.
+  const stores: WeakRef<NatsMembershipStore>[] = [];
+  const { load } = NatsMembershipStore.prototype;
+  NatsMembershipStore.prototype.load = function (sink) {
+    if (!stores.some((s) => s.deref() === this)) stores.push(new WeakRef(this));
+    return load.call(this, sink);
+  };
+  onTestFinished(() => {
+    NatsMembershipStore.prototype.load = load;
+  });
+  const kept = (): boolean[] => {
+    queryObjects(NatsMembershipStore); // collects
+    return stores.map((s) => s.deref() !== undefined);
+  };
   const d = await start();
-  const inMemory = Number(queryObjects(NatsMembershipStore));
-  expect(inMemory).toBeGreaterThan(0); // files before this one in the worker keep their last daemon
   await d.doubt();
   await expect.poll(() => d.count('daemon.ready')).toBe(2);
-  await expect.poll(() => queryObjects(NatsMembershipStore)).toBeLessThanOrEqual(inMemory);
+  await expect.poll(kept).toEqual([false, true]);
   await d.end();
 });
 
