@@ -1,5 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { Member } from '@plane3/member';
+import type { IssuedAgent } from '@plane3/space/nats';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { ForeignAgent } from './foreign-agent.ts';
+import type { RunningDaemon } from './running-daemon.ts';
 import { World } from './world.ts';
 
 const ACK_WAIT_MS = 4_000;
@@ -29,4 +33,84 @@ test.each([
   await poster.post('team', 'second');
   await expect.poll(() => counted('taken_back.expired')).toBeGreaterThan(0);
   expect((await reader.take(2)).map((f) => f.text)).toEqual(['first', 'second']);
+});
+
+describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOver) => {
+  const read = ['team', 'talk'];
+  let daemon: RunningDaemon;
+  let poster: ForeignAgent;
+  let mia: IssuedAgent;
+  let posted: string[];
+  beforeEach(async () => {
+    daemon = await world.daemon({ ackWaitMs: 60_000 });
+    await world.channel('talk', 'live');
+    poster = await world.foreign(await world.agent('poster', { read }));
+    mia = await world.agent('mia', { read });
+    await world.joinAs(mia, 'team');
+    posted = [];
+  });
+
+  async function post(count: number, bytes = 0): Promise<void> {
+    for (let n = 0; n < count; n++) {
+      posted.push(String(posted.length));
+      await poster.post('team', `${posted.at(-1)}`.padEnd(bytes));
+    }
+    await expect.poll(() => world.pending(mia)).toBe(posted.length);
+  }
+
+  /** She has a backlog of several windows, and a live copy of a newer post. */
+  async function comesBack(): Promise<Member> {
+    await post(200);
+    const member = await world.member(mia, { handOver });
+    await member.join('team');
+    await post(1);
+    await expect.poll(() => member.state().waiting.live).toBe(1);
+    return member;
+  }
+
+  async function readAll(member: Member, maxEntries: number): Promise<string[]> {
+    const texts: string[] = [];
+    while (texts.length < posted.length) {
+      const { items } = await member.receive({ maxEntries, waitMs: 1_000 });
+      texts.push(...items.map((i) => i.text.trim()));
+      await Promise.all(items.map((i) => i.confirm()));
+    }
+    return texts;
+  }
+
+  test.each([64, 100])('shows no live post ahead of the backlog, read by %i', async (entries) => {
+    expect(await readAll(await comesBack(), entries)).toEqual(posted);
+  });
+
+  test('keeps the order where more came than it keeps of live copies', async () => {
+    const member = await world.member(mia, { handOver });
+    await member.join('team');
+    await member.receive();
+    await post(12, 900_000);
+    await expect.poll(() => member.state().counts.liveDropped).toBeGreaterThan(0);
+    expect(await readAll(member, 64)).toEqual(posted);
+  });
+
+  test('lets no post of a live channel wait for the backlog', async () => {
+    const member = await comesBack();
+    await member.join('talk');
+    await poster.post('talk', 'now');
+    await expect.poll(() => member.state().waiting.live).toBe(2);
+    const { items } = await member.receive({ maxEntries: 100 });
+    expect(items.slice(63).map((i) => i.text)).toEqual(['63', 'now']);
+  });
+
+  test.each(['is not confirmed', 'has no daemon'])(
+    'shows the live post where the backlog %s',
+    async (how) => {
+      const member = await comesBack();
+      const { items } = await member.receive();
+      expect(items).toHaveLength(64);
+      if (how === 'has no daemon') {
+        daemon.kill();
+        await Promise.all(items.map((i) => i.confirm()));
+      }
+      expect((await member.receive()).items).toMatchObject([{ text: '200', kind: 'live' }]);
+    },
+  );
 });

@@ -4,6 +4,8 @@ import type { AttachData } from '@plane3/endpoint';
 const ASK_EVERY_MS = 1_000;
 /** With so much the window may be full by its bytes: only the daemon knows how large the next post is. */
 const HEAVY_BYTES = 64 << 10;
+/** The daemon counts a copy until it has heard of its confirm: it is asked again after each of these. */
+export const RECOUNT_PAUSES_MS = [10, 50, 200, 700];
 
 /**
  * How much waits at the daemon behind what it has handed over: by its last answer, less what has
@@ -48,6 +50,10 @@ export class Backlog {
 
   /** With a full window more may wait than was told, and only the daemon knows. */
   isDue(held: number, heldBytes: number, nowMs: number): boolean {
-    return (held >= this.#window || heldBytes >= HEAVY_BYTES) && nowMs - this.#atMs >= ASK_EVERY_MS;
+    return this.mayBeFull(held, heldBytes) && nowMs - this.#atMs >= ASK_EVERY_MS;
+  }
+
+  mayBeFull(held: number, heldBytes: number): boolean {
+    return held >= this.#window || heldBytes >= HEAVY_BYTES;
   }
 }

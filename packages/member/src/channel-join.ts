@@ -25,6 +25,8 @@ export interface ChannelJoinPorts {
   /** Where the channel stream ends, by the broker. */
   readonly frontier: (channel: string) => Promise<Outcome<number>>;
   readonly onLive: (m: Msg) => void;
+  /** A subscription begins, or begins again: what was posted before has no live copy. */
+  readonly onListening: () => void;
   /**
    * A daemon has answered a leave: copies up to that sequence are over, and what it hands over beyond
    * is owed.
@@ -207,6 +209,7 @@ export class ChannelJoin {
       return { type: 'subscribe-failed', reason: { code: 'unavailable', text: opened.cause } };
     if (this.#closed) opened.value.unsubscribe();
     else this.#subscription = opened.value;
+    this.#ports.onListening();
     return { type: 'subscribed' };
   }
 

@@ -93,6 +93,7 @@ export class Channels {
 
   /** The connection is back after at most so long: what has no backstop may have missed posts. */
   restored(awayMs: number): void {
+    this.#p.onListening();
     for (const [channel, c] of this.#joins) {
       const { live, durable } = c.report;
       if (live && !durable) this.#p.mailbox.gap(channel, awayMs);

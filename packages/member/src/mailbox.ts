@@ -156,17 +156,21 @@ export class Mailbox {
    * The first so many, as long as all of them together are no larger; one that does not fit ends it.
    * Direct messages leave a part to the others that wait, or a flood of them would be all there is.
    * Where that is too little for anything, every other read is without them; a peek is no turn.
+   * Those that are for `later` are passed over.
    */
   take(
     entries: number,
     bytes: number,
     by: 'surfaced' | 'handling' | 'peek' = 'surfaced',
+    later?: (w: Waiting) => boolean,
   ): Waiting[] {
     const taken: Waiting[] = [];
     const shared = this.#othersWait;
     let room = bytes;
     for (const kind of this.#kinds) {
-      const list = this.#lists[kind];
+      const stay = later === undefined ? [] : this.#lists[kind].filter(later);
+      const list =
+        stay.length === 0 ? this.#lists[kind] : this.#lists[kind].filter((w) => !later?.(w));
       const part = kind === 'direct' && shared ? DIRECT_PART : 1;
       const least = bytes * (1 - part);
       let n = 0;
@@ -179,6 +183,7 @@ export class Mailbox {
       }
       const isFull = n < list.length && (part === 1 || n === 0);
       this.#remove(kind, list.splice(0, n));
+      if (stay.length > 0) this.#lists[kind] = [...stay, ...list];
       if (isFull) break;
     }
     if (by !== 'peek') this.#given(taken, by);

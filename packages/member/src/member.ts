@@ -165,6 +165,7 @@ export class Member {
             : this.#listing.ask().then((a) => a.ok || gaps === 0);
       },
       announced: () => this.#announced,
+      hasBackstop: (c) => this.#channels.reportOf(c)?.durable === true,
     });
     this.#receiver = receiver;
     this.#attachment = attachment;
@@ -180,6 +181,7 @@ export class Member {
       caller,
       mailbox,
       drop: (c) => receiver.left(c, this.#handling?.idle ?? []),
+      onListening: () => receiver.overtaking.listens(),
       leftUpTo: (c, cursor) => receiver.leftUpTo(c, cursor),
       list: () => listing.ask(),
       frontier: (c) => reader.frontier(c),

@@ -5,7 +5,7 @@ import { headerOf, type Link, type Msg, within } from '@plane3/link';
 import { directDurable, HEADER, handOverDurable, type Lifecycle } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import { type Asked, type Attachment, WINDOW, WINDOW_BYTES } from './attachment.ts';
-import { Backlog } from './backlog.ts';
+import { Backlog, RECOUNT_PAUSES_MS } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
@@ -21,6 +21,7 @@ import {
   type Received,
   type ReceiveOptions,
 } from './model.ts';
+import { Overtaking } from './overtaking.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
@@ -28,8 +29,6 @@ const ENTRIES_DEFAULT = 64;
 const REPULL_PAUSE_MS = 500;
 /** While something else waits to be read, direct messages are looked for this often. */
 const DIRECT_FRESH_MS = 50;
-/** The daemon counts a copy until it has heard of its confirm: it is asked again after each of these. */
-const RECOUNT_PAUSES_MS = [10, 50, 200, 700];
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -48,6 +47,7 @@ export interface ReceiverPorts {
   readonly mailbox: Mailbox;
   /** Whether the notices that the last attach has announced are in the mailbox, once that is known. */
   readonly announced: () => Promise<boolean>;
+  readonly hasBackstop: (channel: string) => boolean;
 }
 
 export const rawOf = (m: Msg): RawCopy => ({
@@ -75,6 +75,7 @@ export class Receiver {
   readonly #backlog = new Backlog();
   /** What the host was given. */
   readonly items: Items;
+  readonly overtaking: Overtaking;
   readonly #slicer: Slicer;
   #turn: Promise<void> = Promise.resolve();
   #directAtMs = Number.NEGATIVE_INFINITY;
@@ -94,6 +95,12 @@ export class Receiver {
     this.#acks = new Acknowledger({ link, inbox, batch });
     this.items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.items);
+    this.overtaking = new Overtaking({
+      ...ports,
+      isAttached: () => ports.attachment.mode !== 'none',
+      behind: () => this.#postsBehind,
+      mayBeFull: () => this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes),
+    });
     this.#handOver = new DurableReader({
       link,
       stream: streams.dlv,
@@ -130,8 +137,12 @@ export class Receiver {
 
   /** Messages that wait elsewhere, by the last answers. */
   get behind(): number {
+    return this.#direct.waiting + this.#postsBehind;
+  }
+
+  get #postsBehind(): number {
     const onDurable = this.#isDirect ? 0 : this.#handOver.waiting;
-    return this.#direct.waiting + onDurable + this.#backlog.behind(onDurable);
+    return onDurable + this.#backlog.behind(onDurable);
   }
 
   async hasLeftovers(): Promise<boolean> {
@@ -142,6 +153,7 @@ export class Receiver {
   attached(data: AttachData): void {
     this.#handedOver = data.handedOver ?? 0;
     this.#backlog.answered(data, this.#held.posts, performance.now());
+    this.overtaking.counted();
   }
 
   /** Something arrived that a waiting read should look at. */
@@ -214,7 +226,7 @@ export class Receiver {
       // A notice ends the wait, but says nothing of whether there is mail.
       while (mailbox.size === 0 && !isEnded()) {
         // What the daemon may hand over now is there once it has answered.
-        if (!attachedNow) asked = await this.#look(max, { attach: true, pull: !this.#onlyDirect });
+        if (!attachedNow) asked = await this.#ask(max);
         attachedNow = false;
         const leftMs = untilMs - performance.now();
         if (!mailbox.empty || leftMs <= 0 || isEnded()) break;
@@ -230,6 +242,7 @@ export class Receiver {
         this.#backlog.isOutrun(this.#held.posts, this.#handOver.waiting)
       )
         await attachment.attach();
+      await this.overtaking.prevent(async () => !isEnded() && (await this.#ask(max)).answered);
       const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
       if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();
@@ -274,6 +287,10 @@ export class Receiver {
     return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
   }
 
+  #ask(max: number): Promise<Asked> {
+    return this.#look(max, { attach: true, pull: !this.#onlyDirect });
+  }
+
   /** Before every read that finds nothing, and every so often beside what else there is. */
   async #lookForDirect(max: number): Promise<Asked> {
     const { mailbox } = this.#p;
@@ -294,7 +311,7 @@ export class Receiver {
       if (pauseMs === undefined) break;
       await sleep(pauseMs);
       if (isEnded()) return ABORTED;
-      const again = await this.#look(max, { attach: true, pull: !this.#onlyDirect });
+      const again = await this.#ask(max);
       if (!again.answered) return again;
     }
     this.#asked = NOT_FOUND;
@@ -368,7 +385,9 @@ export class Receiver {
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
     if (put.kind !== 'held' || !this.#held.add(put.seen, copy)) return;
-    if (copy.kind === 'post') this.#backlog.came();
+    if (copy.kind !== 'post') return;
+    this.#backlog.came();
+    this.overtaking.came();
   }
 
   async #give(
@@ -381,7 +400,8 @@ export class Receiver {
     const bytes = Math.max(RECEIVE_BYTES_MIN, o.maxBytes ?? Number.MAX_SAFE_INTEGER);
     const peek = o.peek === true;
     const goesOn = this.#slicer.from(o.continuation, bytes, peek);
-    const taken = goesOn === undefined ? mailbox.take(max, bytes, peek ? 'peek' : by) : [];
+    const { later } = this.overtaking;
+    const taken = goesOn === undefined ? mailbox.take(max, bytes, peek ? 'peek' : by, later) : [];
     const first = taken.length === 0 ? mailbox.first() : undefined;
     const slice = goesOn ?? (first && this.#slicer.slice(first, 0, bytes, peek));
     const notices = mailbox.takeNotices();
