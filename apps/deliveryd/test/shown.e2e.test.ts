@@ -1,6 +1,12 @@
 import { fileURLToPath } from 'node:url';
 import { JetStreamApi } from '@plane3/link';
-import { chatFilter, directDurable, handOverDurable, handOverSubject } from '@plane3/protocol';
+import {
+  chatFilter,
+  directDurable,
+  handOverDurable,
+  handOverSubject,
+  roleDurable,
+} from '@plane3/protocol';
 import { runProgram } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RunningDaemon } from './running-daemon.ts';
@@ -85,12 +91,17 @@ test('the doctor finds changed settings of streams and durables, and its repair 
   must(await maker.consumerCreate(dlv, { durable_name: name, filter_subject, ack_policy: 'none' }));
   const { lifecycle: emil } = await world.agent('emil');
   must(await remover.consumerDelete(NAMES.streams.dm, directDurable(emil)));
+  await world.agent('finn', { role: 'judge' });
+  must(await remover.consumerDelete(NAMES.streams.task, roleDurable('judge')));
 
   const found = await json<{ findings: { id: string; what: string; repair: string }[] }>('doctor');
   const named = (id: string) => found.findings.find((f) => f.id === id);
   expect(named('stream-changed')?.what).toContain(dead);
   expect(named('durable-changed')).toMatchObject({ repair: 'cotal agent renew dora' });
   expect(found.findings.map((f) => f.repair)).toContain('cotal agent renew emil');
+  expect(found.findings.map((f) => f.repair)).toContain('cotal agent renew finn');
+  expect((await cotal('agent', 'renew', 'finn')).code).toBe(0);
+  must(await maker.consumerInfo(NAMES.streams.task, roleDurable('judge')));
   expect((await cotal('agent', 'renew', 'dora')).code).toBe(0);
   const { config: now } = must(await maker.consumerInfo(dlv, name));
   expect(now.ack_policy).toBe('explicit');

@@ -5,6 +5,7 @@ import {
   handOverDurable,
   handOverDurableConfig,
   isPlane3Error,
+  roleDurable,
   samePrincipal,
 } from '@plane3/protocol';
 import { fixedDifferences, type StreamReport, streamSpecs } from '@plane3/space';
@@ -243,14 +244,23 @@ async function wrongDurables(
   links: AdminLinks,
   living: readonly Agent[],
 ): Promise<Asked> {
-  const api = new JetStreamApi(await links.get('deprovisioner'));
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const { dm, task } = mesh.names.streams;
   const wrong: WrongDurable[] = [];
-  for (const { lifecycle } of living) {
+  const roles = new Set<string>();
+  for (const { lifecycle, row } of living) {
     const { actor: agent } = lifecycle;
-    const direct = await api.consumerInfo(mesh.names.streams.dm, directDurable(lifecycle));
-    if (direct.kind === 'unknown') return { durables: wrong, unread: direct.cause };
-    if (direct.kind === 'refused' && direct.reason === 'not-found')
-      wrong.push({ agent, detail: 'the one for direct messages is missing' });
+    const own = [{ stream: dm, name: directDurable(lifecycle), what: 'direct messages' }];
+    if (row.role !== undefined && !roles.has(row.role)) {
+      roles.add(row.role);
+      own.push({ stream: task, name: roleDurable(row.role), what: `the tasks of ${row.role}` });
+    }
+    for (const { stream, name, what } of own) {
+      const found = await api.consumerInfo(stream, name);
+      if (found.kind === 'unknown') return { durables: wrong, unread: found.cause };
+      if (found.kind === 'refused' && found.reason === 'not-found')
+        wrong.push({ agent, detail: `the one for ${what} is missing` });
+    }
     const found = await api.consumerInfo(mesh.names.streams.dlv, handOverDurable(lifecycle));
     if (found.kind === 'unknown') return { durables: wrong, unread: found.cause };
     if (found.kind === 'refused') {
