@@ -132,14 +132,13 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
   // Before the agent can be back, the daemon puts what was purged ahead of what came since.
   const settled = confirmSettled(mesh, issued.revision);
-  await within(
-    CREDENTIAL_HELD_MS_MAX,
-    settled.catch(() => {}),
-  );
+  // And ends its connections: it would end one with the new key too.
+  const gone = confirmGone(mesh, issued.lifecycle, older);
+  await within(CREDENTIAL_HELD_MS_MAX, Promise.allSettled([settled, gone]));
   writeCredential(mesh, issued);
   warnOfStreamInfo(mesh, issued);
   warnOfSkipped(mesh, issued);
-  await confirmGone(mesh, issued.lifecycle, older);
+  await gone;
   mesh.out.note(
     `what runs as ${actor} was disconnected and has to be started again: its key is new`,
   );

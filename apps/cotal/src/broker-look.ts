@@ -1,5 +1,6 @@
 import path from 'node:path';
-import { findBroker, isReached, type Listener, listenerOf, versionOf } from '@plane3/broker';
+import { findBroker, isReached, listenerOf, versionOf } from '@plane3/broker';
+import { isSpaceName } from '@plane3/protocol';
 import { COTAL_FOLDER, serversOf } from '@plane3/space';
 import type { MeshContext } from './context.ts';
 import { lastTimeOf, mtimeOf } from './last-words.ts';
@@ -64,17 +65,21 @@ export async function isAlive({ record }: Pick<MeshContext, 'record'>): Promise<
   return (await Promise.all(reached)).includes(true);
 }
 
-/** Who listens there without a record of this root, and for which root it was started. */
+/** Who listens there without a record of this root, and for which root and other space it was started. */
 export async function strangerOf(mesh: Pick<MeshContext, 'record'>): Promise<{
   readonly pid: number | null;
   readonly root: string | null;
+  readonly space?: string;
 }> {
   const listener = await listenerOf(addressOf(mesh.record.server).port);
-  return { pid: listener?.pid ?? null, root: listener === undefined ? null : rootOf(listener) };
+  if (listener === undefined) return { pid: null, root: null };
+  const config = listener.args[listener.args.indexOf('-c') + 1] ?? '';
+  // Its folder is named by the bytes of the space's name.
+  const key = path.extname(path.dirname(config)).slice(1);
+  const space = Buffer.from(key, 'hex').toString();
+  const isOther = isSpaceName(space) && space !== mesh.record.space;
+  return { pid: listener.pid, root: rootOfConfig(config), ...(isOther ? { space } : {}) };
 }
-
-const rootOf = ({ args }: Listener): string | null =>
-  rootOfConfig(args[args.indexOf('-c') + 1] ?? '');
 
 /** Brokers of a mesh are started with the configuration file below its root. */
 export function rootOfConfig(file: string): string | null {

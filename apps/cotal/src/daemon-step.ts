@@ -133,8 +133,25 @@ async function startOrFind(mesh: MeshContext, o: DaemonWishes): Promise<Serving>
   const starting = await identify(pid);
   if (starting !== undefined) await writePidRecord(mesh.paths.deliveryStartingPid, starting);
   // Of one that was started here an end is thrown, with its reason.
-  const serving = (await awaitServing(mesh, pid, child, o)) as Serving;
+  const serving = (await awaitServing(mesh, pid, child, o).catch((e: unknown) =>
+    servingInstead(mesh, pid, e, o),
+  )) as Serving;
   if (starting !== undefined) await removePidRecord(mesh.paths.deliveryStartingPid, starting);
+  return serving;
+}
+
+/** A command that was killed may have started a daemon that had no record yet, and was first. */
+async function servingInstead(
+  mesh: MeshContext,
+  pid: number,
+  failure: unknown,
+  o: DaemonWishes,
+): Promise<Serving> {
+  if (!(failure instanceof Plane3Error) || failure.code !== 'lease-held') throw failure;
+  const own = await daemonProcess(mesh);
+  if (own.kind !== 'running' || own.pid === pid) throw failure;
+  const serving = await awaitServing(mesh, own.pid, undefined, o);
+  if (serving === undefined) throw failure;
   return serving;
 }
 

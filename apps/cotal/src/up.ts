@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { Link } from '@plane3/link';
 import { ERRORS } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, serversOf, streamSpecs } from '@plane3/space';
@@ -70,9 +71,25 @@ async function warnOfUnread(ctx: Context): Promise<void> {
 }
 
 async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
-  if (readMeshRecord(ctx.root, ctx.space) === undefined) await requireToldAgain(ctx, wanted);
+  const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+  if (isNew) await requireToldAgain(ctx, wanted);
   const { record, started } = await ensureBroker(ctx, wanted, undefined);
   const mesh = openMeshContext(ctx);
+  await provisionOpen(ctx, record).catch((e: unknown) => {
+    // What was mistyped for another broker is not kept.
+    if (isNew && wanted.broker === 'external') rmSync(ctx.paths.meshRecord, { force: true });
+    throw e;
+  });
+  const value = { space: ctx.space, mode: 'open', broker: record.server, daemon: null };
+  mesh.out.data(value, () =>
+    [
+      `broker  ${started ? 'started' : 'running'}  ${record.server}`,
+      'open mode is live only: no delivery daemon, nothing is held for absent members',
+    ].join('\n'),
+  );
+}
+
+async function provisionOpen(ctx: Context, record: MeshRecord): Promise<void> {
   const link = await Link.open({
     name: 'cotal provisioner',
     servers: serversOf(record),
@@ -95,13 +112,6 @@ async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
   } finally {
     await link.close();
   }
-  const value = { space: ctx.space, mode: 'open', broker: record.server, daemon: null };
-  mesh.out.data(value, () =>
-    [
-      `broker  ${started ? 'started' : 'running'}  ${record.server}`,
-      'open mode is live only: no delivery daemon, nothing is held for absent members',
-    ].join('\n'),
-  );
 }
 
 function report(

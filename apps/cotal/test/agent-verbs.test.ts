@@ -50,13 +50,13 @@ test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
 });
 
 /** A root in which bob has just been issued a credential that is not written yet. */
-async function issued(daemon: () => unknown) {
+async function issued(daemon: (command: string) => unknown, keys: { key: string }[] = []) {
   const root = mkdtempSync(path.join(tmpdir(), 'issued-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const paths = spacePaths(root, 'main');
   const lifecycle = { owner: 'local', actor: 'bob', uid: 'b'.repeat(26) };
   const minted = { userKey: newUserKey().publicKey, creds: 'new' };
-  vi.spyOn(context, 'withAdmin').mockResolvedValue({ lifecycle, row: { keys: [] }, minted });
+  vi.spyOn(context, 'withAdmin').mockResolvedValue({ lifecycle, row: { keys }, minted });
   const trust = await new TrustStore(root).create('main');
   return {
     mesh: { ...answering(daemon).mesh, root, space: 'main', paths },
@@ -89,6 +89,18 @@ test('set keeps the agent out while the daemon puts purged copies in order, and 
   expect(isWritten()).toBe(true);
   answer(yes({}));
   await set;
+});
+
+test('set gives out the new key after the connections are ended: those with it would go too', async () => {
+  const writtenAt: Record<string, boolean> = {};
+  const daemon = (command: string) => {
+    writtenAt[command] = isWritten();
+    return yes({ verdict: 'gone' });
+  };
+  const { mesh, isWritten } = await issued(daemon, [{ key: 'old' }]);
+  await setAgent(mesh, 'bob', {}).catch(() => {});
+  expect(writtenAt).toEqual({ settled: false, 'evict-principal': false });
+  expect(isWritten()).toBe(true);
 });
 
 test('evict --revoke fails where a connection had a key that is not refused', async () => {

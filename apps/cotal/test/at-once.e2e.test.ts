@@ -139,3 +139,24 @@ test('of two meshes that back up to one folder the later is refused, and spoils 
   expect(later.stderr).toContain('name a new folder');
   expect(readBackupSet(folder).record.server).toBe(readMeshRecord(other.root, 'main')?.server);
 });
+
+test('`up` takes the daemon that a killed `up` had started and not yet recorded', async () => {
+  await mesh.ok('down', '--keep-broker');
+  const standsAtSpawn = `
+const [fs, processes] = [require('node:fs'), require('node:child_process')];
+const [{ spawn }, mark] = [processes, ${JSON.stringify(mark)}];
+processes.spawn = (program, args, ...rest) => {
+  if (args.includes('deliver')) fs.writeFileSync(mark, '');
+  while (args.includes('deliver') && fs.existsSync(mark))
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+  return spawn(program, args, ...rest);
+};`;
+  const up = mesh.startAfter(standsAtSpawn, 'up', '--json');
+  const [orphan] = await whileItStands(async () => {
+    const daemon = mesh.start('deliver');
+    await expect.poll(() => existsSync(paths.deliveryPid)).toBe(true);
+    return [daemon] as const;
+  });
+  expect(await up.exit(), up.stderr).toMatchObject({ code: 0 });
+  expect(JSON.parse(up.stdout)).toMatchObject({ daemon: { pid: orphan.pid, started: false } });
+});

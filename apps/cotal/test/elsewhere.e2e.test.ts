@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
 import { spacePaths } from '@plane3/space';
@@ -28,6 +28,13 @@ describe('a mesh on a broker elsewhere', () => {
     await mesh.ok('up', '--server', `nats://${address}`);
     await mesh.ok('down');
     rmSync(paths.meshRecord);
+  });
+
+  it('is not recorded as an open one where it wants credentials', async () => {
+    const open = new Mesh();
+    expect((await open.run('up', '--open', '--server', address)).code).toBe(7);
+    expect(existsSync(spacePaths(open.root, 'main').meshRecord)).toBe(false);
+    rmSync(open.root, { recursive: true });
   });
 
   it('is named as other tools name it, and everything that looks at it understands', async () => {

@@ -485,3 +485,23 @@ test('an expired certificate that the broker shows is named once, whatever lies 
   for (const inFile of [WELL.certificate, { file: 'mesh.pem', fromMs: 0, untilMs: 1 }])
     expect(found(inFile)).toEqual([['certificate-expired', 'cotal up']]);
 });
+
+test.each<Seat>([{ kind: 'nobody' }, { kind: 'dead', ...held }])(
+  'where the seat of the first shard is $kind and another serves, it is that shard that is named',
+  (seat) => {
+    const further = [{ seat: serves, status: WELL.status }];
+    const [found] = findingsOf({ ...WELL, ...silent, seat, further });
+    expect(found?.what).toMatch(/daemon serves shard 0/);
+  },
+);
+
+test('the broker of another space of this root is named by that space', () => {
+  const [found] = findingsOf({
+    ...WELL,
+    ...silent,
+    broker: { ...notOurs, pid: 7, root: '/srv/mesh', space: 'five' },
+    refused: { code: 'credential-refused', detail: 'no' },
+  });
+  expect(found?.what).toContain('space five');
+  expect(found?.note).toContain('cotal down --root /srv/mesh --space five && cotal up');
+});

@@ -78,6 +78,8 @@ export class Attachment {
   #timer: NodeJS.Timeout | undefined;
   /** Something of an earlier connection or process may be out. */
   #fresh = true;
+  /** Something is out for certain, whatever the durable's counts say beside copies that come and go. */
+  #isHeldOff = false;
   #wanted = false;
   #failures = 0;
   /** Halved for each answer that is late behind direct copies, doubled for each in time. */
@@ -140,6 +142,7 @@ export class Attachment {
   /** Has the daemon take back what it has handed over, and hand over what is owed now. */
   anew(): void {
     const renew = (): void => {
+      this.#isHeldOff = true;
       this.lost();
       this.#again();
     };
@@ -230,11 +233,12 @@ export class Attachment {
 
   async #attachDlv(): Promise<Asked> {
     // Only then: copies that nobody has pulled would come marked as repeats.
-    if (this.#fresh && (await this.#p.hasLeftovers()))
+    if (this.#fresh && (this.#isHeldOff || (await this.#p.hasLeftovers())))
       await this.#p.caller.call('detach', { mode: 'dlv' }, this.#at(ATTACH_DEADLINE_MS));
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#failed(textOf(answer));
     this.#fresh = false;
+    this.#isHeldOff = false;
     const { epoch, instanceId } = answer;
     const asked = this.#attached('dlv', epoch, answer.data);
     if (this.#without !== undefined && this.#without.epoch !== epoch) {

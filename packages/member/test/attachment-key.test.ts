@@ -20,13 +20,16 @@ const [FIRST, NEXT] = [daemon('1'), daemon('2')];
 
 /** A member that the first daemon has attached by its durable. */
 async function attached() {
-  const mesh = { serving: FIRST, silentTo: '', describes: 0 };
+  const mesh = { serving: FIRST, silentTo: '', describes: 0, called: [] as string[] };
   const answer = async (command: string, data: object) =>
     mesh.silentTo === command
       ? { ok: false, outcome: 'unknown', code: 'deadline-exceeded' }
       : { ok: true, instanceId: 'd', epoch: mesh.serving.epoch, data };
   const caller = {
-    call: (command: string) => answer(command, { mode: 'dlv', renewMs: 60_000 }),
+    call: (command: string) => {
+      mesh.called.push(command);
+      return answer(command, { mode: 'dlv', renewMs: 60_000 });
+    },
     describe: () => {
       mesh.describes++;
       return answer('describe', { serveKey: mesh.serving.serveKey });
@@ -46,7 +49,7 @@ async function attached() {
     await attachment.attach();
     return [FIRST, NEXT].map(({ frame }) => attachment.verifier?.verifies(frame));
   };
-  return { mesh, verdictsAfterAttach };
+  return { mesh, attachment, verdictsAfterAttach };
 }
 
 test('the key is asked for once a term, and kept while no daemon answers', async () => {
@@ -64,4 +67,13 @@ test('frames of a daemon whose key cannot be had are not judged by that of the o
   expect(await verdictsAfterAttach()).toEqual([undefined, undefined]);
   mesh.silentTo = '';
   expect(await verdictsAfterAttach()).toEqual([false, true]);
+});
+
+test('a hand-over anew takes back once, although the counts of the durable show nothing', async () => {
+  const { mesh, attachment } = await attached();
+  attachment.anew();
+  await attachment.attach();
+  attachment.lost();
+  await attachment.attach();
+  expect(mesh.called).toEqual(['attach', 'detach', 'attach', 'attach']);
 });

@@ -97,7 +97,9 @@ export class EndpointTimers {
     if (seen.kind !== 'done') return seen;
     if (seen.value?.status.state !== 'waiting') return refused('not-waiting', timerId);
     const { status, revision } = seen.value;
-    const resumed = { ...status, state: 'resumed' as const };
+    // An earlier expiry whose handler has failed is over too, whatever is asked for later.
+    const { expiredBy: _, ...rest } = status;
+    const resumed = { ...rest, state: 'resumed' as const };
     const written = await this.#checkpoints.write(timerId, resumed, revision);
     if (written.kind !== 'done') return written;
     const { deadlineGeneration: generation, deadline: deadlineMs } = status;

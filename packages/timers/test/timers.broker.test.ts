@@ -188,6 +188,23 @@ describe('what a run hears', () => {
     await expect.poll(() => heard).toEqual([false, true]);
   });
 
+  it('a cancel ends a failed expiry for good, also when its id is asked for once more', async () => {
+    const t = instance();
+    const due = Date.now();
+    const heard: number[] = [];
+    await t.onExpired(async ({ generation }) => {
+      if (heard.push(generation) > 1) return;
+      await t.request('e2', due + HOUR_MS);
+      await t.cancel('e2');
+      await t.request('e2', due + HOUR_MS);
+      throw new Error('not now');
+    });
+    await t.request('e2', due);
+    await arm(t.iid, 'e2', 1, due);
+    await expect.poll(() => heard.length + (t.counts()?.ignored.stale ?? 0)).toBe(2);
+    expect(heard).toEqual([1]);
+  });
+
   it('many whose handler fails for long keep no other one from being heard', async () => {
     const t = instance();
     const failing = Array.from({ length: 300 }, (_, i) => `h${i}`);

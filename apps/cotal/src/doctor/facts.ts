@@ -25,6 +25,8 @@ export type BrokerFacts =
       readonly pid: number | null;
       /** Of another mesh, if it was started for one. */
       readonly root: string | null;
+      /** Of that mesh, if it has another name. */
+      readonly space?: string;
     }
   | {
       readonly kind: 'down';

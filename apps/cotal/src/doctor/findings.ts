@@ -208,14 +208,16 @@ function brokerAnew(broker: Exclude<BrokerFacts, { kind: 'down' }>): string | nu
 /** Fresh credentials of this root are refused: whoever listens there has other keys. */
 function wrongRoot(broker: Exclude<BrokerFacts, { kind: 'down' }>): Finding {
   const what = `the broker at ${broker.address} does not know the keys of this root`;
-  const other = broker.kind === 'not-ours' ? broker.root : null;
-  if (other !== null)
+  if (broker.kind === 'not-ours' && broker.root !== null) {
+    const { root, space } = broker;
+    const there = `--root ${quoted(root)}${space === undefined ? '' : ` --space ${quoted(space)}`}`;
     return fault(
       'wrong-root',
-      `${what}: it is that of ${other}`,
-      `cotal status --root ${quoted(other)}`,
-      `if this one is meant, give it its address back: cotal down --root ${quoted(other)} && cotal up`,
+      `${what}: it is that of ${space === undefined ? '' : `space ${space} in `}${root}`,
+      `cotal status ${there}`,
+      `if this one is meant, give it its address back: cotal down ${there} && cotal up`,
     );
+  }
   const pid = broker.kind === 'not-ours' ? broker.pid : null;
   return pid === null
     ? fault(
@@ -344,6 +346,8 @@ const stuck = (pid: number, why: string, { supervised }: Facts): Finding =>
 function seatFindings(f: Facts): Finding[] {
   const { seat, ended } = f;
   if (seat === undefined) return [];
+  const isPartly = f.further.some((shard) => shard.seat.kind === 'serves');
+  const none = isPartly ? 'no daemon serves shard 0' : 'no daemon serves';
   switch (seat.kind) {
     case 'serves':
       return f.status?.state === 'starting' ? [starting(f, seat.since)] : [];
@@ -354,14 +358,12 @@ function seatFindings(f: Facts): Finding[] {
     case 'nobody':
       if (f.daemonPid !== undefined) return [stuck(f.daemonPid, 'nobody holds the lease', f)];
       if (ended !== undefined)
-        return [
-          ofCatalogue(ended.code, `no daemon serves; the last one ended itself: ${ended.text}`),
-        ];
-      return [fault('no-daemon', 'no delivery daemon serves this space', 'cotal up')];
-    case 'dead':
+        return [ofCatalogue(ended.code, `${none}; the last one ended itself: ${ended.text}`)];
       return [
-        fault('lease-of-dead', 'no daemon serves; the lease is that of a dead process', 'cotal up'),
+        fault('no-daemon', isPartly ? none : 'no delivery daemon serves this space', 'cotal up'),
       ];
+    case 'dead':
+      return [fault('lease-of-dead', `${none}; the lease is that of a dead process`, 'cotal up')];
     case 'not-ready':
     case 'refuses':
     case 'mute':
