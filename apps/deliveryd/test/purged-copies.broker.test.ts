@@ -28,3 +28,19 @@ test('spent copies that a purge took are not back after a kill -9 of the broker'
   await world.restartBroker('killed');
   expect(await copies()).toBe(0);
 });
+
+test('a copy that was given back comes with the next pull, although spent ones have left meanwhile', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  await world.daemon({ ackWaitMs: 60_000 });
+  const agent = await world.agent('ann');
+  await world.joinAs(agent, 'team');
+  const ann = await world.foreign(agent);
+  const poster = await world.foreign(await world.agent('poster'));
+  for (let n = 0; n <= 40; n++) await poster.post('team', String(n));
+  const frames = await ann.take(41);
+  await frames.pop()?.nak();
+  await Promise.all(frames.map((f) => f.ack()));
+  await expect.poll(async () => (await world.footprint()).copies).toBe(1);
+  expect(await ann.pull()).toMatchObject([{ text: '40' }]);
+});

@@ -1,4 +1,3 @@
-import type { LifecycleKey } from '@plane3/protocol';
 import { type Desk, eachOf, pause, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 
@@ -50,6 +49,9 @@ export class Cleaner {
   /** The first copy that stayed when they last had to go alone: nobody waits for it a second time. */
   #obstacleSeq = 0;
   readonly #held = new Set<Desk>();
+  /** Copies that were given back. A purge makes each durable that it reaches forget those for an ack wait. */
+  readonly #givenBack = new WeakMap<Desk, Set<number>>();
+  #underWay: Purge | undefined;
   #cleaning = false;
   #endCollecting: () => void = () => {};
 
@@ -66,6 +68,27 @@ export class Cleaner {
       this.#endCollecting();
     }
     if (!this.#cleaning) void this.#clean();
+  }
+
+  /** Its member said `-NAK`. Answers whether that comes too late for a purge that is under way. */
+  givenBack(desk: Desk, copySeq: number): boolean {
+    if (!this.#term.settings.purgesCopies || !desk.state.byCopy.has(copySeq)) return false;
+    this.#givenBack.set(desk, (this.#givenBackOf(desk) ?? new Set<number>()).add(copySeq));
+    return this.#underWay !== undefined && (this.#underWay.desk ?? desk) === desk;
+  }
+
+  /** Those that are still out; `undefined`: none is. */
+  #givenBackOf(desk: Desk): Set<number> | undefined {
+    const copies = this.#givenBack.get(desk);
+    for (const copySeq of copies ?? [])
+      if (!desk.state.byCopy.has(copySeq)) copies?.delete(copySeq);
+    return copies?.size === 0 ? undefined : copies;
+  }
+
+  /** Whether a purge would reach no durable that has a copy to give out again. */
+  #isHarmless({ desk }: Pick<Purge, 'desk'>): boolean {
+    const reached = desk === undefined ? [...this.#term.desks.values()] : [desk];
+    return reached.every((d) => this.#givenBackOf(d) === undefined);
   }
 
   /** Whether some member waits for this. */
@@ -93,10 +116,10 @@ export class Cleaner {
     for (let isCutShort = false; this.#waiting.length > 0 && !this.#term.ended; ) {
       if (!this.isBehind && !isCutShort) await this.#collect();
       const { purges, aloneMax } = this.#plan();
-      const purged = purges.map((p) => ({ member: p.desk?.member, copies: this.#takeOut(p) }));
+      const purged = purges.map((p) => ({ purge: p, copies: this.#takeOut(p) }));
       const alone = this.#waiting.splice(0, aloneMax);
       isCutShort = alone.length > 0 && this.#waiting.length > 0;
-      for (const { copies, member } of purged) await this.#purge(copies, member);
+      for (const { copies, purge } of purged) await this.#purge(copies, purge);
       await this.#removeEach(alone);
     }
     this.#cleaning = false;
@@ -123,11 +146,12 @@ export class Cleaner {
     // For its count the broker looks through those that stay, once for each durable.
     const worth = Math.max(least, staying.count);
     const below = countOf(this.#waiting, { belowSeq: staying.fromSeq });
-    if (below >= worth) {
+    const isHarmless = this.#isHarmless({});
+    if (below >= worth && isHarmless) {
       this.#waitingSinceMs = nowMs;
       return { purges: [{ belowSeq: staying.fromSeq }], aloneMax: 0 };
     }
-    const isKnownObstacle = staying.fromSeq === this.#obstacleSeq;
+    const isKnownObstacle = !isHarmless || staying.fromSeq === this.#obstacleSeq;
     if (waitedMs < PURGE_WAIT_MS && !this.isBehind && !isKnownObstacle) return WAIT;
     if (below < this.#waiting.length) this.#obstacleSeq = staying.fromSeq;
     const purges = [...desks.values()]
@@ -144,10 +168,13 @@ export class Cleaner {
   }
 
   /** Up to the last of them: where nothing stays now, new copies may lie before the broker comes to it. */
-  async #purge(copies: readonly Spent[], member: LifecycleKey | undefined): Promise<void> {
+  async #purge(copies: readonly Spent[], purge: Purge): Promise<void> {
     if (this.#term.ended) return;
+    if (!this.#isHarmless(purge)) return this.#removeEach(copies);
     const lastSeq = copies.reduce((most, c) => Math.max(most, c.copySeq), 0);
-    const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1, member);
+    this.#underWay = purge;
+    const o = await this.#term.ports.handOver.removeCopiesBelow(lastSeq + 1, purge.desk?.member);
+    this.#underWay = undefined;
     if (o.kind !== 'done') return this.#removeEach(copies);
     this.#term.counters.spentPurged += o.value;
     for (const { desk, copySeq } of copies) desk.spentCopies.delete(copySeq);

@@ -193,6 +193,11 @@ export class Leaver {
     this.#cleaner.add(desk, copySeq);
   }
 
+  /** Answers whether the broker may forget that its member has given the copy back. */
+  noteGivenBack(desk: Desk, copySeq: number): boolean {
+    return this.#cleaner.givenBack(desk, copySeq);
+  }
+
   dropRefusedCopy(desk: Desk, copySeq: number): void {
     this.#cleaner.removeNow(desk, copySeq);
   }

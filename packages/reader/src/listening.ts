@@ -79,11 +79,13 @@ export class Listener {
       if (meaning === 'forged' && member !== undefined) this.#handOverAnew(member, ack.seq);
       return;
     }
+    const desk = this.#term.desks.get(member);
     if (meaning === 'busy') {
       this.#term.counters.busy++;
+      if (desk !== undefined && this.#leaver.noteGivenBack(desk, ack.seq))
+        this.#handOverAnew(member, ack.seq);
       return;
     }
-    const desk = this.#term.desks.get(member);
     const nowMs = this.#term.nowMs();
     if (desk?.state.byCopy.has(ack.seq) !== true && this.#late.get(ack.seq) !== undefined) {
       if (meaning === 'confirm') this.#lateAck(member, ack);

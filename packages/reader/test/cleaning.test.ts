@@ -199,3 +199,32 @@ test('a leave does not wait for a purge, and leaves no spent copy behind', async
   expect((await w.reader.retract(ann)).kind).toBe('done');
   expect(w.handOver.of(ann)).toEqual([]);
 });
+
+/** The last one of the member. */
+function giveBack(member: string): void {
+  for (const copy of w.handOver.of(member).slice(-1)) w.handOver.ack(copy, { payload: 'nak' });
+}
+
+test('no purge reaches the durable of a copy that was given back: the broker would forget that', async () => {
+  await spend(ann, 20);
+  await post(bob, 21);
+  for (const copy of w.handOver.of(bob).slice(0, 20)) w.handOver.ack(copy);
+  giveBack(bob);
+  await w.time.advance(100);
+  expect(removals).toEqual(['removeCopiesBelow', ...alone(20)]); // ann's own
+
+  await w.confirmAll(bob);
+  await spend(bob, 20);
+  await w.time.advance(100);
+  expect(removals.slice(21)).toEqual(['removeCopiesBelow']);
+});
+
+test('a copy that is given back while a purge is under way is handed over anew', async () => {
+  await spend(ann, 20);
+  await post(bob, 1);
+  const [first] = w.handOver.of(bob);
+  fault = (call) => void (call === 'removeCopiesBelow' && giveBack(bob));
+  await w.time.advance(1_000);
+  expect(w.handOver.of(bob)).toMatchObject([{ entryId: first?.entryId }]);
+  expect(w.handOver.of(bob)[0]?.copySeq).not.toBe(first?.copySeq);
+});
