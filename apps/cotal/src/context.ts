@@ -159,6 +159,8 @@ export interface Identity {
   readonly credentials: CredentialSource;
   /** Public key of the account that the credential is for. */
   readonly account: string;
+  /** What mentions call it. */
+  readonly name: string;
 }
 
 /** Lifecycle that a credential was minted for, by its tags. */
@@ -178,7 +180,8 @@ export async function identityOf(file: string): Promise<Identity> {
   );
   if (lifecycle === undefined)
     throw new Plane3Error('credential-unreadable', { detail: `${file} names no lifecycle` });
-  return { lifecycle, credentials, account: facts.account };
+  const name = Buffer.from(tag('name'), 'hex').toString() || lifecycle.actor;
+  return { lifecycle, credentials, account: facts.account, name };
 }
 
 /** Tags are kept in lower case by the token library; the file's name has the actor as it is. */

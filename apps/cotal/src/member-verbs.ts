@@ -30,10 +30,11 @@ export async function withMember<T>(
   presence: boolean,
   act: (member: Member) => Promise<T>,
 ): Promise<T> {
-  const { lifecycle, credentials } = await identity(mesh, name);
+  const { lifecycle, credentials, name: called = name } = await identity(mesh, name);
   const member = await Member.open({
     space: mesh.space,
     lifecycle,
+    name: called,
     presence,
     link: {
       name: `cotal ${name}`,
@@ -304,7 +305,9 @@ const jsonOf = ({ channel, seq, id, from, text, data, message: { parts } }: Show
 function humanText(s: Shown): string {
   const others = s.message.parts.filter((p) => p.kind !== 'text').map((p) => JSON.stringify(p));
   const all = [s.text, ...others].filter((text) => text !== '').join('  ');
-  return `${placeOf(s)} ${s.seq ?? '-'}  ${s.from}: ${printable(all)}`;
+  // Else a sender could write a line that passes for a post of another.
+  const lines = printable(all).replaceAll(/[\n\u2028\u2029]/g, '\n  | ');
+  return `${placeOf(s)} ${s.seq ?? '-'}  ${s.from}: ${lines}`;
 }
 
 /** Whether it was taken by whoever reads the output. */

@@ -77,6 +77,8 @@ export interface MintRequest<P extends ProfileName> {
   readonly userKey?: UserKey;
   /** Of headers and body of what it sends; the broker cuts off who sends more. Default: the broker's. */
   readonly payloadBytesMax?: number;
+  /** What mentions call its holder, for the holder to read: tag `name:`, in hex. It decides nothing. */
+  readonly name?: string;
 }
 
 export interface Minted {
@@ -129,6 +131,7 @@ export async function mint<P extends ProfileName>(r: MintRequest<P>): Promise<Mi
       ...permissionLists(grantLines(r.profile, context, r.args)),
       tags: [
         ...tagsOf(lifecycle),
+        ...(r.name === undefined ? [] : [`name:${Buffer.from(r.name).toString('hex')}`]),
         ...(profile.destroys === true ? [privateHeadTag(context.privateHead)] : []),
       ],
       ...(r.payloadBytesMax === undefined ? {} : { payload: r.payloadBytesMax }),

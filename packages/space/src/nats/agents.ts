@@ -326,6 +326,7 @@ export class Agents {
       lifecycle,
       userKey,
       lifetimeMs: this.#lifetimeMs,
+      ...(row.name === lifecycle.actor.toLowerCase() ? {} : { name: row.name }),
       ...(row.smallMessages === true ? { payloadBytesMax: SMALL_MESSAGE_BYTES_MAX } : {}),
       args: {
         allowSubscribe: row.issuedAllowSubscribe,
