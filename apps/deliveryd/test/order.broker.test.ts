@@ -91,6 +91,28 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
     expect(await readAll(member, 64)).toEqual(posted);
   });
 
+  test('shows no live post ahead of the backlog to a read that is aborted', async () => {
+    const member = await comesBack();
+    const { items } = await member.receive();
+    const stop = new AbortController();
+    const read = member.receive({ signal: stop.signal });
+    stop.abort();
+    expect(await read).toMatchObject({ items: [], mail: 'unknown' });
+    await Promise.all(items.map((i) => i.confirm()));
+    posted = posted.slice(items.length);
+    expect(await readAll(member, 100)).toEqual(posted);
+  });
+
+  test('shows the history of a join before what is posted then', async () => {
+    const agent = await world.agent('newcomer', { read });
+    await post(3);
+    const member = await world.member(agent, { handOver });
+    await member.join('team', { history: 3 });
+    await post(1);
+    await expect.poll(() => world.pending(agent)).toBe(1);
+    expect(await readAll(member, 64)).toEqual(posted);
+  });
+
   test('lets no post of a live channel wait for the backlog', async () => {
     const member = await comesBack();
     await member.join('talk');

@@ -14,6 +14,8 @@ const DESCRIBE_DEADLINE_MS = 1_000;
 /** For the descriptor of a daemon that has just answered: some 27 KB, perhaps over a slow link. */
 const KEY_DEADLINE_MS = 5_000;
 const DETACH_DEADLINE_MS = 500;
+/** For a daemon that has left the last attach unanswered: live posts and direct messages do not need it. */
+const SILENT_WAIT_MS = 100;
 /** An attachment that is wanted and cannot be had is tried again this soon, and later each time. */
 const RETRY_FIRST_MS = 250;
 const RETRY_MAX_MS = 2_000;
@@ -45,6 +47,7 @@ export interface Asked {
   readonly answered: boolean;
   readonly reason: string | undefined;
 }
+const SILENT: Asked = { answered: false, reason: 'attach: the daemon does not answer' };
 const CANNOT_TELL = 'the daemon cannot tell now what is owed';
 
 export interface AttachmentPorts {
@@ -81,6 +84,7 @@ export class Attachment {
   /** Something is out for certain, whatever the durable's counts say beside copies that come and go. */
   #isHeldOff = false;
   #wanted = false;
+  #isSilent = false;
   #failures = 0;
   /** Halved for each answer that is late behind direct copies, doubled for each in time. */
   #directBytes = WINDOW_BYTES;
@@ -126,6 +130,17 @@ export class Attachment {
       this.#calling = undefined;
     });
     return this.#calling;
+  }
+
+  /** Whether the last attach has failed by a deadline. */
+  get isSilent(): boolean {
+    return this.#isSilent;
+  }
+
+  /** As {@link attach}, for a read: that waits but a moment for a daemon that is silent. */
+  async ask(): Promise<Asked> {
+    if (!this.#isSilent) return this.attach();
+    return (await within(SILENT_WAIT_MS, this.attach())) ?? SILENT;
   }
 
   /** Attaches directly if that can be had, else leaves it to presence and to the first read. */
@@ -236,7 +251,7 @@ export class Attachment {
     if (this.#fresh && (this.#isHeldOff || (await this.#p.hasLeftovers())))
       await this.#p.caller.call('detach', { mode: 'dlv' }, this.#at(ATTACH_DEADLINE_MS));
     const answer = await this.#call('dlv');
-    if (!answer.ok) return this.#failed(textOf(answer));
+    if (!answer.ok) return this.#unanswered(answer);
     this.#fresh = false;
     this.#isHeldOff = false;
     const { epoch, instanceId } = answer;
@@ -295,6 +310,7 @@ export class Attachment {
     this.#mode = mode;
     this.#epoch = epoch;
     this.#reason = undefined;
+    this.#isSilent = false;
     this.#failures = 0;
     if (this.#closed) return asked;
     this.#p.onAnswer(data);
@@ -307,7 +323,11 @@ export class Attachment {
 
   #refusedBy(answer: CallFailure): Promise<Asked> | Asked {
     if (NOT_SERVED.has(answer.code)) return this.#fallBack(textOf(answer));
-    return this.#failed(textOf(answer));
+    return this.#unanswered(answer);
+  }
+
+  #unanswered(answer: CallFailure): Asked {
+    return this.#failed(textOf(answer), answer.outcome === 'unknown');
   }
 
   /** Direct hand-over is not to be had: the durable serves. */
@@ -319,7 +339,8 @@ export class Attachment {
     return this.#attachDlv();
   }
 
-  #failed(reason: string): Asked {
+  #failed(reason: string, isSilent = false): Asked {
+    this.#isSilent = isSilent;
     this.#instanceId = undefined;
     this.#reason = reason;
     this.#mode = 'none';

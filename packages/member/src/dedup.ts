@@ -114,10 +114,10 @@ export class Dedup {
     return seen;
   }
 
-  /** What is still to be acknowledged stays: its next copy has to find it. The window bounds those. */
+  /** What is still to be acknowledged stays: its next copy has to find it. So does what waits. Window and mailbox bound those. */
   #forgetOldest(): void {
     for (const [key, { stage, tokens }] of this.#seen)
-      if (stage === 'confirmed' || tokens.length === 0) {
+      if (stage === 'confirmed' || (tokens.length === 0 && stage !== 'waiting')) {
         this.#seen.delete(key);
         return;
       }

@@ -1,17 +1,16 @@
 import type { DirectCopy, DurableCopy, LiveCopy } from './copies.ts';
 import { Dedup, giveBackSeen, type Seen } from './dedup.ts';
+import { type Lane, Lanes, type ReadLimits, type Waiting } from './lanes.ts';
 import type { Counts } from './model.ts';
 import { liveGap, liveOverflow, type Notice } from './notices.ts';
 import { contentDigest, PostKeys } from './post-key.ts';
 
 /**
  * Live copies that wait for the host at most, and their bytes as they came: parsed, a hostile one takes
- * twenty times as much. The oldest go first, with a notice.
+ * twenty times as much. The oldest go first, and before them those that come again.
  */
 const LIVE_BUFFER_MAX = 1_000;
 const LIVE_BYTES_MAX = 8 << 20;
-/** Of a read, for direct messages, where others wait too. */
-const DIRECT_PART = 0.75;
 /** Notices that wait at most. */
 const NOTICES_MAX = 256;
 
@@ -21,20 +20,8 @@ const NOTICES_MAX = 256;
  */
 const UNDER_WAY_MS = 120_000;
 
-/** In the order in which they are given to the host. */
-const KINDS = ['direct', 'durable', 'history', 'live'] as const;
-const OTHERS = KINDS.slice(1);
-export type Kind = (typeof KINDS)[number];
-
-/** A copy on its way to the host. */
-export interface Waiting {
-  /** A live or history copy becomes durable when its durable copy joins it. */
-  kind: Kind;
-  seq: number | undefined;
-  redelivered: boolean;
-  readonly copy: LiveCopy | DurableCopy | DirectCopy;
-  readonly seen: Seen;
-}
+/** Of a live copy's channel: it has one, is to get one, or is live. */
+export type Backstop = 'held' | 'wanted' | 'none';
 
 export type Put =
   /** Acknowledged once the host confirms the post; given back at close. */
@@ -78,26 +65,30 @@ const NO_COUNTS: Counts = {
 export class Mailbox {
   readonly #dedup = new Dedup();
   readonly #keys = new PostKeys();
-  readonly #lists: Record<Kind, Waiting[]> = { direct: [], durable: [], history: [], live: [] };
-  #liveBytes = 0;
+  readonly #lanes = new Lanes();
+  readonly #backstopOf: (channel: string) => Backstop;
   readonly #overflow = new Map<string, number>();
   /** For how long posts of a channel may have been missed since the last read; one notice each. */
   readonly #gaps = new Map<string, number>();
   readonly #notices: Notice[] = [];
   readonly #left = new Map<string, Left>();
-  /** The last read was all direct messages while others waited: the next one is for those. */
-  #isOthersTurn = false;
   readonly counts: Counts = { ...NO_COUNTS };
+  /** Of `counts.liveDropped`. */
+  earlyDropped = 0;
 
-  waiting(kind: Kind): number {
-    return this.#lists[kind].length;
+  constructor(backstopOf: (channel: string) => Backstop = () => 'none') {
+    this.#backstopOf = backstopOf;
+  }
+
+  waiting(lane: Lane): number {
+    return this.#lanes.count(lane);
   }
   /** As they came. */
-  bytes(kind: Kind): number {
-    return bytesOf(this.#lists[kind]);
+  bytes(lane: Lane): number {
+    return this.#lanes.bytes(lane);
   }
   get size(): number {
-    return KINDS.reduce((n, kind) => n + this.#lists[kind].length, 0);
+    return this.#lanes.size;
   }
   get empty(): boolean {
     return this.size + this.#notices.length + this.#gaps.size + this.#overflow.size === 0;
@@ -107,10 +98,13 @@ export class Mailbox {
     const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest));
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
-    this.#add({ kind: 'live', seq: undefined, redelivered: false, copy, seen: verdict.seen });
-    const isOver = (): boolean =>
-      this.waiting('live') > LIVE_BUFFER_MAX || this.#liveBytes > LIVE_BYTES_MAX;
-    while (isOver() && this.waiting('live') > 1) this.#dropOldestLive();
+    const { seen } = verdict;
+    const isEarly = this.#backstopOf(copy.channel) !== 'none';
+    this.#add({ kind: 'live', seq: undefined, redelivered: false, isEarly, copy, seen });
+    const count = (): number => this.waiting('live') + this.waiting('early');
+    const bytes = (): number => this.bytes('live') + this.bytes('early');
+    while (count() > LIVE_BUFFER_MAX || (count() > 1 && bytes() > LIVE_BYTES_MAX))
+      this.#dropOldestLive();
   }
 
   /** A post of before the join; bounded by whoever reads them. */
@@ -152,69 +146,34 @@ export class Mailbox {
     }
   }
 
-  /**
-   * The first so many, as long as all of them together are no larger; one that does not fit ends it.
-   * Direct messages leave a part to the others that wait, or a flood of them would be all there is.
-   * Where that is too little for anything, every other read is without them; a peek is no turn.
-   * Those that are for `later` are passed over.
-   */
-  take(
-    entries: number,
-    bytes: number,
-    by: 'surfaced' | 'handling' | 'peek' = 'surfaced',
-    later?: (w: Waiting) => boolean,
-  ): Waiting[] {
-    const taken: Waiting[] = [];
-    const shared = this.#othersWait;
-    let room = bytes;
-    for (const kind of this.#kinds) {
-      const stay = later === undefined ? [] : this.#lists[kind].filter(later);
-      const list =
-        stay.length === 0 ? this.#lists[kind] : this.#lists[kind].filter((w) => !later?.(w));
-      const part = kind === 'direct' && shared ? DIRECT_PART : 1;
-      const least = bytes * (1 - part);
-      let n = 0;
-      for (const w of list) {
-        if (taken.length >= entries * part) break;
-        if (w.copy.bytes > room - (n === 0 ? 0 : least)) break;
-        room -= w.copy.bytes;
-        taken.push(w);
-        n++;
-      }
-      const isFull = n < list.length && (part === 1 || n === 0);
-      this.#remove(kind, list.splice(0, n));
-      if (stay.length > 0) this.#lists[kind] = [...stay, ...list];
-      if (isFull) break;
-    }
+  /** A peek is no turn. */
+  take(limits: ReadLimits, by: 'surfaced' | 'handling' | 'peek' = 'surfaced'): Waiting[] {
+    const taken = this.#lanes.take(limits);
     if (by !== 'peek') this.#given(taken, by);
     return taken;
   }
 
   /** What comes next, which stays. */
-  first(): Waiting | undefined {
-    return this.#kinds.map((kind) => this.#lists[kind][0]).find((w) => w !== undefined);
+  first(holdsEarly = false): Waiting | undefined {
+    return this.#lanes.first(holdsEarly);
   }
 
   find(is: (w: Waiting) => boolean): Waiting | undefined {
-    for (const kind of KINDS) {
-      const found = this.#lists[kind].find(is);
-      if (found !== undefined) return found;
-    }
-    return undefined;
+    return this.#lanes.find(is);
   }
 
   /** Drops the oldest posts beyond so many, and answers them. The newest stays, however large. */
   trim(entries: number, bytes: number): readonly Waiting[] {
-    const posts = this.#lists.durable;
     const gone: Waiting[] = [];
-    while (posts.length > entries || (posts.length > 1 && bytesOf(posts) > bytes))
-      gone.push(...posts.splice(0, 1));
+    const count = (): number => this.waiting('durable');
+    while (count() > entries || (count() > 1 && this.bytes('durable') > bytes))
+      gone.push(this.#lanes.removeOldest('durable') as Waiting);
     for (const { seen } of gone) this.forget(seen);
     return gone;
   }
 
   takeOne(w: Waiting): void {
-    this.#drop(w);
+    this.#lanes.remove(w);
     this.#given([w], 'surfaced');
   }
 
@@ -256,17 +215,13 @@ export class Mailbox {
 
   /** They wait again, before all others. */
   putAgain(list: readonly Waiting[]): void {
-    // Its durable copy may have joined it meanwhile.
-    for (const w of list) if (!isOwed(w) && w.seen.tokens.length > 0) w.kind = 'durable';
-    for (const kind of KINDS) {
-      const again = list.filter((w) => w.kind === kind);
-      for (const w of again) {
-        w.seen.stage = 'waiting';
-        w.redelivered = isOwed(w);
-      }
-      if (kind === 'live') this.#liveBytes += bytesOf(again);
-      this.#lists[kind].unshift(...again);
+    for (const w of list) {
+      // Its durable copy may have joined it meanwhile.
+      if (!isOwed(w) && w.seen.tokens.length > 0) w.kind = 'durable';
+      w.seen.stage = 'waiting';
+      w.redelivered = isOwed(w);
     }
+    this.#lanes.addFirst(list);
   }
 
   /** Nobody waits for it any more: should a durable copy come, it is new. */
@@ -277,7 +232,7 @@ export class Mailbox {
   /** The host has answered for the post: a later copy of it that still waits is not surfaced. */
   withdraw(seen: Seen): void {
     const again = this.find((w) => w.seen === seen);
-    if (again !== undefined) this.#drop(again);
+    if (again !== undefined) this.#lanes.remove(again);
   }
 
   /** The member left: whatever waits of the channel is dropped, and what still comes of it too. */
@@ -286,13 +241,9 @@ export class Mailbox {
     const { heldOffSeq = 0 } = this.#left.get(channel) ?? {};
     const all = Number.POSITIVE_INFINITY;
     this.#left.set(channel, { upTo: all, untilMs: all, heldOffSeq });
-    for (const kind of KINDS) {
-      const gone = this.#lists[kind].filter((w) => w.copy.channel === channel);
-      this.counts.afterLeave += gone.length;
-      for (const { seen } of gone) this.forget(seen);
-      this.#remove(kind, gone);
-      this.#lists[kind] = this.#lists[kind].filter((w) => w.copy.channel !== channel);
-    }
+    const gone = this.#lanes.removeOf(channel);
+    this.counts.afterLeave += gone.length;
+    for (const { seen } of gone) this.forget(seen);
   }
 
   /**
@@ -331,17 +282,8 @@ export class Mailbox {
     return left !== undefined && (seq ?? 0) <= left.upTo && now() <= left.untilMs;
   }
 
-  get #othersWait(): boolean {
-    return this.size > this.waiting('direct');
-  }
-
-  get #kinds(): readonly Kind[] {
-    return this.#isOthersTurn && this.#othersWait ? OTHERS : KINDS;
-  }
-
   #given(taken: readonly Waiting[], by: 'surfaced' | 'handling'): void {
-    if (taken.length === 0) return;
-    this.#isOthersTurn = this.#othersWait && taken.every((w) => w.kind === 'direct');
+    this.#lanes.turn(taken);
     for (const { seen } of taken) {
       seen.stage = by;
       seen.surfacedAtMs = now();
@@ -350,40 +292,29 @@ export class Mailbox {
 
   #add(w: Waiting): void {
     this.counts[w.kind]++;
-    this.#lists[w.kind].push(w);
-    if (w.kind === 'live') this.#liveBytes += w.copy.bytes;
-  }
-
-  #remove(kind: Kind, gone: readonly Waiting[]): void {
-    if (kind === 'live') this.#liveBytes -= bytesOf(gone);
-  }
-
-  #drop(w: Waiting): void {
-    const list = this.#lists[w.kind];
-    this.#remove(w.kind, list.splice(list.indexOf(w), 1));
+    this.#lanes.add(w);
   }
 
   /** The durable copy of another one that still waits takes its place among the durable ones. */
   #merge(copy: DurableCopy | DirectCopy, seen: Seen): void {
     this.counts.merged++;
-    const { live, history } = this.#lists;
-    const isIt = (w: Waiting): boolean => w.seen === seen;
-    const waiting = live.find(isIt) ?? history.find(isIt);
+    const waiting = this.#lanes.find((w) => w.seen === seen, ['early', 'live', 'history']);
     if (waiting === undefined) return;
-    this.#drop(waiting);
+    this.#lanes.remove(waiting);
     waiting.kind = 'durable';
     waiting.seq = copy.seq;
     waiting.redelivered = copy.redelivered;
-    this.#lists.durable.push(waiting);
+    this.#lanes.add(waiting);
   }
 
   #dropOldestLive(): void {
-    const oldest = this.#lists.live[0];
+    const oldest = this.#lanes.removeOldest(this.waiting('early') > 0 ? 'early' : 'live');
     if (oldest === undefined) return;
-    this.#drop(oldest);
     this.forget(oldest.seen);
     this.counts.liveDropped++;
+    if (oldest.isEarly === true) this.earlyDropped++;
     const channel = oldest.copy.channel ?? '';
+    if (oldest.isEarly === true && this.#backstopOf(channel) === 'held') return;
     if (this.#overflow.size < NOTICES_MAX || this.#overflow.has(channel))
       this.#overflow.set(channel, (this.#overflow.get(channel) ?? 0) + 1);
   }
@@ -397,5 +328,3 @@ export class Mailbox {
 const now = (): number => performance.now();
 
 const isOwed = (w: Waiting): boolean => w.kind === 'direct' || w.kind === 'durable';
-
-const bytesOf = (list: readonly Waiting[]): number => list.reduce((n, w) => n + w.copy.bytes, 0);

@@ -109,7 +109,7 @@ export class Member {
   readonly #caller: Caller;
   readonly #inbox: Inbox;
   readonly #publisher: Publisher;
-  readonly #mailbox = new Mailbox();
+  readonly #mailbox = new Mailbox((c) => this.#channels.backstopOf(c));
   readonly #receiver: Receiver;
   readonly #direct: DirectReceiver | undefined;
   readonly #attachment: Attachment;
@@ -165,7 +165,6 @@ export class Member {
             : this.#listing.ask().then((a) => a.ok || gaps === 0);
       },
       announced: () => this.#announced,
-      hasBackstop: (c) => this.#channels.reportOf(c)?.durable === true,
     });
     this.#receiver = receiver;
     this.#attachment = attachment;
@@ -387,7 +386,7 @@ export class Member {
       waiting: {
         direct: mailbox.waiting('direct'),
         durable: mailbox.waiting('durable'),
-        live: mailbox.waiting('live') + mailbox.waiting('history'),
+        live: mailbox.waiting('live') + mailbox.waiting('early') + mailbox.waiting('history'),
       },
       failed: this.#handling?.failed ?? [],
       handOver,

@@ -87,7 +87,7 @@ export const RECEIVE_BYTES_MIN = 256;
 export const RECEIVE_WAIT_MAX_MS = 600_000;
 
 export interface Received {
-  /** Direct messages first, then what is owed of channels, then history, then live posts. */
+  /** Direct messages first, then history, then what is owed of channels, then live posts; those of live channels take turns with what is owed. */
   readonly items: readonly Item[];
   /** Then there are no items. */
   readonly slice: Slice | undefined;

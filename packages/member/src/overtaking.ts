@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RECOUNT_PAUSES_MS } from './backlog.ts';
-import type { Mailbox, Waiting } from './mailbox.ts';
+import type { Mailbox } from './mailbox.ts';
+
+/** So long after its last copy a backlog counts as moving, although no daemon answers: one that starts hands over first. */
+const MOVES_MS = 1_000;
 
 export interface OvertakingPorts {
   readonly mailbox: Mailbox;
-  /** Whether the posts of a channel are owed to this member, and so come once more. */
-  readonly hasBackstop: (channel: string) => boolean;
   readonly isAttached: () => boolean;
   /** Posts that wait at the daemon or on the durable, by the last answers. */
   readonly behind: () => number;
@@ -27,6 +28,7 @@ export class Overtaking {
   #dropped = 0;
   /** The backlog was waited for in vain, and nothing has come since. */
   #stands = false;
+  #cameAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: OvertakingPorts) {
     this.#p = ports;
@@ -47,34 +49,35 @@ export class Overtaking {
   /** A post was handed over. */
   came(): void {
     this.#stands = false;
+    this.#cameAtMs = performance.now();
+    // A daemon that is back serves a pull that stands before it has told of anything.
+    this.#isUncounted ||= !this.#p.isAttached();
   }
 
-  /**
-   * Where a read would have to give a live copy ahead of the backlog, fetches the next of that.
-   * `fetch` answers whether it is worth another try.
-   */
-  async prevent(fetch: () => Promise<boolean>): Promise<void> {
-    for (let round = 0; this.#threatens && !this.#stands; round++) {
-      const goesOn = await fetch();
+  /** Where a read would have to give an early copy, fetches the next of the backlog. `ask` tells whether it was answered. */
+  async prevent(ask: () => Promise<boolean>, isEnded: () => boolean): Promise<void> {
+    for (let round = 0; this.#threatens && !this.#stands && !isEnded(); round++) {
+      const mayCome = (await ask()) || this.#moves;
       if (!this.#threatens) return;
       const pauseMs = RECOUNT_PAUSES_MS[round];
-      if (!goesOn || pauseMs === undefined || this.#p.mayBeFull()) this.#stands = true;
+      if (!mayCome || pauseMs === undefined || this.#p.mayBeFull()) this.#stands = true;
       else await sleep(pauseMs);
     }
   }
 
-  /** Which live copies a read leaves here: none, unless it has of the backlog to give. */
-  get later(): ((w: Waiting) => boolean) | undefined {
-    return this.#isBehind && this.#p.mailbox.waiting('durable') > 0 ? this.#comesAgain : undefined;
+  /** Whether a read leaves the early copies here: it has of the backlog to give, or was ended before it could ask. */
+  holdsEarly(isEnded: boolean): boolean {
+    return this.#isBehind && (isEnded || this.#p.mailbox.waiting('durable') > 0);
   }
-
-  readonly #comesAgain = (w: Waiting): boolean =>
-    w.kind === 'live' && this.#p.hasBackstop(w.copy.channel ?? '');
 
   get #threatens(): boolean {
     const { mailbox } = this.#p;
     if (!this.#isBehind || mailbox.waiting('durable') > 0) return false;
-    return this.#p.isAttached() && mailbox.find(this.#comesAgain) !== undefined;
+    return (this.#p.isAttached() || this.#moves) && mailbox.waiting('early') > 0;
+  }
+
+  get #moves(): boolean {
+    return performance.now() - this.#cameAtMs < MOVES_MS;
   }
 
   get #isBehind(): boolean {
@@ -87,9 +90,9 @@ export class Overtaking {
   }
 
   #noteDrops(): void {
-    const { liveDropped } = this.#p.mailbox.counts;
-    if (liveDropped === this.#dropped) return;
-    this.#dropped = liveDropped;
+    const { earlyDropped } = this.#p.mailbox;
+    if (earlyDropped === this.#dropped) return;
+    this.#dropped = earlyDropped;
     this.#hasMissed = true;
     this.#isUncounted = true;
   }

@@ -12,7 +12,8 @@ import { giveBackSeen } from './dedup.ts';
 import { DurableReader, PULL_BYTES_MAX, PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
-import type { Mailbox, Waiting } from './mailbox.ts';
+import type { Waiting } from './lanes.ts';
+import type { Mailbox } from './mailbox.ts';
 import {
   type Item,
   RECEIVE_BYTES_MIN,
@@ -47,7 +48,6 @@ export interface ReceiverPorts {
   readonly mailbox: Mailbox;
   /** Whether the notices that the last attach has announced are in the mailbox, once that is known. */
   readonly announced: () => Promise<boolean>;
-  readonly hasBackstop: (channel: string) => boolean;
 }
 
 export const rawOf = (m: Msg): RawCopy => ({
@@ -96,7 +96,7 @@ export class Receiver {
     this.items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.items);
     this.overtaking = new Overtaking({
-      ...ports,
+      mailbox: ports.mailbox,
       isAttached: () => ports.attachment.mode !== 'none',
       behind: () => this.#postsBehind,
       mayBeFull: () => this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes),
@@ -236,19 +236,20 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
+      // One that would not wait for mail has nothing to lose by waiting for the daemon.
+      if (waitMs === 0 && mailbox.size === 0 && attachment.isSilent && !isEnded())
+        if ((await attachment.attach()).answered) asked = await this.#ask(max);
       if (
         !this.#isDirect &&
         !isEnded() &&
         this.#backlog.isOutrun(this.#held.posts, this.#handOver.waiting)
       )
-        await attachment.attach();
-      await this.overtaking.prevent(async () => !isEnded() && (await this.#ask(max)).answered);
+        await attachment.ask();
+      await this.overtaking.prevent(async () => (await this.#ask(max)).answered, isEnded);
       const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
       if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
-      // It has skipped the question that a read without mail ends with.
-      if (mailbox.size === 0 && isEnded()) asked = both(asked, ABORTED);
       return await this.#give(o, max, asked, by);
     } finally {
       end();
@@ -279,7 +280,7 @@ export class Receiver {
     o: { readonly attach: boolean; readonly pull: boolean },
   ): Promise<Asked> {
     const direct = this.#lookForDirect(max);
-    const attached = o.attach ? await this.#p.attachment.attach() : ANSWERED;
+    const attached = o.attach ? await this.#p.attachment.ask() : ANSWERED;
     const room = max - this.#p.mailbox.waiting('durable');
     const pulls = !this.#isDirect && o.pull && room > 0 && !this.#closed;
     const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
@@ -393,17 +394,21 @@ export class Receiver {
   async #give(
     o: ReceiveOptions,
     max: number,
-    asked: Asked,
+    looked: Asked,
     by: 'surfaced' | 'handling',
   ): Promise<Received> {
     const { mailbox } = this.#p;
     const bytes = Math.max(RECEIVE_BYTES_MIN, o.maxBytes ?? Number.MAX_SAFE_INTEGER);
     const peek = o.peek === true;
     const goesOn = this.#slicer.from(o.continuation, bytes, peek);
-    const { later } = this.overtaking;
-    const taken = goesOn === undefined ? mailbox.take(max, bytes, peek ? 'peek' : by, later) : [];
-    const first = taken.length === 0 ? mailbox.first() : undefined;
+    const isAborted = o.signal?.aborted === true;
+    const holdsEarly = this.overtaking.holdsEarly(isAborted);
+    const limits = { entries: max, bytes, holdsEarly };
+    const taken = goesOn === undefined ? mailbox.take(limits, peek ? 'peek' : by) : [];
+    const first = taken.length === 0 ? mailbox.first(holdsEarly) : undefined;
     const slice = goesOn ?? (first && this.#slicer.slice(first, 0, bytes, peek));
+    // It has skipped the question that a read without mail ends with.
+    const asked = isAborted && taken.length === 0 && !slice ? both(looked, ABORTED) : looked;
     const notices = mailbox.takeNotices();
     const items = taken.map((w) => this.items.of(w));
     const more = mailbox.size + this.behind;

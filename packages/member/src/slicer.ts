@@ -1,5 +1,6 @@
 import type { Items } from './items.ts';
-import type { Mailbox, Waiting } from './mailbox.ts';
+import type { Waiting } from './lanes.ts';
+import type { Mailbox } from './mailbox.ts';
 import type { Slice } from './model.ts';
 import { continuationOf, cut, digestOf, type Place, parseContinuation } from './slices.ts';
 

@@ -22,9 +22,11 @@ const [FIRST, NEXT] = [daemon('1'), daemon('2')];
 async function attached() {
   const mesh = { serving: FIRST, silentTo: '', describes: 0, called: [] as string[] };
   const answer = async (command: string, data: object) =>
-    mesh.silentTo === command
-      ? { ok: false, outcome: 'unknown', code: 'deadline-exceeded' }
-      : { ok: true, instanceId: 'd', epoch: mesh.serving.epoch, data };
+    mesh.silentTo === `${command} for good`
+      ? new Promise(() => {})
+      : mesh.silentTo === command
+        ? { ok: false, outcome: 'unknown', code: 'deadline-exceeded' }
+        : { ok: true, instanceId: 'd', epoch: mesh.serving.epoch, data };
   const caller = {
     call: (command: string) => {
       mesh.called.push(command);
@@ -76,4 +78,12 @@ test('a hand-over anew takes back once, although the counts of the durable show 
   attachment.lost();
   await attachment.attach();
   expect(mesh.called).toEqual(['attach', 'detach', 'attach', 'attach']);
+});
+
+test('a read waits but a moment for a daemon that has left the last attach unanswered', async () => {
+  const { mesh, attachment } = await attached();
+  mesh.silentTo = 'attach';
+  await attachment.ask();
+  mesh.silentTo = 'attach for good';
+  expect(await attachment.ask()).toMatchObject({ answered: false });
 });

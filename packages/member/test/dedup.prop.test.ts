@@ -198,11 +198,17 @@ describe('one post, one surfacing', () => {
     expect(confirmSeen(seen)).toEqual(['t1', 't2']);
   });
 
-  test('memory is bounded, but what is not acknowledged is not forgotten', () => {
+  test('memory is bounded, but what waits or is not acknowledged is not forgotten', () => {
     const dedup = new Dedup(4);
     const seen = given(dedup, 'surfaced');
-    for (let i = 0; i < 10; i++) dedup.arrive({ path: 'live', key: `k${i}`, again: false, atMs });
+    const live = (key: string) => dedup.arrive({ path: 'live', key, again: false, atMs });
+    live('waits');
+    for (let i = 0; i < 10; i++) {
+      const verdict = live(`k${i}`);
+      if (verdict.kind === 'new') verdict.seen.stage = 'surfaced';
+    }
     expect(dedup.size).toBe(4);
+    expect(live('waits')).toEqual({ kind: 'dropped' });
     expect(dedup.arrive(durable('t2', { again: false }))).toEqual({ kind: 'merged', seen });
   });
 });

@@ -88,7 +88,8 @@ test('direct messages that are given up wait for the next process, but not so ma
       .kind;
   };
   for (let n = 0; n < 600; n++) put(n, false);
-  for (const w of mailbox.take(600, 1e9, 'handling')) items.givenUp(items.of(w), 'what is this?');
+  for (const w of mailbox.take({ entries: 600, bytes: 1e9 }, 'handling'))
+    items.givenUp(items.of(w), 'what is this?');
   expect(refused).toEqual(Array.from({ length: 100 }, (_, n) => `t${n}`));
   const notices = mailbox.takeNotices();
   expect(notices).toHaveLength(100);

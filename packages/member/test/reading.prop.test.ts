@@ -2,10 +2,10 @@ import { done, unknown } from '@plane3/protocol';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Backlog } from '../src/backlog.ts';
-import type { DirectCopy, DurableCopy } from '../src/copies.ts';
+import type { DirectCopy, DurableCopy, LiveCopy } from '../src/copies.ts';
 import { confirmSeen } from '../src/dedup.ts';
 import { Losses } from '../src/losses.ts';
-import { Mailbox } from '../src/mailbox.ts';
+import { type Backstop, Mailbox } from '../src/mailbox.ts';
 import { historyUnknown, lost, type Notice } from '../src/notices.ts';
 import { Retries } from '../src/retries.ts';
 import { continuationOf, cut, digestOf, parseContinuation } from '../src/slices.ts';
@@ -53,7 +53,7 @@ describe('a read', () => {
         direct.forEach((bytes, n) => void put(box, 'direct', n, bytes));
         owed.forEach((bytes, n) => void put(box, 'post', n, bytes));
         const first = box.first();
-        const taken = box.take(entries, 100);
+        const taken = box.take({ entries, bytes: 100 });
         expect(taken.length).toBeLessThanOrEqual(entries);
         expect(taken.reduce((n, w) => n + w.copy.bytes, 0)).toBeLessThanOrEqual(100);
         expect(taken.length + box.size).toBe(direct.length + owed.length);
@@ -68,7 +68,7 @@ describe('a read', () => {
     const box = new Mailbox();
     for (let n = 0; n < 500; n++) put(box, 'direct', n, 10);
     for (let n = 0; n < 64; n++) put(box, 'post', n, 10);
-    const kinds = box.take(40, 400).map((w) => w.kind);
+    const kinds = box.take({ entries: 40, bytes: 400 }).map((w) => w.kind);
     expect(kinds).toEqual([...Array(30).fill('direct'), ...Array(10).fill('durable')]);
   });
 
@@ -83,7 +83,7 @@ describe('a read', () => {
       const hasPost = Array.from({ length: 9 }, (_, n) => {
         put(box, 'direct', n, bytes);
         put(box, 'post', n, 10);
-        const taken = box.take(entries, 100);
+        const taken = box.take({ entries, bytes: 100 });
         const slice = taken.length === 0 ? box.first() : undefined;
         if (slice !== undefined) box.takeOne(slice);
         return [...taken, slice].some((w) => w?.kind === 'durable');
@@ -93,14 +93,45 @@ describe('a read', () => {
     },
   );
 
+  const live = (box: Mailbox, channel: string, n: number): void => {
+    const message = { id: `${channel}${n}`, parts: [] } as unknown as DirectCopy['message'];
+    box.putLive({ kind: 'post', channel, from: 'local.bob', message, bytes: 9 } as LiveCopy);
+  };
+  const withBackstop = (of: Backstop) => new Mailbox((c) => (c === 'team' ? of : 'none'));
+
+  test.each([1, 32])('of %i takes turns between a backlog and a live channel', (entries) => {
+    const box = withBackstop('held');
+    for (let n = 0; n < 200; n++) {
+      put(box, 'post', n, 9);
+      live(box, 'team', n);
+      live(box, 'talk', n);
+    }
+    const begins = Array.from({ length: 4 }, () => box.take({ entries, bytes: 1e6 })[0]);
+    expect(begins.map((w) => w?.copy.message.id)).toEqual([
+      ...['post0', 'talk0'],
+      ...[`post${entries}`, `talk${entries}`],
+    ]);
+  });
+
+  test.each([
+    ['held', []],
+    ['wanted', [{ reason: 'live-overflow', channel: 'team', count: 101 }]],
+  ] as const)('keeps a live channel beside a flood where the backstop is %s', (of, notices) => {
+    const box = withBackstop(of);
+    live(box, 'talk', 0);
+    for (let n = 0; n < 1_100; n++) live(box, 'team', n);
+    expect(box.waiting('live')).toBe(1);
+    expect(box.takeNotices()).toMatchObject(notices);
+  });
+
   test('gives what the peek before it has shown', () => {
     const box = new Mailbox();
     for (let n = 0; n < 3; n++)
       for (const kind of ['direct', 'post'] as const) put(box, kind, n, 9);
     const read = Array.from({ length: 6 }, () => {
-      const shown = box.take(1, 100, 'peek');
+      const shown = box.take({ entries: 1, bytes: 100 }, 'peek');
       box.putBack(shown, [], () => true);
-      const [taken] = box.take(1, 100);
+      const [taken] = box.take({ entries: 1, bytes: 100 });
       expect(taken).toBe(shown[0]);
       return taken?.kind;
     });
