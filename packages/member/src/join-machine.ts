@@ -48,6 +48,8 @@ export interface JoinState {
   waiting: boolean;
   attempts: number;
   leaveFailed: boolean;
+  /** A leave got no answer. Carried out late, it voids the claim of the next join. */
+  mayHaveLeft: boolean;
   reason: Reason | undefined;
 }
 
@@ -127,6 +129,7 @@ export const initialJoin = (channel: string): JoinState => ({
   waiting: false,
   attempts: 0,
   leaveFailed: false,
+  mayHaveLeft: false,
   reason: undefined,
 });
 
@@ -229,7 +232,8 @@ function answer(s: JoinState, e: Answer): void {
       s.membership = 'held';
       s.generation = e.generation;
       s.joinCursor = e.joinCursor;
-      s.lost = e.lost;
+      s.lost = e.lost ?? skipped(s, e.joinCursor);
+      s.mayHaveLeft = false;
       s.attempts = 0;
       // A new channel is in no list before somebody is a member of it.
       if (s.class === 'unknown') s.listed = 'no';
@@ -253,9 +257,16 @@ function answer(s: JoinState, e: Answer): void {
       // It may have had its effect all the same: whoever joins again has to ask.
       s.membership = 'maybe';
       s.leaveFailed = true;
+      s.mayHaveLeft = true;
       s.reason = e.reason;
   }
 }
+
+/** The daemon names no loss for a claim from before a leave (ADR 3). */
+const skipped = ({ mayHaveLeft, frontier }: JoinState, joinCursor: number): SeqRange | undefined =>
+  mayHaveLeft && frontier !== undefined && joinCursor > frontier
+    ? { from: frontier + 1, to: joinCursor }
+    : undefined;
 
 function ask(s: JoinState, what: Ask, decision: JoinDecision): readonly JoinDecision[] {
   s.asking = what;

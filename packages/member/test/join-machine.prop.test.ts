@@ -318,3 +318,21 @@ test('whatever happens: one request at a time, no membership before the live sub
   );
   expect(durable).toBeGreaterThan(0);
 });
+
+test.each([
+  ['was carried out late', 45, { from: 41, to: 45 }],
+  ['never came', 7, undefined],
+])('a join behind an unanswered leave that %s names what it has skipped', (_, joinCursor, lost) => {
+  const s = initialJoin('team');
+  const joining: JoinEvent[] = [{ type: 'join' }, listed(), { type: 'subscribed' }];
+  const events: JoinEvent[] = [
+    ...joining,
+    { type: 'joined', generation: 1, joinCursor: 7, lost: undefined },
+    { type: 'leave' },
+    { type: 'leave-failed', reason },
+    ...joining,
+    { type: 'joined', generation: 2, joinCursor, lost: undefined },
+  ];
+  for (const event of events) stepJoin(s, event);
+  expect(reportOf(s)).toMatchObject({ durable: true, lost });
+});

@@ -4,57 +4,52 @@ import type { Settings } from './model.ts';
 export interface JoinCursor {
   readonly joinCursor: number;
   readonly cursorSource: CursorSource;
-  /** What lies between the claim and the cursor, where the claim could not be kept. */
+  /** What lies between the claim and the frontier, where the claim is too old to be kept. */
   readonly lost?: SeqRange;
 }
 
 type Window = Pick<Settings, 'windowPosts' | 'windowAgeMs'>;
 
 /**
- * The earliest place that a claim can hold at. Never before the end of the member's earlier interval,
- * which a leave may have put behind an honest claim: one that was held up, and carried out late.
- */
-const placeOf = (claimed: number, frontier: Frontier, before: MembershipRow | undefined): number =>
-  before?.incarnation === frontier.incarnation
-    ? Math.max(claimed, before.leaveCursor ?? 0)
-    : claimed;
-
-/**
- * - `none`: it cannot be true. The frontier takes its place.
+ * - `none`: no claim, or none that could be true. The frontier takes its place.
  * - `too-far`: more posts back than the window, or behind a loss of the stream's end or a forgotten leave.
  * - `by-age`: the age of what lies behind it decides.
  * - `holds`: nothing lies behind it.
  */
 type Claim = 'none' | 'too-far' | 'by-age' | 'holds';
 
-function claimOf(place: number, frontier: Frontier, window: Window): Claim {
-  if (place > frontier.seq) return 'none';
-  // What is left of before the loss of the end may belong to an interval that a leave has ended.
-  if (place < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
-  // Rows are forgotten by the window of their time, which may have been narrower.
-  if (place < (frontier.forgottenSeq ?? 0)) return 'too-far';
-  if (frontier.seq - place > window.windowPosts) return 'too-far';
-  return place === frontier.seq ? 'holds' : 'by-age';
-}
-
-/** The place behind which {@link joinCursorOf} has to know the age of the oldest post, if there is one. */
-export function ageDecidesBehind(
+function claimOf(
   claimed: number | undefined,
   frontier: Frontier,
   before: MembershipRow | undefined,
   window: Window,
-): number | undefined {
-  if (claimed === undefined) return undefined;
-  const place = placeOf(claimed, frontier, before);
-  return claimOf(place, frontier, window) === 'by-age' ? place : undefined;
+): Claim {
+  if (claimed === undefined || claimed > frontier.seq) return 'none';
+  // The earlier interval ended with a leave: what came before and after it is owed to nobody.
+  if (before?.incarnation === frontier.incarnation && claimed < (before.leaveCursor ?? 0))
+    return 'none';
+  // What is left of before the loss of the end may belong to an interval that a leave has ended.
+  if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
+  // Rows are forgotten by the window of their time, which may have been narrower.
+  if (claimed < (frontier.forgottenSeq ?? 0)) return 'too-far';
+  if (frontier.seq - claimed > window.windowPosts) return 'too-far';
+  return claimed === frontier.seq ? 'holds' : 'by-age';
 }
+
+/** Whether {@link joinCursorOf} has to know how old the oldest post behind the claim is. */
+export const isAgeDecisive = (
+  claimed: number,
+  frontier: Frontier,
+  before: MembershipRow | undefined,
+  window: Window,
+): boolean => claimOf(claimed, frontier, before, window) === 'by-age';
 
 /**
  * A member never asserts its own membership (wire contract section 6): the cursor it claims
- * holds only if it is a place that the frontier stood at within the window, and not before the end of
- * its own earlier interval. Any other is replaced by the frontier: that of the leave, or the present one.
+ * holds only if it is a place that the frontier stood at within the window, and behind the end of
+ * its own earlier interval. Any other is replaced by the frontier.
  *
- * `behindAgeMs`: age of the oldest post kept behind {@link ageDecidesBehind}; `undefined`: none is kept.
+ * `behindAgeMs`: age of the oldest post kept behind the claim; `undefined`: none is kept.
  */
 export function joinCursorOf(
   claimed: number | undefined,
@@ -64,14 +59,12 @@ export function joinCursorOf(
   window: Window,
 ): JoinCursor {
   const atFrontier = { joinCursor: frontier.seq, cursorSource: 'frontier' } as const;
-  if (claimed === undefined) return atFrontier;
-  const place = placeOf(claimed, frontier, before);
-  const claim = claimOf(place, frontier, window);
-  if (claim === 'none') return atFrontier;
+  const claim = claimOf(claimed, frontier, before, window);
+  if (claimed === undefined || claim === 'none') return atFrontier;
   const tooOld = claim === 'by-age' && (behindAgeMs ?? 0) > window.windowAgeMs;
-  const joinCursor = claim === 'too-far' || tooOld ? frontier.seq : place;
-  if (joinCursor === claimed) return { joinCursor, cursorSource: 'client' };
-  return { joinCursor, cursorSource: 'frontier', lost: { from: claimed + 1, to: joinCursor } };
+  if (claim === 'too-far' || tooOld)
+    return { ...atFrontier, lost: { from: claimed + 1, to: frontier.seq } };
+  return { joinCursor: claimed, cursorSource: 'client' };
 }
 
 /**

@@ -1,7 +1,7 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
-import { ageDecidesBehind, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
+import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
 import type { Frontier, LeaveCursor, MembershipRow, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
@@ -107,9 +107,12 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     return;
   }
   const { frontier, storeSeq, behind } = t.positions;
-  const place = ageDecidesBehind(claimed, frontier, before, s.settings);
-  if (place !== undefined && behind === undefined) {
-    out.push({ kind: 'read-age', ...ask(s, t, 'age'), behind: place });
+  if (
+    claimed !== undefined &&
+    behind === undefined &&
+    isAgeDecisive(claimed, frontier, before, s.settings)
+  ) {
+    out.push({ kind: 'read-age', ...ask(s, t, 'age'), behind: claimed });
     return;
   }
   const cursor = joinCursorOf(claimed, frontier, behind?.ageMs, before, s.settings);
@@ -177,9 +180,7 @@ function readPositions(s: State, t: Task, withStoreSeq: boolean, out: Out): void
 
 function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
   if (t.caughtUp?.generation === row.generation) {
-    // What was lost to the cursor lies before what the catch-up did not find.
-    const gone = t.caughtUp.lost;
-    const lost = gone === undefined ? row.lost : { ...gone, from: (row.lost ?? gone).from };
+    const lost = t.caughtUp.lost ?? row.lost;
     const active = { ...row, state: 'active', writer: s.writer } as const;
     write(s, t, lost === undefined ? active : { ...active, lost }, out);
     return;

@@ -44,8 +44,7 @@ it('a row that may be forgotten is one without which no claim reaches back behin
         const ageMs = nowMs - (storedAtMs[claimed] as number);
         const without = joinCursorOf(claimed, frontier, ageMs, undefined, WINDOW);
         const withRow = joinCursorOf(claimed, frontier, ageMs, row, WINDOW);
-        expect(withRow.joinCursor).toBeGreaterThanOrEqual(before.length);
-        expect(withRow.lost).toEqual({ from: claimed + 1, to: withRow.joinCursor });
+        expect(withRow.joinCursor).toBe(frontier.seq);
         if (mayGo) expect(without.joinCursor).toBe(frontier.seq);
       }
       if (mayGo) forgotten++;

@@ -57,40 +57,6 @@ describe('join', () => {
     expect(joined.lost).toBeUndefined();
   });
 
-  it('that a late leave has overtaken is caught up from that leave, and names what lies before', async () => {
-    const space = new Space();
-    const p = await started(space);
-    const asked = { lifecycle: alice, channel: 'team' };
-    ok(await p.registry.join(asked));
-    for (let n = 0; n < 2; n++) space.post('team');
-    p.decide();
-    expect(ok(await p.registry.leave(asked))).toMatchObject({ leaveCursor: 2 });
-    for (let n = 0; n < 2; n++) space.post('team');
-    p.decide();
-    const joined = ok(await p.registry.join({ ...asked, joinCursor: 1 }));
-    expect(joined).toMatchObject({
-      joinCursor: 2,
-      cursorSource: 'frontier',
-      lost: { from: 2, to: 2 },
-    });
-    expect(space.copiesOf(alice).map((c) => c.split(' ').at(-1))).toEqual(['3', '4']);
-  });
-
-  it('names what a late leave took and what the stream no longer keeps in one range', async () => {
-    const space = new Space();
-    const p = await started(space);
-    const asked = { lifecycle: alice, channel: 'team' };
-    ok(await p.registry.join(asked));
-    for (let n = 0; n < 2; n++) space.post('team');
-    p.decide();
-    ok(await p.registry.leave(asked));
-    for (let n = 0; n < 3; n++) space.post('team');
-    p.decide();
-    space.lost = { from: 3, to: 3 };
-    const joined = ok(await p.registry.join({ ...asked, joinCursor: 0 }));
-    expect(joined).toMatchObject({ joinCursor: 2, lost: { from: 1, to: 3 } });
-  });
-
   it('further back than the window in posts is durable from the frontier and says what is lost', async () => {
     const space = new Space();
     for (let i = 0; i < 12; i++) space.post('team');

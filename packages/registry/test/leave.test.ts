@@ -122,8 +122,8 @@ describe('leave', () => {
     p.decide();
     const again = ok(await p.registry.join({ ...team, joinCursor: 1 }));
     expect(again.generation).toBeGreaterThan(first.generation);
-    expect(again).toMatchObject({ joinCursor: 2, cursorSource: 'frontier' });
-    expect(space.copiesOf(alice).map((c) => c.split(' ').at(-1))).toEqual(['3']);
+    expect(again).toMatchObject({ joinCursor: 3, cursorSource: 'frontier' });
+    expect(space.copiesOf(alice)).toEqual([]);
   });
 });
 

@@ -48,6 +48,8 @@ export class Person implements Inhabitant {
   readonly #claims = new Map<string, number>();
   /** Claims any cursor, and asks to leave memberships that it does not have. */
   readonly #lies: boolean;
+  /** By channel, the leaves that were not answered: they may end a membership behind any claim. */
+  readonly #leavesInDoubt = new Map<string, number>();
   #process: Process | undefined;
   readonly #wakes = new Set<() => void>();
   #isRetired = false;
@@ -152,7 +154,7 @@ export class Person implements Inhabitant {
         channel,
         generation: generation > 1 ? generation - 1 : NO_GENERATION,
       });
-    } else if (joinCursor > claim && lost?.from !== claim + 1)
+    } else if (!this.#leavesInDoubt.get(channel) && joinCursor > claim && lost?.from !== claim + 1)
       this.#world.broke(
         broken(
           'a true claim holds',
@@ -164,12 +166,15 @@ export class Person implements Inhabitant {
 
   async #leave(calls: Calls, channel: string): Promise<boolean> {
     const { ledger } = this.#world;
+    const inDoubt = this.#leavesInDoubt.get(channel) ?? 0;
+    this.#leavesInDoubt.set(channel, inDoubt + 1);
     this.#claims.delete(channel);
     ledger.leaving(this.member, channel);
     const answer = calls.call('leave', { channel });
     // It names no generation: held up on an old connection it ends a newer membership (seed 100162298).
     this.#world.ambush(new RegExp(calls.lastNonce), () => ledger.leaving(this.member, channel));
     if ((await answer).kind !== 'yes') return false;
+    this.#leavesInDoubt.set(channel, inDoubt);
     ledger.left(this.member, channel, this.#world.nextGeneration());
     return true;
   }
