@@ -103,6 +103,16 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
     expect(await readAll(member, 100)).toEqual(posted);
   });
 
+  test('counts the backlog anew when it begins to listen', async () => {
+    const member = await world.member(mia, { handOver });
+    await member.receive();
+    await post(25, 100_000);
+    await member.join('team');
+    await post(1);
+    await expect.poll(() => member.state().waiting.live).toBe(1);
+    expect(await readAll(member, 64)).toEqual(posted);
+  });
+
   test('shows the history of a join before what is posted then', async () => {
     const agent = await world.agent('newcomer', { read });
     await post(3);

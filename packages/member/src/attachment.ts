@@ -9,7 +9,7 @@ export const WINDOW = 64;
 export const WINDOW_BYTES = 1 << 20;
 /** Pings wait behind a window of direct copies: where that takes too long, each connection ends before its attach. */
 const WINDOW_BYTES_MIN = 64 << 10;
-const ATTACH_DEADLINE_MS = 2_000;
+export const ATTACH_DEADLINE_MS = 2_000;
 const DESCRIBE_DEADLINE_MS = 1_000;
 /** For the descriptor of a daemon that has just answered: some 27 KB, perhaps over a slow link. */
 const KEY_DEADLINE_MS = 5_000;

@@ -2,7 +2,7 @@ import type { LeaveData, ListData } from '@plane3/endpoint';
 import { done, isChannel, Plane3Error, refused, type SpaceNames, unknown } from '@plane3/protocol';
 import { ChannelJoin, type ChannelJoinPorts } from './channel-join.ts';
 import type { JoinReport } from './join-machine.ts';
-import type { Backstop, Mailbox } from './mailbox.ts';
+import type { Mailbox } from './mailbox.ts';
 import type { LeaveOutcome, LeaveReport } from './model.ts';
 
 /**
@@ -50,12 +50,6 @@ export class Channels {
 
   reportOf(channel: string): JoinReport | undefined {
     return this.#joins.get(channel)?.report;
-  }
-
-  backstopOf(channel: string): Backstop {
-    const report = this.reportOf(channel);
-    if (report === undefined || report.class === 'live') return 'none';
-    return report.durable ? 'held' : 'wanted';
   }
 
   /** Those that are joined live without the backstop that they want. */

@@ -18,7 +18,7 @@ export interface Waiting {
 /** `early`: the live copies that are; `live`: the others, which have no second chance. */
 export type Lane = Kind | 'early';
 
-/** As the host gets them. Those of one channel are from old to new in both. */
+/** As the host gets them. */
 const ORDER: readonly Lane[] = ['direct', 'history', 'durable', 'early', 'live'];
 const LIVE_FIRST: readonly Lane[] = ['direct', 'history', 'live', 'durable', 'early'];
 /** Of a read, for direct messages, where others wait too. */
@@ -144,13 +144,19 @@ export class Lanes {
       this.#isLiveTurn = this.count('live') > 0 && !taken.some((w) => laneOf(w) === 'live');
   }
 
+  /** Whether a live channel has copies in the lanes before: mentions, or posts from when its class was another or unknown. */
+  get #wouldOvertake(): boolean {
+    const channels = new Set(this.#lists.live.map((w) => w.copy.channel));
+    return this.find((w) => channels.has(w.copy.channel), ['durable', 'early']) !== undefined;
+  }
+
   #othersWait(holdsEarly: boolean): boolean {
     return this.size > this.count('direct') + (holdsEarly ? this.count('early') : 0);
   }
 
   #order(holdsEarly: boolean): readonly Lane[] {
     const skipsDirect = this.#isOthersTurn && this.#othersWait(holdsEarly);
-    return (this.#isLiveTurn ? LIVE_FIRST : ORDER).filter(
+    return (this.#isLiveTurn && !this.#wouldOvertake ? LIVE_FIRST : ORDER).filter(
       (lane) => !(lane === 'direct' && skipsDirect) && !(lane === 'early' && holdsEarly),
     );
   }

@@ -7,7 +7,8 @@ import { contentDigest, PostKeys } from './post-key.ts';
 
 /**
  * Live copies that wait for the host at most, and their bytes as they came: parsed, a hostile one takes
- * twenty times as much. The oldest go first, and before them those that come again.
+ * twenty times as much. The oldest go first, and before them those that should come again;
+ * all with a notice, for their channel may be live by now.
  */
 const LIVE_BUFFER_MAX = 1_000;
 const LIVE_BYTES_MAX = 8 << 20;
@@ -19,9 +20,6 @@ const NOTICES_MAX = 256;
  * Later the numbers may be other posts': a stream that lost its end counts them once more.
  */
 const UNDER_WAY_MS = 120_000;
-
-/** Of a live copy's channel: it has one, is to get one, or is live. */
-export type Backstop = 'held' | 'wanted' | 'none';
 
 export type Put =
   /** Acknowledged once the host confirms the post; given back at close. */
@@ -66,7 +64,7 @@ export class Mailbox {
   readonly #dedup = new Dedup();
   readonly #keys = new PostKeys();
   readonly #lanes = new Lanes();
-  readonly #backstopOf: (channel: string) => Backstop;
+  readonly #isLive: (channel: string) => boolean;
   readonly #overflow = new Map<string, number>();
   /** For how long posts of a channel may have been missed since the last read; one notice each. */
   readonly #gaps = new Map<string, number>();
@@ -76,8 +74,9 @@ export class Mailbox {
   /** Of `counts.liveDropped`. */
   earlyDropped = 0;
 
-  constructor(backstopOf: (channel: string) => Backstop = () => 'none') {
-    this.#backstopOf = backstopOf;
+  /** `isLive`: whether the channel is known to have no backstop. */
+  constructor(isLive: (channel: string) => boolean = () => true) {
+    this.#isLive = isLive;
   }
 
   waiting(lane: Lane): number {
@@ -99,7 +98,7 @@ export class Mailbox {
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
     const { seen } = verdict;
-    const isEarly = this.#backstopOf(copy.channel) !== 'none';
+    const isEarly = !this.#isLive(copy.channel);
     this.#add({ kind: 'live', seq: undefined, redelivered: false, isEarly, copy, seen });
     const count = (): number => this.waiting('live') + this.waiting('early');
     const bytes = (): number => this.bytes('live') + this.bytes('early');
@@ -314,7 +313,6 @@ export class Mailbox {
     this.counts.liveDropped++;
     if (oldest.isEarly === true) this.earlyDropped++;
     const channel = oldest.copy.channel ?? '';
-    if (oldest.isEarly === true && this.#backstopOf(channel) === 'held') return;
     if (this.#overflow.size < NOTICES_MAX || this.#overflow.has(channel))
       this.#overflow.set(channel, (this.#overflow.get(channel) ?? 0) + 1);
   }

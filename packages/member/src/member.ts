@@ -109,7 +109,7 @@ export class Member {
   readonly #caller: Caller;
   readonly #inbox: Inbox;
   readonly #publisher: Publisher;
-  readonly #mailbox = new Mailbox((c) => this.#channels.backstopOf(c));
+  readonly #mailbox = new Mailbox((c) => this.#channels.reportOf(c)?.class === 'live');
   readonly #receiver: Receiver;
   readonly #direct: DirectReceiver | undefined;
   readonly #attachment: Attachment;

@@ -69,7 +69,7 @@ export const liveOverflow = (channel: string, count: number): Notice => ({
   reason: 'live-overflow',
   channel,
   count,
-  text: `${count} live posts on ${channel} were dropped unread: more came than is kept`,
+  text: `${count} live posts on ${channel} were dropped unread: more came than is kept; those that a backstop holds still come`,
 });
 
 export const givenUp = (from: string, id: string, why: string): Notice => ({

@@ -37,7 +37,7 @@ export class Overtaking {
   /** A subscription begins, or begins again. */
   listens(): void {
     this.#hasMissed = true;
-    this.#isUncounted ||= this.#p.behind() > 0 || this.#p.mayBeFull();
+    this.#isUncounted = true;
   }
 
   /** The daemon has said what waits. */
@@ -56,6 +56,9 @@ export class Overtaking {
 
   /** Where a read would have to give an early copy, fetches the next of the backlog. `ask` tells whether it was answered. */
   async prevent(ask: () => Promise<boolean>, isEnded: () => boolean): Promise<void> {
+    // Beside durable copies they would stay for a backlog that may not be there.
+    const isGuessed = this.#isUncounted && this.#p.isAttached() && this.#p.behind() === 0;
+    if (isGuessed && this.#p.mailbox.waiting('early') > 0 && !isEnded()) await ask();
     for (let round = 0; this.#threatens && !this.#stands && !isEnded(); round++) {
       const mayCome = (await ask()) || this.#moves;
       if (!this.#threatens) return;

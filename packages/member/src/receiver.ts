@@ -4,7 +4,13 @@ import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Link, type Msg, within } from '@plane3/link';
 import { directDurable, HEADER, handOverDurable, type Lifecycle } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
-import { type Asked, type Attachment, WINDOW, WINDOW_BYTES } from './attachment.ts';
+import {
+  type Asked,
+  ATTACH_DEADLINE_MS,
+  type Attachment,
+  WINDOW,
+  WINDOW_BYTES,
+} from './attachment.ts';
 import { Backlog, RECOUNT_PAUSES_MS } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
@@ -221,6 +227,7 @@ export class Receiver {
     let end = await this.#begin();
     try {
       const isDue = this.#backlog.isDue(this.held.count, this.#held.postBytes, performance.now());
+      const wasSilent = attachment.isSilent;
       let attachedNow = attachment.mode === 'none' || isDue;
       let asked = await this.#look(max, { attach: attachedNow, pull: true });
       // A notice ends the wait, but says nothing of whether there is mail.
@@ -236,9 +243,12 @@ export class Receiver {
         if (mailbox.size > 0 && !this.#isDirect)
           await this.#look(max, { attach: false, pull: true });
       }
-      // One that would not wait for mail has nothing to lose by waiting for the daemon.
-      if (waitMs === 0 && mailbox.size === 0 && attachment.isSilent && !isEnded())
-        if ((await attachment.attach()).answered) asked = await this.#ask(max);
+      // The daemon may only be slow: a read that has nothing to give leaves it the time of one attach.
+      if (wasSilent && attachment.isSilent && waitMs === 0 && mailbox.empty && !isEnded()) {
+        void attachment.attach().then(wake);
+        await this.#wait(ATTACH_DEADLINE_MS);
+        asked = await this.#ask(max);
+      }
       if (
         !this.#isDirect &&
         !isEnded() &&

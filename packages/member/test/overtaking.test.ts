@@ -10,7 +10,7 @@ const copy = (id: string) =>
 function unattached() {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   onTestFinished(() => now.mockRestore());
-  const mailbox = new Mailbox(() => 'wanted');
+  const mailbox = new Mailbox(() => false);
   const ports = { mailbox, isAttached: () => false, behind: () => 0, mayBeFull: () => false };
   const overtaking = new Overtaking(ports);
   overtaking.listens();

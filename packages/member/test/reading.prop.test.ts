@@ -5,7 +5,7 @@ import { Backlog } from '../src/backlog.ts';
 import type { DirectCopy, DurableCopy, LiveCopy } from '../src/copies.ts';
 import { confirmSeen } from '../src/dedup.ts';
 import { Losses } from '../src/losses.ts';
-import { type Backstop, Mailbox } from '../src/mailbox.ts';
+import { Mailbox } from '../src/mailbox.ts';
 import { historyUnknown, lost, type Notice } from '../src/notices.ts';
 import { Retries } from '../src/retries.ts';
 import { continuationOf, cut, digestOf, parseContinuation } from '../src/slices.ts';
@@ -97,10 +97,10 @@ describe('a read', () => {
     const message = { id: `${channel}${n}`, parts: [] } as unknown as DirectCopy['message'];
     box.putLive({ kind: 'post', channel, from: 'local.bob', message, bytes: 9 } as LiveCopy);
   };
-  const withBackstop = (of: Backstop) => new Mailbox((c) => (c === 'team' ? of : 'none'));
+  const besideTalk = () => new Mailbox((c) => c === 'talk');
 
   test.each([1, 32])('of %i takes turns between a backlog and a live channel', (entries) => {
-    const box = withBackstop('held');
+    const box = besideTalk();
     for (let n = 0; n < 200; n++) {
       put(box, 'post', n, 9);
       live(box, 'team', n);
@@ -113,15 +113,25 @@ describe('a read', () => {
     ]);
   });
 
-  test.each([
-    ['held', []],
-    ['wanted', [{ reason: 'live-overflow', channel: 'team', count: 101 }]],
-  ] as const)('keeps a live channel beside a flood where the backstop is %s', (of, notices) => {
-    const box = withBackstop(of);
+  test('keeps a live channel beside a flood on a durable one, and tells what it has dropped', () => {
+    const box = besideTalk();
     live(box, 'talk', 0);
     for (let n = 0; n < 1_100; n++) live(box, 'team', n);
     expect(box.waiting('live')).toBe(1);
-    expect(box.takeNotices()).toMatchObject(notices);
+    expect(box.takeNotices()).toMatchObject([{ channel: 'team', count: 101 }]);
+  });
+
+  test.each(['durable', 'unknown'])('keeps the order of a live channel that was %s', (was) => {
+    let isLive = false;
+    const box = new Mailbox(() => isLive);
+    for (let n = 0; n < 3; n++) was === 'durable' ? put(box, 'post', n, 9) : live(box, 'team', n);
+    isLive = true;
+    for (let n = 3; n < 6; n++) live(box, 'team', n);
+    const ids = Array.from(
+      { length: 6 },
+      () => box.take({ entries: 1, bytes: 9 })[0]?.copy.message.id,
+    );
+    expect(ids.map((id) => id?.at(-1)).join('')).toBe('012345');
   });
 
   test('gives what the peek before it has shown', () => {
