@@ -89,8 +89,9 @@ export const MUTANTS = [
     ['an unconfirmed copy is purged', 'of state.byCopy.keys()', 'of []'],
     ['the proof of a confirmation is purged', 'of leavingCopies', 'of []'],
     ['copies of other shards are purged', '!settings.purgesCopies ||', ''],
-    ['a purge for one takes the copies of all', 'lastSeq + 1, member', 'lastSeq + 1'],
+    ['a purge for one takes the copies of all', 'lastSeq + 1, purge.desk?.member', 'lastSeq + 1'],
     ['a purge for one passes its own unconfirmed copy', 'stayingOf([desk],', 'stayingOf([],'],
+    ['a purge forgets a copy that was given back', 'this.#givenBackOf(d) === undefined', 'true'],
     ['a member stays held after a purge', 'of this.#held', 'of []'],
   ]),
   ...of('fan-out', 'decide.ts', [
