@@ -137,10 +137,11 @@ export class Attachment {
     return this.#isSilent;
   }
 
-  /** As {@link attach}, for a read: that waits but a moment for a daemon that is silent. */
-  async ask(): Promise<Asked> {
-    if (!this.#isSilent) return this.attach();
-    return (await within(SILENT_WAIT_MS, this.attach())) ?? SILENT;
+  /** As {@link attach}, for a read: that waits but a moment for a daemon that is silent, else `waitMs` at most. */
+  async ask(waitMs?: number): Promise<Asked> {
+    const boundMs = this.#isSilent ? SILENT_WAIT_MS : waitMs;
+    if (boundMs === undefined) return this.attach();
+    return (await within(boundMs, this.attach())) ?? SILENT;
   }
 
   /** Attaches directly if that can be had, else leaves it to presence and to the first read. */

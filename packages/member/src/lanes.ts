@@ -10,7 +10,9 @@ export interface Waiting {
   seq: number | undefined;
   redelivered: boolean;
   /** Of a live copy: its channel has a backstop or is to get one, so older posts may still be handed over. */
-  readonly isEarly?: boolean;
+  isEarly?: boolean;
+  /** Of a live copy: how many came before it. */
+  readonly nth?: number;
   readonly copy: LiveCopy | DurableCopy | DirectCopy;
   readonly seen: Seen;
 }
@@ -80,10 +82,17 @@ export class Lanes {
     this.#bytes[laneOf(w)] -= w.copy.bytes;
   }
 
-  removeOldest(lane: Lane): Waiting | undefined {
-    const [oldest] = this.#lists[lane];
-    if (oldest !== undefined) this.remove(oldest);
-    return oldest;
+  oldest(lane: Lane): Waiting | undefined {
+    return this.#lists[lane][0];
+  }
+
+  /** The channel is known to be live now: its copies stay in one lane, and so in their order. */
+  madeLive(channel: string): void {
+    for (const w of this.#lists.early.filter((early) => early.copy.channel === channel)) {
+      this.remove(w);
+      w.isEarly = false;
+      this.add(w);
+    }
   }
 
   removeOf(channel: string): readonly Waiting[] {
@@ -104,7 +113,8 @@ export class Lanes {
 
   /** What comes next, which stays. */
   first(holdsEarly = false): Waiting | undefined {
-    return this.find(() => true, this.#order(holdsEarly));
+    const isPassedOver = this.#passedOver();
+    return this.find((w) => !isPassedOver(w), this.#order(holdsEarly));
   }
 
   /**
@@ -114,9 +124,11 @@ export class Lanes {
   take({ entries, bytes, holdsEarly = false }: ReadLimits): Waiting[] {
     const taken: Waiting[] = [];
     const isShared = this.#othersWait(holdsEarly);
+    const isPassedOver = this.#passedOver();
     let room = bytes;
     for (const lane of this.#order(holdsEarly)) {
-      const list = this.#lists[lane];
+      const all = this.#lists[lane];
+      const list = lane === 'live' && this.#isLiveTurn ? all.filter((w) => !isPassedOver(w)) : all;
       const part = lane === 'direct' && isShared ? DIRECT_PART : 1;
       const least = bytes * (1 - part);
       let n = 0;
@@ -124,12 +136,11 @@ export class Lanes {
         if (taken.length >= entries * part) break;
         if (w.copy.bytes > room - (n === 0 ? 0 : least)) break;
         room -= w.copy.bytes;
-        this.#bytes[lane] -= w.copy.bytes;
         taken.push(w);
         n++;
       }
       const isFull = n < list.length && (part === 1 || n === 0);
-      list.splice(0, n);
+      for (const w of list.slice(0, n)) this.remove(w);
       if (isFull) break;
     }
     return taken;
@@ -144,10 +155,11 @@ export class Lanes {
       this.#isLiveTurn = this.count('live') > 0 && !taken.some((w) => laneOf(w) === 'live');
   }
 
-  /** Whether a live channel has copies in the lanes before: mentions, or posts from when its class was another or unknown. */
-  get #wouldOvertake(): boolean {
-    const channels = new Set(this.#lists.live.map((w) => w.copy.channel));
-    return this.find((w) => channels.has(w.copy.channel), ['durable', 'early']) !== undefined;
+  /** In the turn of the live channels, those that would overtake their own mentions, or posts of when they were durable. */
+  #passedOver(): (w: Waiting) => boolean {
+    if (!this.#isLiveTurn) return () => false;
+    const channels = new Set(this.#lists.durable.map((w) => w.copy.channel));
+    return (w) => laneOf(w) === 'live' && channels.has(w.copy.channel);
   }
 
   #othersWait(holdsEarly: boolean): boolean {
@@ -156,7 +168,7 @@ export class Lanes {
 
   #order(holdsEarly: boolean): readonly Lane[] {
     const skipsDirect = this.#isOthersTurn && this.#othersWait(holdsEarly);
-    return (this.#isLiveTurn && !this.#wouldOvertake ? LIVE_FIRST : ORDER).filter(
+    return (this.#isLiveTurn ? LIVE_FIRST : ORDER).filter(
       (lane) => !(lane === 'direct' && skipsDirect) && !(lane === 'early' && holdsEarly),
     );
   }

@@ -21,6 +21,15 @@ const NOTICES_MAX = 256;
  */
 const UNDER_WAY_MS = 120_000;
 
+/** What is known of a channel. */
+export interface ChannelFacts {
+  /** It has no backstop, and is to get none. */
+  readonly isLive: (channel: string) => boolean;
+  /** It has one, and a daemon that hands over. */
+  readonly comesAgain: (channel: string) => boolean;
+}
+const ALL_LIVE: ChannelFacts = { isLive: () => true, comesAgain: () => false };
+
 export type Put =
   /** Acknowledged once the host confirms the post; given back at close. */
   | { readonly kind: 'held'; readonly seen: Seen }
@@ -64,7 +73,9 @@ export class Mailbox {
   readonly #dedup = new Dedup();
   readonly #keys = new PostKeys();
   readonly #lanes = new Lanes();
-  readonly #isLive: (channel: string) => boolean;
+  readonly #channels: ChannelFacts;
+  /** Of which early copies may wait. */
+  readonly #early = new Set<string>();
   readonly #overflow = new Map<string, number>();
   /** For how long posts of a channel may have been missed since the last read; one notice each. */
   readonly #gaps = new Map<string, number>();
@@ -74,9 +85,8 @@ export class Mailbox {
   /** Of `counts.liveDropped`. */
   earlyDropped = 0;
 
-  /** `isLive`: whether the channel is known to have no backstop. */
-  constructor(isLive: (channel: string) => boolean = () => true) {
-    this.#isLive = isLive;
+  constructor(channels: ChannelFacts = ALL_LIVE) {
+    this.#channels = channels;
   }
 
   waiting(lane: Lane): number {
@@ -98,8 +108,11 @@ export class Mailbox {
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
     const { seen } = verdict;
-    const isEarly = !this.#isLive(copy.channel);
-    this.#add({ kind: 'live', seq: undefined, redelivered: false, isEarly, copy, seen });
+    const isEarly = !this.#channels.isLive(copy.channel);
+    if (isEarly) this.#early.add(copy.channel);
+    else if (this.#early.delete(copy.channel)) this.#lanes.madeLive(copy.channel);
+    const nth = this.counts.live;
+    this.#add({ kind: 'live', seq: undefined, redelivered: false, isEarly, nth, copy, seen });
     const count = (): number => this.waiting('live') + this.waiting('early');
     const bytes = (): number => this.bytes('live') + this.bytes('early');
     while (count() > LIVE_BUFFER_MAX || (count() > 1 && bytes() > LIVE_BYTES_MAX))
@@ -165,8 +178,11 @@ export class Mailbox {
   trim(entries: number, bytes: number): readonly Waiting[] {
     const gone: Waiting[] = [];
     const count = (): number => this.waiting('durable');
-    while (count() > entries || (count() > 1 && this.bytes('durable') > bytes))
-      gone.push(this.#lanes.removeOldest('durable') as Waiting);
+    while (count() > entries || (count() > 1 && this.bytes('durable') > bytes)) {
+      const oldest = this.#lanes.oldest('durable') as Waiting;
+      this.#lanes.remove(oldest);
+      gone.push(oldest);
+    }
     for (const { seen } of gone) this.forget(seen);
     return gone;
   }
@@ -240,6 +256,7 @@ export class Mailbox {
     const { heldOffSeq = 0 } = this.#left.get(channel) ?? {};
     const all = Number.POSITIVE_INFINITY;
     this.#left.set(channel, { upTo: all, untilMs: all, heldOffSeq });
+    this.#early.delete(channel);
     const gone = this.#lanes.removeOf(channel);
     this.counts.afterLeave += gone.length;
     for (const { seen } of gone) this.forget(seen);
@@ -307,8 +324,12 @@ export class Mailbox {
   }
 
   #dropOldestLive(): void {
-    const oldest = this.#lanes.removeOldest(this.waiting('early') > 0 ? 'early' : 'live');
+    const [early, live] = [this.#lanes.oldest('early'), this.#lanes.oldest('live')];
+    const isEarlyFirst =
+      (early?.nth ?? 0) < (live?.nth ?? 0) || this.#channels.comesAgain(early?.copy.channel ?? '');
+    const oldest = isEarlyFirst ? (early ?? live) : (live ?? early);
     if (oldest === undefined) return;
+    this.#lanes.remove(oldest);
     this.forget(oldest.seen);
     this.counts.liveDropped++;
     if (oldest.isEarly === true) this.earlyDropped++;

@@ -109,7 +109,11 @@ export class Member {
   readonly #caller: Caller;
   readonly #inbox: Inbox;
   readonly #publisher: Publisher;
-  readonly #mailbox = new Mailbox((c) => this.#channels.reportOf(c)?.class === 'live');
+  readonly #mailbox = new Mailbox({
+    isLive: (c) => this.#channels.reportOf(c)?.class === 'live',
+    comesAgain: (c) =>
+      this.#channels.reportOf(c)?.durable === true && this.#attachment.mode !== 'none',
+  });
   readonly #receiver: Receiver;
   readonly #direct: DirectReceiver | undefined;
   readonly #attachment: Attachment;

@@ -4,6 +4,8 @@ import type { Mailbox } from './mailbox.ts';
 
 /** So long after its last copy a backlog counts as moving, although no daemon answers: one that starts hands over first. */
 const MOVES_MS = 1_000;
+/** A busy daemon is waited for in pieces, between which direct messages and live channels are looked at. */
+const ASK_WAIT_MS = 250;
 
 export interface OvertakingPorts {
   readonly mailbox: Mailbox;
@@ -25,6 +27,8 @@ export class Overtaking {
   #hasMissed = false;
   /** More may wait than the daemon has last said. */
   #isUncounted = false;
+  /** That is only because it has begun to listen. */
+  #isGuessed = false;
   #dropped = 0;
   /** The backlog was waited for in vain, and nothing has come since. */
   #stands = false;
@@ -38,12 +42,14 @@ export class Overtaking {
   listens(): void {
     this.#hasMissed = true;
     this.#isUncounted = true;
+    this.#isGuessed = true;
   }
 
   /** The daemon has said what waits. */
   counted(): void {
     this.#noteDrops();
     this.#isUncounted = false;
+    this.#isGuessed = false;
   }
 
   /** A post was handed over. */
@@ -55,12 +61,12 @@ export class Overtaking {
   }
 
   /** Where a read would have to give an early copy, fetches the next of the backlog. `ask` tells whether it was answered. */
-  async prevent(ask: () => Promise<boolean>, isEnded: () => boolean): Promise<void> {
+  async prevent(ask: (waitMs: number) => Promise<boolean>, isEnded: () => boolean): Promise<void> {
     // Beside durable copies they would stay for a backlog that may not be there.
-    const isGuessed = this.#isUncounted && this.#p.isAttached() && this.#p.behind() === 0;
-    if (isGuessed && this.#p.mailbox.waiting('early') > 0 && !isEnded()) await ask();
+    const isGuessed = this.#isGuessed && this.#p.isAttached() && this.#p.behind() === 0;
+    if (isGuessed && this.#p.mailbox.waiting('early') > 0 && !isEnded()) await ask(ASK_WAIT_MS);
     for (let round = 0; this.#threatens && !this.#stands && !isEnded(); round++) {
-      const mayCome = (await ask()) || this.#moves;
+      const mayCome = (await ask(ASK_WAIT_MS)) || this.#p.isAttached() || this.#moves;
       if (!this.#threatens) return;
       const pauseMs = RECOUNT_PAUSES_MS[round];
       if (!mayCome || pauseMs === undefined || this.#p.mayBeFull()) this.#stands = true;
@@ -68,15 +74,22 @@ export class Overtaking {
     }
   }
 
-  /** Whether a read leaves the early copies here: it has of the backlog to give, or was ended before it could ask. */
+  /** Whether a read leaves the early copies here: it has something else to give, or was ended before it could ask. */
   holdsEarly(isEnded: boolean): boolean {
-    return this.#isBehind && (isEnded || this.#p.mailbox.waiting('durable') > 0);
+    return this.#isBehind && (isEnded || this.#hasOther);
   }
 
   get #threatens(): boolean {
     const { mailbox } = this.#p;
-    if (!this.#isBehind || mailbox.waiting('durable') > 0) return false;
+    if (!this.#isBehind || this.#hasOther) return false;
     return (this.#p.isAttached() || this.#moves) && mailbox.waiting('early') > 0;
+  }
+
+  /** Direct messages and live channels do not wait for the daemon; nor do they keep early copies behind a backlog that stands. */
+  get #hasOther(): boolean {
+    const { mailbox } = this.#p;
+    if (mailbox.waiting('durable') > 0) return true;
+    return mailbox.size > mailbox.waiting('early') && this.#moves;
   }
 
   get #moves(): boolean {

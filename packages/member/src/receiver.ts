@@ -255,7 +255,7 @@ export class Receiver {
         this.#backlog.isOutrun(this.#held.posts, this.#handOver.waiting)
       )
         await attachment.ask();
-      await this.overtaking.prevent(async () => (await this.#ask(max)).answered, isEnded);
+      await this.overtaking.prevent(async (ms) => (await this.#ask(max, ms)).answered, isEnded);
       const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
       if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();
@@ -287,10 +287,10 @@ export class Receiver {
   /** One look: attach where it is due, then what is on the durables. */
   async #look(
     max: number,
-    o: { readonly attach: boolean; readonly pull: boolean },
+    o: { readonly attach: boolean; readonly pull: boolean; readonly waitMs?: number | undefined },
   ): Promise<Asked> {
     const direct = this.#lookForDirect(max);
-    const attached = o.attach ? await this.#p.attachment.ask() : ANSWERED;
+    const attached = o.attach ? await this.#p.attachment.ask(o.waitMs) : ANSWERED;
     const room = max - this.#p.mailbox.waiting('durable');
     const pulls = !this.#isDirect && o.pull && room > 0 && !this.#closed;
     const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
@@ -298,8 +298,8 @@ export class Receiver {
     return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
   }
 
-  #ask(max: number): Promise<Asked> {
-    return this.#look(max, { attach: true, pull: !this.#onlyDirect });
+  #ask(max: number, waitMs?: number): Promise<Asked> {
+    return this.#look(max, { attach: true, pull: !this.#onlyDirect, waitMs });
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */

@@ -10,7 +10,7 @@ const copy = (id: string) =>
 function unattached() {
   const now = vi.spyOn(performance, 'now').mockReturnValue(0);
   onTestFinished(() => now.mockRestore());
-  const mailbox = new Mailbox(() => false);
+  const mailbox = new Mailbox({ isLive: (c) => c === 'talk', comesAgain: () => false });
   const ports = { mailbox, isAttached: () => false, behind: () => 0, mayBeFull: () => false };
   const overtaking = new Overtaking(ports);
   overtaking.listens();
@@ -38,4 +38,14 @@ test('one that has handed nothing over for a second is not', async () => {
   await overtaking.prevent(ask, () => false);
   expect(ask).not.toHaveBeenCalled();
   expect(overtaking.holdsEarly(false)).toBe(false);
+});
+
+test('a post of a live channel is given without a question, and the early one stays', async () => {
+  const { mailbox, overtaking } = unattached();
+  overtaking.came();
+  mailbox.putLive({ ...copy('now'), channel: 'talk' });
+  const ask = vi.fn(async () => false);
+  await overtaking.prevent(ask, () => false);
+  expect(ask).not.toHaveBeenCalled();
+  expect(overtaking.holdsEarly(false)).toBe(true);
 });

@@ -97,7 +97,8 @@ describe('a read', () => {
     const message = { id: `${channel}${n}`, parts: [] } as unknown as DirectCopy['message'];
     box.putLive({ kind: 'post', channel, from: 'local.bob', message, bytes: 9 } as LiveCopy);
   };
-  const besideTalk = () => new Mailbox((c) => c === 'talk');
+  const besideTalk = (isServed = true) =>
+    new Mailbox({ isLive: (c) => c !== 'team', comesAgain: (c) => isServed && c === 'team' });
 
   test.each([1, 32])('of %i takes turns between a backlog and a live channel', (entries) => {
     const box = besideTalk();
@@ -123,7 +124,7 @@ describe('a read', () => {
 
   test.each(['durable', 'unknown'])('keeps the order of a live channel that was %s', (was) => {
     let isLive = false;
-    const box = new Mailbox(() => isLive);
+    const box = new Mailbox({ isLive: () => isLive, comesAgain: () => false });
     for (let n = 0; n < 3; n++) was === 'durable' ? put(box, 'post', n, 9) : live(box, 'team', n);
     isLive = true;
     for (let n = 3; n < 6; n++) live(box, 'team', n);
@@ -132,6 +133,21 @@ describe('a read', () => {
       () => box.take({ entries: 1, bytes: 9 })[0]?.copy.message.id,
     );
     expect(ids.map((id) => id?.at(-1)).join('')).toBe('012345');
+  });
+
+  test('drops the oldest of all where no daemon would bring it again', () => {
+    const box = besideTalk(false);
+    for (let n = 0; n < 1_000; n++) live(box, 'talk', n);
+    live(box, 'team', 0);
+    expect(box.takeNotices()).toMatchObject([{ channel: 'talk', count: 1 }]);
+  });
+
+  test('lets a live channel have its turn beside another whose mentions wait', () => {
+    const box = new Mailbox();
+    for (let n = 0; n < 3; n++) put(box, 'post', n, 9);
+    for (const channel of ['team', 'talk']) live(box, channel, 9);
+    const next = () => box.take({ entries: 1, bytes: 9 })[0]?.copy.message.id;
+    expect(Array.from({ length: 5 }, next)).toEqual(['post0', 'talk9', 'post1', 'post2', 'team9']);
   });
 
   test('gives what the peek before it has shown', () => {
