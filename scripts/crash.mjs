@@ -22,6 +22,7 @@ import { Caller } from '../packages/endpoint/dist/nats/index.js';
 import { limitsOf, settingsOf } from '../packages/reader/dist/index.js';
 import { AdminLinks, Agents, setChannel } from '../packages/space/dist/nats/index.js';
 import { buildBundles } from './bundles.mjs';
+import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
 import { CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
 import { FAULTS, HITS } from './crash/faults.mjs';
 import { duplicatesPerKill, judge, Ledger } from './crash/ledger.mjs';
@@ -249,16 +250,12 @@ async function main() {
   world.chat = new ChatLog(world);
   Object.assign(world, { adminRetries: [], roaming: ROAMING, isLive: (c) => c === LIVE });
   say(`seed ${flags.seed}, root ${root}`);
-  // Nothing is left behind by a run that is broken off.
-  const breakOff = (exit, why) => {
-    if (why !== undefined) process.stderr.write(`${why.stack ?? why}\n`);
-    void mesh.down().finally(() => {
-      if (!flags.keep) rmSync(root, { recursive: true, force: true });
-      process.exit(exit);
-    });
-  };
-  for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => breakOff(130));
-  process.once('unhandledRejection', (why) => breakOff(1, why));
+  const cleanUp = cleanUpAtAnyEnd(async () => {
+    world.stopping = world.drained = true;
+    await world.witness.stop();
+    await mesh.down();
+    if (!flags.keep) rmSync(root, { recursive: true, force: true });
+  });
   try {
     if (flags.cluster) {
       mesh.cluster = new Cluster(mesh);
@@ -288,10 +285,7 @@ async function main() {
     );
     await report(world, people, posters, await soak?.end());
   } finally {
-    world.stopping = world.drained = true;
-    await world.witness.stop();
-    await mesh.down();
-    if (!flags.keep) rmSync(root, { recursive: true, force: true });
+    await cleanUp();
   }
 }
 

@@ -130,7 +130,7 @@ const spread = (rounds, fromMs, toMs) =>
 buildBundles();
 const report = {};
 const stopping = new AbortController();
-for (const s of ['SIGINT', 'SIGTERM']) process.once(s, () => stopping.abort());
+for (const s of ['SIGINT', 'SIGTERM']) process.on(s, () => stopping.abort());
 try {
   if (Number(flags.ups) > 0) report.up_down = await ups(Number(flags.ups));
   if (Number(flags.stops) > 0)

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { DaemonUnderLoad } from './bench/daemon-under-load.mjs';
 import { buildBundles } from './bundles.mjs';
+import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
 import { usage } from './crash/mesh.mjs';
 
 const MEMBERS = 50;
@@ -137,8 +138,7 @@ async function measure(load) {
 
 buildBundles();
 const load = await DaemonUnderLoad.start(MEMBERS, CHANNELS);
-for (const s of ['SIGINT', 'SIGTERM'])
-  process.once(s, () => void load.stop().finally(() => process.exit(130)));
+const cleanUp = cleanUpAtAnyEnd(() => load.stop());
 try {
   const report = await measure(load);
   const text = JSON.stringify(report, null, 2);
@@ -147,6 +147,6 @@ try {
   process.exitCode = report.faults.length > 0 ? 1 : 0;
 } finally {
   await load.crowd.detach().catch(() => {});
-  await load.stop();
+  await cleanUp();
 }
 process.exit();

@@ -52,6 +52,7 @@ export class Cluster {
     /** `from-to` of each pair. */
     this.relays = new Map();
     this.killed = 0;
+    this.isDown = false;
   }
 
   async start() {
@@ -101,7 +102,7 @@ export class Cluster {
     await ended(node.child);
   }
   again(node) {
-    this.#spawn(node);
+    if (!this.isDown) this.#spawn(node);
   }
 
   /** The broker that leads the stream of all copies. */
@@ -161,6 +162,7 @@ export class Cluster {
   }
 
   async down() {
+    this.isDown = true;
     for (const { child } of this.nodes) child?.kill('SIGKILL');
     await Promise.all(this.nodes.map(({ child }) => child && ended(child)));
     await Promise.all([...this.relays.values()].map((r) => r.stop()));

@@ -102,6 +102,7 @@ export class SupervisedMesh extends Mesh {
     await stopProcess(known, { signal: 'SIGKILL' });
     this.#brokersKilled++;
     await sleep(awayMs);
+    if (this.#isStopping) return;
     const where = ['-a', '127.0.0.1', '-p', String(this.record.ports.client)];
     const args = ['-c', brokerConfig, ...where, '-l', brokerLog];
     const child = spawn(this.bin, args, { detached: true, stdio: 'ignore' });
