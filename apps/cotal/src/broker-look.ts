@@ -1,7 +1,5 @@
-import path from 'node:path';
 import { findBroker, isReached, listenerOf, versionOf } from '@plane3/broker';
-import { isSpaceName } from '@plane3/protocol';
-import { COTAL_FOLDER, serversOf } from '@plane3/space';
+import { meshOfBrokerConfig, serversOf } from '@plane3/space';
 import type { MeshContext } from './context.ts';
 import { lastTimeOf, mtimeOf } from './last-words.ts';
 import { isoOf } from './output.ts';
@@ -74,17 +72,8 @@ export async function strangerOf(mesh: Pick<MeshContext, 'record'>): Promise<{
   const listener = await listenerOf(addressOf(mesh.record.server).port);
   if (listener === undefined) return { pid: null, root: null };
   const config = listener.args[listener.args.indexOf('-c') + 1] ?? '';
-  // Its folder is named by the bytes of the space's name.
-  const key = path.extname(path.dirname(config)).slice(1);
-  const space = Buffer.from(key, 'hex').toString();
-  const isOther = isSpaceName(space) && space !== mesh.record.space;
-  return { pid: listener.pid, root: rootOfConfig(config), ...(isOther ? { space } : {}) };
-}
-
-/** Brokers of a mesh are started with the configuration file below its root. */
-export function rootOfConfig(file: string): string | null {
-  const at = file.lastIndexOf(`${path.sep}${COTAL_FOLDER}${path.sep}`);
-  return at <= 0 ? null : file.slice(0, at);
+  const { root = null, space = mesh.record.space } = meshOfBrokerConfig(config) ?? {};
+  return { pid: listener.pid, root, ...(space === mesh.record.space ? {} : { space }) };
 }
 
 /** As the binary tells it; `null` when it cannot be asked any more. */

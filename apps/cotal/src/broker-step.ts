@@ -193,6 +193,11 @@ export function requireAsRead(
       });
 }
 
+/** The first `up` has failed. A mesh keeps its place and transport: what was mistyped for another broker is not kept. */
+export function forgetRefused(ctx: Context, wanted: MeshRecord): void {
+  if (wanted.broker === 'external') rmSync(ctx.paths.meshRecord, { force: true });
+}
+
 export interface BrokerStep {
   readonly record: MeshRecord;
   readonly started: boolean;

@@ -14,6 +14,7 @@ import {
   COTAL_FOLDER,
   listMeshSpaces,
   type MeshRecord,
+  nameInTags,
   readMeshRecord,
   type SpacePaths,
   type StandingCredential,
@@ -180,7 +181,7 @@ export async function identityOf(file: string): Promise<Identity> {
   );
   if (lifecycle === undefined)
     throw new Plane3Error('credential-unreadable', { detail: `${file} names no lifecycle` });
-  const name = Buffer.from(tag('name'), 'hex').toString() || lifecycle.actor;
+  const name = nameInTags(facts.tags) ?? lifecycle.actor;
   return { lifecycle, credentials, account: facts.account, name };
 }
 

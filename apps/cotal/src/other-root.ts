@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { findBroker, folderIdOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { readMeshRecord, type SpacePaths, spacePaths } from '@plane3/space';
-import { rootOfConfig, strangerOf } from './broker-look.ts';
+import { meshOfBrokerConfig, readMeshRecord, type SpacePaths, spacePaths } from '@plane3/space';
+import { strangerOf } from './broker-look.ts';
 import { isMadeHere } from './context.ts';
 import { quoted } from './hints.ts';
 
@@ -28,9 +28,9 @@ export async function otherRootRefusal(
     return other === null || (await idIn(other)) === ours ? undefined : copy(other);
   }
   const { pid, configFile, configFolderId } = found.record;
-  const other = rootOfConfig(configFile);
+  const other = meshOfBrokerConfig(configFile)?.root;
   // A folder that is gone, or not ours to read, the verb tells in its own way.
-  if (other === null || (other === root && ours === undefined)) return undefined;
+  if (other === undefined || (other === root && ours === undefined)) return undefined;
   // Also as that process sees it: a container may have this very folder under another name.
   const byPath = await Promise.all([other, path.join(`/proc/${pid}/root`, other)].map(idIn));
   const theirs = configFolderId ?? byPath.find((id) => id !== undefined);

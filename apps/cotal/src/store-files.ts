@@ -1,6 +1,7 @@
 // The files of an own broker's store.
 import { closeSync, fsyncSync, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
 import path from 'node:path';
+import { isErrno } from '@plane3/space';
 
 /**
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
@@ -19,7 +20,7 @@ function unlessGone<T>(run: () => T): T | undefined {
   try {
     return run();
   } catch (e) {
-    if ((e as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (isErrno(e, 'ENOENT')) return undefined;
     throw e;
   }
 }

@@ -1,9 +1,8 @@
-import { rmSync } from 'node:fs';
 import { Link } from '@plane3/link';
 import { ERRORS } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, serversOf, streamSpecs } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
-import { decideRecord, ensureBroker, type UpFlags } from './broker-step.ts';
+import { decideRecord, ensureBroker, forgetRefused, type UpFlags } from './broker-step.ts';
 import { CLUSTER_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
 import {
@@ -76,8 +75,7 @@ async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
   const { record, started } = await ensureBroker(ctx, wanted, undefined);
   const mesh = openMeshContext(ctx);
   await provisionOpen(ctx, record).catch((e: unknown) => {
-    // What was mistyped for another broker is not kept.
-    if (isNew && wanted.broker === 'external') rmSync(ctx.paths.meshRecord, { force: true });
+    if (isNew) forgetRefused(ctx, wanted);
     throw e;
   });
   const value = { space: ctx.space, mode: 'open', broker: record.server, daemon: null };

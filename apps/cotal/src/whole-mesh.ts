@@ -1,4 +1,3 @@
-import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningOf } from '@plane3/broker';
 import { type ErrorCode, isPlane3Error } from '@plane3/protocol';
@@ -13,7 +12,7 @@ import {
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { noteIfCopied } from './backup/copied-store.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
-import { type BrokerStep, ensureBroker } from './broker-step.ts';
+import { type BrokerStep, ensureBroker, forgetRefused } from './broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
@@ -82,9 +81,7 @@ export async function ensureMesh(
     return changed;
   };
   const repaired = await provided().catch((e: unknown) => {
-    // A mesh keeps its place and transport: what was mistyped for another broker is not kept.
-    if (before === undefined && wanted.broker === 'external')
-      rmSync(ctx.paths.meshRecord, { force: true });
+    if (before === undefined) forgetRefused(ctx, wanted);
     if (replicas > 1 && isPlane3Error(e) && REFUSED_BY_BROKER.includes(e.code))
       ctx.out.note(
         `${replicas} replicas take as many brokers; where there are fewer: cotal up --replicas N`,

@@ -20,6 +20,7 @@ export { hasCurrentRights } from './current-rights.ts';
 export {
   COTAL_FOLDER,
   ensureSecretFolder,
+  isErrno,
   makeFolders,
   writePrivateFile,
   writeSecretFile,
@@ -51,6 +52,7 @@ export {
   LEASE_TTL_MS_DEFAULT,
   listMeshSpaces,
   type MeshRecord,
+  meshOfBrokerConfig,
   readMeshRecord,
   type SpacePaths,
   type StandingCredential,
@@ -63,6 +65,7 @@ export {
   type Minted,
   type MintRequest,
   mint,
+  nameInTags,
   newUid,
   newUserKey,
   type UserKey,

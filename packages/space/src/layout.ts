@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import {
   isSpaceName,
   type Lifecycle,
@@ -193,6 +193,16 @@ function parseMeshRecord(path: string, text: string): MeshRecord {
     detail: `${path}: ${z.prettifyError(parsed.error)}`,
     context: { path },
   });
+}
+
+/** The mesh whose {@link SpacePaths.brokerConfig} this is; `undefined`: the file is none. */
+export function meshOfBrokerConfig(
+  file: string,
+): { readonly root: string; readonly space: string } | undefined {
+  const at = file.lastIndexOf(`${sep}${COTAL_FOLDER}${sep}`);
+  const key = /broker\.([0-9a-f]+)/.exec(file.slice(at))?.[1] ?? '';
+  const space = Buffer.from(key, 'hex').toString();
+  return at > 0 && isSpaceName(space) ? { root: file.slice(0, at), space } : undefined;
 }
 
 /** Names of the spaces that have a record under `root`, in order. Damaged records throw. */

@@ -131,7 +131,7 @@ export async function mint<P extends ProfileName>(r: MintRequest<P>): Promise<Mi
       ...permissionLists(grantLines(r.profile, context, r.args)),
       tags: [
         ...tagsOf(lifecycle),
-        ...(r.name === undefined ? [] : [`name:${Buffer.from(r.name).toString('hex')}`]),
+        ...(r.name === undefined ? [] : [nameTag(r.name)]),
         ...(profile.destroys === true ? [privateHeadTag(context.privateHead)] : []),
       ],
       ...(r.payloadBytesMax === undefined ? {} : { payload: r.payloadBytesMax }),
@@ -163,3 +163,13 @@ const tagsOf = (l: Lifecycle): string[] => [
   `principal:${principalId(l)}`,
   `uid:${l.uid}`,
 ];
+
+const NAME_TAG = 'name:';
+/** In hex, for the token library keeps tags in lower case. */
+const nameTag = (name: string): string => `${NAME_TAG}${Buffer.from(name).toString('hex')}`;
+
+/** {@link MintRequest.name} of the credential with these tags. */
+export function nameInTags(tags: readonly string[]): string | undefined {
+  const hex = tags.find((t) => t.startsWith(NAME_TAG))?.slice(NAME_TAG.length) ?? '';
+  return Buffer.from(hex, 'hex').toString() || undefined;
+}

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import {
   listMeshSpaces,
   type MeshRecord,
+  meshOfBrokerConfig,
   readMeshRecord,
   spacePaths,
   writeMeshRecord,
@@ -87,3 +88,15 @@ test('a secret is readable by its owner alone, in a folder of the owner alone', 
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(statSync(join(path, '..')).mode & 0o777).toBe(0o700);
 });
+
+test.each([
+  ['/srv/mesh', 'main'],
+  ['/srv/.cotal/broker.61/nested', 'Größe 2'],
+])('the configuration of a broker names its mesh: %s, %s', (where, space) => {
+  expect(meshOfBrokerConfig(spacePaths(where, space).brokerConfig)).toEqual({ root: where, space });
+});
+
+test.each(['', '/etc/nats-server.conf', '/srv/.cotal/nats-server.conf', '/srv/broker.61/n.conf'])(
+  'another configuration names none: "%s"',
+  (file) => expect(meshOfBrokerConfig(file)).toBeUndefined(),
+);
