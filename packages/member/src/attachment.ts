@@ -79,10 +79,11 @@ export class Attachment {
   #key: { readonly of: string; readonly verifier: FrameVerifier | undefined } | undefined;
   #calling: Promise<Asked> | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** Something of an earlier connection or process may be out. */
-  #fresh = true;
-  /** Something is out for certain, whatever the durable's counts say beside copies that come and go. */
-  #isHeldOff = false;
+  /**
+   * Copies that were handed over and are not here. `possible`: of an earlier connection or process.
+   * `certain`: whatever the durable's counts say beside copies that come and go.
+   */
+  #leftovers: 'none' | 'possible' | 'certain' = 'possible';
   #wanted = false;
   #isSilent = false;
   #failures = 0;
@@ -151,14 +152,14 @@ export class Attachment {
 
   /** The connection was lost: frames may be too. */
   lost(): void {
-    this.#fresh = true;
+    if (this.#leftovers === 'none') this.#leftovers = 'possible';
     this.#mode = 'none';
   }
 
   /** Has the daemon take back what it has handed over, and hand over what is owed now. */
   anew(): void {
     const renew = (): void => {
-      this.#isHeldOff = true;
+      this.#leftovers = 'certain';
       this.lost();
       this.#again();
     };
@@ -217,10 +218,10 @@ export class Attachment {
     if (opened.kind === 'unknown') return this.#failed(`attach: ${opened.cause}`);
     const key = await this.#describe();
     if (key !== undefined) return key;
-    if (this.#fresh) {
+    if (this.#leftovers !== 'none') {
       const back = await caller.call('detach', { mode: 'direct' }, this.#at(ATTACH_DEADLINE_MS));
       if (!back.ok) return this.#refusedBy(back);
-      this.#fresh = false;
+      this.#leftovers = 'none';
       direct.detach(); // what came early was taken back with the rest
     }
     direct.asking();
@@ -249,12 +250,12 @@ export class Attachment {
 
   async #attachDlv(): Promise<Asked> {
     // Only then: copies that nobody has pulled would come marked as repeats.
-    if (this.#fresh && (this.#isHeldOff || (await this.#p.hasLeftovers())))
+    const leftovers = this.#leftovers;
+    if (leftovers === 'certain' || (leftovers === 'possible' && (await this.#p.hasLeftovers())))
       await this.#p.caller.call('detach', { mode: 'dlv' }, this.#at(ATTACH_DEADLINE_MS));
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#unanswered(answer);
-    this.#fresh = false;
-    this.#isHeldOff = false;
+    this.#leftovers = 'none';
     const { epoch, instanceId } = answer;
     const asked = this.#attached('dlv', epoch, answer.data);
     if (this.#without !== undefined && this.#without.epoch !== epoch) {

@@ -233,6 +233,8 @@ export class Mailbox {
     for (const w of list) {
       // Its durable copy may have joined it meanwhile.
       if (!isOwed(w) && w.seen.tokens.length > 0) w.kind = 'durable';
+      // The others of its channel may have changed their lane meanwhile.
+      w.isEarly &&= this.#early.has(w.copy.channel ?? '');
       w.seen.stage = 'waiting';
       w.redelivered = isOwed(w);
     }

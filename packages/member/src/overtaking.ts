@@ -7,6 +7,14 @@ const MOVES_MS = 1_000;
 /** A busy daemon is waited for in pieces, between which direct messages and live channels are looked at. */
 const ASK_WAIT_MS = 250;
 
+/**
+ * Owed posts of which this process has no live copy.
+ * - `guessed`: there may be some, only because it has begun to listen.
+ * - `uncounted`: there may be more than the daemon has last said.
+ * - `counted`: they are among those of which the daemon has said that they wait.
+ */
+type Missed = 'none' | 'guessed' | 'uncounted' | 'counted';
+
 export interface OvertakingPorts {
   readonly mailbox: Mailbox;
   readonly isAttached: () => boolean;
@@ -23,12 +31,7 @@ export interface OvertakingPorts {
  */
 export class Overtaking {
   readonly #p: OvertakingPorts;
-  /** Posts without a live copy may still be owed. */
-  #hasMissed = false;
-  /** More may wait than the daemon has last said. */
-  #isUncounted = false;
-  /** That is only because it has begun to listen. */
-  #isGuessed = false;
+  #missed: Missed = 'none';
   #dropped = 0;
   /** The backlog was waited for in vain, and nothing has come since. */
   #stands = false;
@@ -40,16 +43,13 @@ export class Overtaking {
 
   /** A subscription begins, or begins again. */
   listens(): void {
-    this.#hasMissed = true;
-    this.#isUncounted = true;
-    this.#isGuessed = true;
+    this.#missed = 'guessed';
   }
 
   /** The daemon has said what waits. */
   counted(): void {
     this.#noteDrops();
-    this.#isUncounted = false;
-    this.#isGuessed = false;
+    if (this.#missed !== 'none') this.#missed = 'counted';
   }
 
   /** A post was handed over. */
@@ -57,13 +57,13 @@ export class Overtaking {
     this.#stands = false;
     this.#cameAtMs = performance.now();
     // A daemon that is back serves a pull that stands before it has told of anything.
-    this.#isUncounted ||= !this.#p.isAttached();
+    if (this.#missed === 'counted' && !this.#p.isAttached()) this.#missed = 'uncounted';
   }
 
   /** Where a read would have to give an early copy, fetches the next of the backlog. `ask` tells whether it was answered. */
   async prevent(ask: (waitMs: number) => Promise<boolean>, isEnded: () => boolean): Promise<void> {
     // Beside durable copies they would stay for a backlog that may not be there.
-    const isGuessed = this.#isGuessed && this.#p.isAttached() && this.#p.behind() === 0;
+    const isGuessed = this.#missed === 'guessed' && this.#p.isAttached() && this.#p.behind() === 0;
     if (isGuessed && this.#p.mailbox.waiting('early') > 0 && !isEnded()) await ask(ASK_WAIT_MS);
     for (let round = 0; this.#threatens && !this.#stands && !isEnded(); round++) {
       const mayCome = (await ask(ASK_WAIT_MS)) || this.#p.isAttached() || this.#moves;
@@ -98,10 +98,10 @@ export class Overtaking {
 
   get #isBehind(): boolean {
     this.#noteDrops();
-    if (!this.#hasMissed) return false;
-    if (this.#isUncounted || this.#p.behind() > 0) return true;
+    if (this.#missed === 'none') return false;
+    if (this.#missed !== 'counted' || this.#p.behind() > 0) return true;
     // From here on the live copies are complete, and in order however slow the daemon is.
-    if (this.#p.isAttached()) this.#hasMissed = false;
+    if (this.#p.isAttached()) this.#missed = 'none';
     return false;
   }
 
@@ -109,7 +109,6 @@ export class Overtaking {
     const { earlyDropped } = this.#p.mailbox;
     if (earlyDropped === this.#dropped) return;
     this.#dropped = earlyDropped;
-    this.#hasMissed = true;
-    this.#isUncounted = true;
+    if (this.#missed !== 'guessed') this.#missed = 'uncounted';
   }
 }

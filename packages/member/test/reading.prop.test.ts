@@ -4,6 +4,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Backlog } from '../src/backlog.ts';
 import type { DirectCopy, DurableCopy, LiveCopy } from '../src/copies.ts';
 import { confirmSeen } from '../src/dedup.ts';
+import type { Waiting } from '../src/lanes.ts';
 import { Losses } from '../src/losses.ts';
 import { Mailbox } from '../src/mailbox.ts';
 import { historyUnknown, lost, type Notice } from '../src/notices.ts';
@@ -133,6 +134,27 @@ describe('a read', () => {
       () => box.take({ entries: 1, bytes: 9 })[0]?.copy.message.id,
     );
     expect(ids.map((id) => id?.at(-1)).join('')).toBe('012345');
+  });
+
+  test('keeps that order whenever a handler puts back what it has not begun', () => {
+    const step = fc.constantFrom('post', 'take', 'put back', 'known as live');
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 12, maxLength: 30 }), (steps) => {
+        let isLive = false;
+        const box = new Mailbox({ isLive: () => isLive, comesAgain: () => false });
+        const idle: Waiting[] = [];
+        let posts = 0;
+        for (const s of [...steps, 'put back']) {
+          if (s === 'post') live(box, 'team', posts++);
+          if (s === 'take') idle.push(...box.take({ entries: 1, bytes: 9 }, 'handling'));
+          if (s === 'put back') box.putAgain(idle.splice(0));
+          if (s === 'known as live') isLive = true;
+        }
+        const ids = Array.from({ length: posts }, () => box.take({ entries: 1, bytes: 9 })[0]);
+        expect(ids.map((w) => w?.copy.message.id)).toEqual(ids.map((_, n) => `team${n}`));
+      }),
+      { numRuns: 1_000 },
+    );
   });
 
   test('drops the oldest of all where no daemon would bring it again', () => {
