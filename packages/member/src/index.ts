@@ -28,10 +28,9 @@ export {
 } from './join-machine.ts';
 export {
   Member,
-  type MemberOptions,
-  type MemberState,
   openMember,
 } from './member.ts';
+export type { MemberOptions, MemberState } from './member-model.ts';
 export type {
   BackstopState,
   ConfirmRefusal,

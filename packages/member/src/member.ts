@@ -9,7 +9,6 @@ import {
 import { type Link, type LinkEvent, type LinkOptions, openLink, Publisher } from '@plane3/link';
 import {
   done,
-  type Lifecycle,
   type Outcome,
   Plane3Error,
   type Presence,
@@ -17,19 +16,19 @@ import {
   spaceNames,
   unknown,
 } from '@plane3/protocol';
-import type { Attachment, HandOverState } from './attachment.ts';
+import type { Attachment } from './attachment.ts';
 import { Channels, requireChannel } from './channels.ts';
 import { judgeLive } from './copies.ts';
-import type { DirectCounts, DirectReceiver } from './direct-hand-over.ts';
-import { type FailedItem, type HandleOptions, type Handler, Handling } from './handling.ts';
+import type { DirectReceiver } from './direct-hand-over.ts';
+import { type HandleOptions, type Handler, Handling } from './handling.ts';
 import { HistoryReader, type HistoryRefusal } from './history.ts';
 import type { JoinReport } from './join-machine.ts';
 import { Listing } from './listing.ts';
 import { Losses } from './losses.ts';
 import { Mailbox } from './mailbox.ts';
+import type { MemberOptions, MemberState } from './member-model.ts';
 import type {
   BackstopState,
-  Counts,
   DirectReceipt,
   Health,
   History,
@@ -39,7 +38,6 @@ import type {
   Receipt,
   Received,
   ReceiveOptions,
-  ReceivingState,
 } from './model.ts';
 import { Past } from './past.ts';
 import type { PostRefusal } from './post.ts';
@@ -55,47 +53,6 @@ import { backstopState, receivingState } from './standing.ts';
 const HEALTH_DEADLINE_MS = 1_000;
 const HISTORY_DEFAULT = 20;
 const STUCK_AFTER_MS = 60_000;
-
-export interface MemberOptions {
-  readonly space: string;
-  /** The lifecycle of the credential: `uid` is in its tags. */
-  readonly lifecycle: Lifecycle;
-  /** Default: the actor. */
-  readonly name?: string;
-  readonly role?: string;
-  /** The host's connection, which stays open, or how to open one, which goes with the member. */
-  readonly link: Link | LinkOptions;
-  /** Whether to be seen as present, which attaches it; who only posts says no. Default yes. */
-  readonly presence?: boolean;
-  /**
-   * How durable copies are handed over: `direct` (default) where the daemon serves it, else by the
-   * durable as every agent. {@link MemberState.handOver} says which it is.
-   */
-  readonly handOver?: 'direct' | 'dlv';
-  /**
-   * An owed message that is here unconfirmed for longer makes the state `stuck`, and one that was not
-   * asked after for longer `unknown`; default 60 s.
-   */
-  readonly stuckAfterMs?: number;
-  /** 0 up to 1; default `Math.random`. */
-  readonly random?: () => number;
-}
-
-export interface MemberState {
-  readonly connected: boolean;
-  readonly channels: readonly JoinReport[];
-  /** Whether what is owed gets through, and how much of it waits. */
-  readonly receiving: ReceivingState;
-  /** What waits in this process and is not with the host. */
-  readonly waiting: { readonly direct: number; readonly durable: number; readonly live: number };
-  /** Messages that the handler could not take. */
-  readonly failed: readonly FailedItem[];
-  /** How copies come, and why not directly where they do not. */
-  readonly handOver: HandOverState;
-  /** Frames of direct hand-over, taken and dropped, by why. */
-  readonly direct: Readonly<DirectCounts> | undefined;
-  readonly counts: Readonly<Counts>;
-}
 
 const isLink = (x: Link | LinkOptions): x is Link => 'nc' in x;
 

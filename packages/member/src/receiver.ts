@@ -1,24 +1,19 @@
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
-import { headerOf, type Link, type Msg, within } from '@plane3/link';
-import { directDurable, HEADER, handOverDurable, type Lifecycle } from '@plane3/protocol';
+import { headerOf, type Msg, within } from '@plane3/link';
+import { HEADER } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
-import {
-  type Asked,
-  ATTACH_DEADLINE_MS,
-  type Attachment,
-  WINDOW,
-  WINDOW_BYTES,
-} from './attachment.ts';
-import { Backlog, RECOUNT_PAUSES_MS } from './backlog.ts';
+import { type Asked, ATTACH_DEADLINE_MS, WINDOW, WINDOW_BYTES } from './attachment.ts';
+import { Backlog } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
-import { DurableReader, PULL_BYTES_MAX, PULL_WAIT_MAX_MS } from './durable-reader.ts';
+import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
 import type { Waiting } from './lanes.ts';
+import { ABORTED, both, type LookedAt, Looks } from './looks.ts';
 import type { Mailbox } from './mailbox.ts';
 import {
   type Item,
@@ -32,28 +27,17 @@ import { Overtaking } from './overtaking.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
-/** Without an answer on the own durables they are not asked again at once. */
-const REPULL_PAUSE_MS = 500;
-/** While something else waits to be read, direct messages are looked for this often. */
-const DIRECT_FRESH_MS = 50;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
  */
 const WINDOWS_MAX = 2;
 
-export interface ReceiverPorts {
-  readonly link: Link;
+export interface ReceiverPorts extends LookedAt {
   /** `cotal.<space token>`. */
   readonly prefix: string;
-  readonly streams: { readonly dlv: string; readonly dm: string };
-  readonly member: Lifecycle;
-  readonly attachment: Attachment;
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
-  readonly mailbox: Mailbox;
-  /** Whether the notices that the last attach has announced are in the mailbox, once that is known. */
-  readonly announced: () => Promise<boolean>;
 }
 
 export const rawOf = (m: Msg): RawCopy => ({
@@ -64,19 +48,13 @@ export const rawOf = (m: Msg): RawCopy => ({
   header: headerOf(m),
 });
 
-const ANSWERED: Asked = { answered: true, reason: undefined };
-const LOSSES_UNREAD: Asked = { answered: false, reason: 'notices of lost posts could not be read' };
 const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
-const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
-const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
-const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
 /** Reads what is handed over and gives it to the host; nothing is confirmed by reading. */
 export class Receiver {
   readonly #p: ReceiverPorts;
   readonly #acks: Acknowledger;
-  readonly #handOver: DurableReader;
-  readonly #direct: DurableReader;
+  readonly #looks: Looks;
   readonly #held = new Held();
   readonly #backlog = new Backlog();
   /** What the host was given. */
@@ -84,10 +62,6 @@ export class Receiver {
   readonly overtaking: Overtaking;
   readonly #slicer: Slicer;
   #turn: Promise<void> = Promise.resolve();
-  #directAtMs = Number.NEGATIVE_INFINITY;
-  /** By the daemon's last answer. */
-  #handedOver = 0;
-  #asked: Asked | undefined;
   /** Those that wait or are under way, and when the last one ended. */
   readonly #reads = new Set<Promise<Received>>();
   #readAtMs = performance.now();
@@ -96,8 +70,7 @@ export class Receiver {
 
   constructor(ports: ReceiverPorts) {
     this.#p = ports;
-    const { link, streams, member, inbox, confirms: batch } = ports;
-    const onEnd = (): void => this.wake();
+    const { link, inbox, confirms: batch } = ports;
     this.#acks = new Acknowledger({ link, inbox, batch });
     this.items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.items);
@@ -107,23 +80,12 @@ export class Receiver {
       behind: () => this.#postsBehind,
       mayBeFull: () => this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes),
     });
-    this.#handOver = new DurableReader({
-      link,
-      stream: streams.dlv,
-      durable: handOverDurable(member),
-      what: 'hand-over',
-      held: () => this.#held.posts,
-      onCopy: (m) => this.#arrived(m, judgeFrame),
-      onEnd,
-    });
-    this.#direct = new DurableReader({
-      link,
-      stream: streams.dm,
-      durable: directDurable(member),
-      what: 'direct messages',
-      held: () => this.held.count - this.#held.posts,
-      onCopy: (m) => this.#arrived(m, judgeDirectCopy),
-      onEnd,
+    this.#looks = new Looks({
+      ...ports,
+      held: this.#held,
+      onFrame: (m) => this.#arrived(m, judgeFrame),
+      onDirect: (m) => this.#arrived(m, judgeDirectCopy),
+      onEnd: () => this.wake(),
     });
   }
 
@@ -133,7 +95,7 @@ export class Receiver {
 
   /** What the last look was answered; `undefined`: there was none. */
   get asked(): Asked | undefined {
-    return this.#asked;
+    return this.#looks.asked;
   }
 
   /** For how long nobody has read; 0 while somebody does. */
@@ -143,21 +105,21 @@ export class Receiver {
 
   /** Messages that wait elsewhere, by the last answers. */
   get behind(): number {
-    return this.#direct.waiting + this.#postsBehind;
+    return this.#looks.directWaiting + this.#postsBehind;
   }
 
   get #postsBehind(): number {
-    const onDurable = this.#isDirect ? 0 : this.#handOver.waiting;
+    const onDurable = this.#looks.postsWaiting;
     return onDurable + this.#backlog.behind(onDurable);
   }
 
-  async hasLeftovers(): Promise<boolean> {
-    return ((await this.#handOver.elsewhere()) ?? 0) > 0;
+  hasLeftovers(): Promise<boolean> {
+    return this.#looks.hasLeftovers();
   }
 
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
-    this.#handedOver = data.handedOver ?? 0;
+    this.#looks.attached(data.handedOver ?? 0);
     this.#backlog.answered(data, this.#held.posts, performance.now());
     this.overtaking.counted();
   }
@@ -182,8 +144,7 @@ export class Receiver {
   async close(): Promise<void> {
     this.#closed = true;
     this.wake();
-    this.#handOver.cancel();
-    this.#direct.cancel();
+    this.#looks.close();
     await Promise.allSettled(this.#reads);
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
     await this.#acks.close();
@@ -221,6 +182,7 @@ export class Receiver {
     const waitMs = Math.min(Math.max(0, o.waitMs ?? 0), RECEIVE_WAIT_MAX_MS);
     const untilMs = performance.now() + (this.#slicer.isRepeat(o.continuation) ? 0 : waitMs);
     const { mailbox, attachment } = this.#p;
+    const looks = this.#looks;
     const wake = (): void => this.wake();
     const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
     o.signal?.addEventListener('abort', wake);
@@ -229,37 +191,37 @@ export class Receiver {
       const isDue = this.#backlog.isDue(this.held.count, this.#held.postBytes, performance.now());
       const wasSilent = attachment.isSilent;
       let attachedNow = attachment.mode === 'none' || isDue;
-      let asked = await this.#look(max, { attach: attachedNow, pull: true });
+      let asked = await looks.look(max, { attach: attachedNow, pull: true });
       // A notice ends the wait, but says nothing of whether there is mail.
       while (mailbox.size === 0 && !isEnded()) {
         // What the daemon may hand over now is there once it has answered.
-        if (!attachedNow) asked = await this.#ask(max);
+        if (!attachedNow) asked = await looks.ask(max);
         attachedNow = false;
         const leftMs = untilMs - performance.now();
         if (!mailbox.empty || leftMs <= 0 || isEnded()) break;
         end();
         await this.#wait(Math.min(leftMs, PULL_WAIT_MAX_MS));
         end = await this.#begin();
-        if (mailbox.size > 0 && !this.#isDirect)
-          await this.#look(max, { attach: false, pull: true });
+        if (mailbox.size > 0 && !looks.isDirect)
+          await looks.look(max, { attach: false, pull: true });
       }
       // The daemon may only be slow: a read that has nothing to give leaves it the time of one attach.
       if (wasSilent && attachment.isSilent && waitMs === 0 && mailbox.empty && !isEnded()) {
         void attachment.attach().then(wake);
         await this.#wait(ATTACH_DEADLINE_MS);
-        asked = await this.#ask(max);
+        asked = await looks.ask(max);
       }
       if (
-        !this.#isDirect &&
+        !looks.isDirect &&
         !isEnded() &&
-        this.#backlog.isOutrun(this.#held.posts, this.#handOver.waiting)
+        this.#backlog.isOutrun(this.#held.posts, looks.postsWaiting)
       )
         await attachment.ask();
-      await this.overtaking.prevent(async (ms) => (await this.#ask(max, ms)).answered, isEnded);
-      const saysNoMail = asked.answered && mailbox.size + this.#unread === 0 && !isEnded();
-      if (saysNoMail) asked = await this.#proveNoMail(max, isEnded);
+      await this.overtaking.prevent(async (ms) => (await looks.ask(max, ms)).answered, isEnded);
+      const saysNoMail = asked.answered && mailbox.size + looks.unread === 0 && !isEnded();
+      if (saysNoMail) asked = await looks.proveNoMail(max, isEnded);
       if (this.#closed) return this.#afterClose();
-      if (mailbox.size === 0 && this.#unread > 0) asked = both(asked, NOT_AT_END);
+      if (mailbox.size === 0 && looks.unread > 0) asked = both(asked, NOT_AT_END);
       return await this.#give(o, max, asked, by);
     } finally {
       end();
@@ -284,89 +246,14 @@ export class Receiver {
     return end;
   }
 
-  /** One look: attach where it is due, then what is on the durables. */
-  async #look(
-    max: number,
-    o: { readonly attach: boolean; readonly pull: boolean; readonly waitMs?: number | undefined },
-  ): Promise<Asked> {
-    const direct = this.#lookForDirect(max);
-    const attached = o.attach ? await this.#p.attachment.ask(o.waitMs) : ANSWERED;
-    const room = max - this.#p.mailbox.waiting('durable');
-    const pulls = !this.#isDirect && o.pull && room > 0 && !this.#closed;
-    const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
-    this.#asked = both(both(attached, pulled), await direct);
-    return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
-  }
-
-  #ask(max: number, waitMs?: number): Promise<Asked> {
-    return this.#look(max, { attach: true, pull: !this.#onlyDirect, waitMs });
-  }
-
-  /** Before every read that finds nothing, and every so often beside what else there is. */
-  async #lookForDirect(max: number): Promise<Asked> {
-    const { mailbox } = this.#p;
-    const room = max - mailbox.waiting('direct');
-    const isFresh = performance.now() - this.#directAtMs < DIRECT_FRESH_MS;
-    const isFull = room <= 0 || mailbox.bytes('direct') >= PULL_BYTES_MAX;
-    if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
-    this.#directAtMs = performance.now();
-    return this.#direct.now(room);
-  }
-
-  /** An empty durable proves nothing where copies were removed behind the daemon's back. */
-  async #proveNoMail(max: number, isEnded: () => boolean): Promise<Asked> {
-    for (let round = 0; ; round++) {
-      const asked = await this.#lastLook();
-      if (!asked.answered || this.#p.mailbox.size > 0 || (await this.#isAllFound())) return asked;
-      const pauseMs = RECOUNT_PAUSES_MS[round];
-      if (pauseMs === undefined) break;
-      await sleep(pauseMs);
-      if (isEnded()) return ABORTED;
-      const again = await this.#ask(max);
-      if (!again.answered) return again;
-    }
-    this.#asked = NOT_FOUND;
-    return NOT_FOUND;
-  }
-
-  async #isAllFound(): Promise<boolean> {
-    if (this.#isDirect || this.#handedOver <= this.#held.posts) return true;
-    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0);
-  }
-
-  async #lastLook(): Promise<Asked> {
-    const direct = this.#direct.lastLook();
-    const pulled = this.#onlyDirect ? ANSWERED : await this.#handOver.lastLook();
-    this.#asked = both(pulled, await direct);
-    return this.#asked;
-  }
-
-  /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */
-  get #unread(): number {
-    return this.#direct.behind + (this.#isDirect ? 0 : this.#handOver.behind);
-  }
-
-  get #isDirect(): boolean {
-    return this.#p.attachment.mode === 'direct';
-  }
-
-  /** A pull would have a daemon that comes back put copies on the durable. */
-  get #onlyDirect(): boolean {
-    return this.#p.attachment.wantsDirect;
-  }
-
-  /** Until something arrives; pulls of one message stand meanwhile, which also attaches a member. */
+  /** Until something arrives. */
   async #wait(ms: number): Promise<void> {
     let wake = (): void => {};
     const woken = new Promise<void>((ok) => {
       wake = ok;
     });
     this.#wake.add(wake);
-    const hears = this.#direct.stand(ms);
-    const handsOver = this.#onlyDirect || this.#handOver.stand(ms);
-    // What cannot stand (no durable, no right) is looked at again after a pause.
-    const pauseMs = hears && handsOver ? ms : Math.min(ms, REPULL_PAUSE_MS);
-    await within(pauseMs, woken);
+    await within(this.#looks.stand(ms), woken);
     this.#wake.delete(wake);
   }
 
@@ -439,7 +326,7 @@ export class Receiver {
 
   #wentBack({ seen, kind }: Waiting): void {
     this.#held.drop(seen);
-    (kind === 'direct' ? this.#direct : this.#handOver).wentBack();
+    this.#looks.wentBack(kind === 'direct');
     if (kind !== 'direct') this.#backlog.wentBack();
   }
 }
