@@ -13,10 +13,12 @@ export interface BrokerCertificate {
 }
 
 const CHAIN_MAX = 10;
+/** The extended key usage `serverAuth` (RFC 5280, 4.2.1.12). */
+const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
 
 /**
- * What a client would refuse is refused before a broker is started with it: dates, name, key and
- * authority. Throws `transport-refused` with the check that failed.
+ * What a client would refuse is refused before a broker is started with it: dates, name, key, purpose
+ * and authority. Throws `transport-refused` with the check that failed.
  */
 export function checkCertificate(c: BrokerCertificate, nowMs = Date.now()): void {
   const chain = readCertificates(c.certFile);
@@ -30,6 +32,8 @@ export function checkCertificate(c: BrokerCertificate, nowMs = Date.now()): void
     );
   if (!leaf.checkPrivateKey(readKey(c.keyFile)))
     refuse(c.certFile, `${c.keyFile} is the key of another certificate`);
+  if (leaf.keyUsage?.includes(FOR_SERVERS) === false)
+    refuse(c.certFile, 'it is not for servers: its extended key usage lacks serverAuth');
   for (const cert of [...chain, ...(c.caFile === undefined ? [] : authorities(c, chain))])
     checkDates(c.certFile, cert, nowMs);
 }
@@ -58,20 +62,27 @@ function checkDates(file: string, cert: X509Certificate, nowMs: number): void {
     refuse(file, `${whose} is not valid before ${cert.validFrom}`);
 }
 
-/** The certificates of the CA file that vouch for the chain. */
+/** The certificates of the CA file that vouch for the chain. Clients go on until a root, which has signed itself. */
 function authorities(c: BrokerCertificate, chain: readonly X509Certificate[]): X509Certificate[] {
   const caFile = c.caFile as string;
   const trusted = readCertificates(caFile);
+  const vouching: X509Certificate[] = [];
   let at = chain[0] as X509Certificate;
   for (let i = 0; i < CHAIN_MAX; i++) {
     const issuers = [...trusted, ...chain].filter((x) => signed(x, at));
-    const root = issuers.find((x) => trusted.includes(x));
-    if (root !== undefined) return [root];
+    const root = issuers.find((x) => trusted.includes(x) && signed(x, x));
+    if (root !== undefined) return [...vouching, root];
     const next = issuers.find((x) => x !== at);
     if (next === undefined) break;
+    if (trusted.includes(next)) vouching.push(next);
     at = next;
   }
-  return refuse(c.certFile, `no authority in ${caFile} has signed it`);
+  if (vouching.length === 0) return refuse(c.certFile, `no authority in ${caFile} has signed it`);
+  return refuse(
+    caFile,
+    'it has the authority that signed the certificate, but no root above that',
+    'add the root to it, then the same command again',
+  );
 }
 
 const signed = (issuer: X509Certificate, cert: X509Certificate): boolean =>

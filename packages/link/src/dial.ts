@@ -251,7 +251,8 @@ function asPlane3Error(
   return failed('broker-unreachable', text);
 }
 
-const TLS_CODE = /^(ERR_TLS|ERR_SSL|ERR_OSSL|CERT_|UNABLE_TO_|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/;
+const TLS_CODE =
+  /^(ERR_TLS|ERR_SSL|ERR_OSSL|CERT_|UNABLE_TO_|DEPTH_ZERO|SELF_SIGNED|INVALID_(CA|PURPOSE)|PATH_LENGTH_|EPROTO$)/;
 
 const systemCode = (e: unknown): string | undefined => {
   const code = (e as { code?: unknown } | undefined)?.code;

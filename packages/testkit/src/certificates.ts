@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { makeDir } from './children.ts';
@@ -12,31 +12,54 @@ export interface Certificates {
 
 const OPENSSL = process.env['OPENSSL_BIN'] ?? 'openssl';
 
-/** An authority of its own and a certificate for `host`; one of -1 days is expired. */
-export function makeCertificates(
-  o: { readonly host?: string; readonly days?: number } = {},
-): Certificates {
-  const { host = 'localhost', days = 1 } = o;
+export interface CertificateWishes {
+  readonly host?: string;
+  /** One of -1 days is expired. */
+  readonly days?: number;
+  /** Its extended key usage, as OpenSSL names it. */
+  readonly purpose?: string;
+  /** An intermediate authority signs it and is in its file; which of the two are in the CA file. */
+  readonly trusted?: readonly ('root' | 'intermediate')[];
+}
+
+/** An authority of its own and a certificate for `host`. */
+export function makeCertificates(o: CertificateWishes = {}): Certificates {
+  const { host = 'localhost', days = 1, purpose, trusted } = o;
   const dir = makeDir('tls');
   const at = (name: string): string => join(dir, name);
   const openssl = (...args: string[]) => execFileSync(OPENSSL, args, { cwd: dir, stdio: 'pipe' });
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  openssl(
-    'req',
-    '-x509',
-    ...key,
-    '-days',
-    '1',
-    '-subj',
-    '/CN=test',
-    '-keyout',
-    'ca.key',
-    '-out',
-    'ca.pem',
-  );
-  openssl('req', ...key, '-subj', `/CN=${host}`, '-keyout', 'server.key', '-out', 'server.csr');
-  writeFileSync(at('san'), `subjectAltName=${isIP(host) ? 'IP' : 'DNS'}:${host}`);
-  const sign = ['-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-days', String(days)];
-  openssl('x509', '-req', '-in', 'server.csr', ...sign, '-extfile', 'san', '-out', 'server.pem');
+  const issue = (
+    name: string,
+    subject: string,
+    by: string,
+    forDays: number,
+    extensions: string,
+  ) => {
+    openssl('req', ...key, '-subj', `/CN=${subject}`, '-keyout', `${name}.key`, '-out', 'csr');
+    writeFileSync(at('ext'), extensions);
+    const sign = [
+      '-CA',
+      `${by}.pem`,
+      '-CAkey',
+      `${by}.key`,
+      '-CAcreateserial',
+      '-days',
+      String(forDays),
+    ];
+    openssl('x509', '-req', '-in', 'csr', ...sign, '-extfile', 'ext', '-out', `${name}.pem`);
+  };
+  const pem = (name: string): string => readFileSync(at(`${name}.pem`), 'utf8');
+  const root = ['-subj', '/CN=test', '-keyout', 'root.key', '-out', 'root.pem'];
+  openssl('req', '-x509', ...key, '-days', '1', ...root);
+  const san = `subjectAltName=${isIP(host) ? 'IP' : 'DNS'}:${host}`;
+  const extensions = purpose === undefined ? san : `${san}\nextendedKeyUsage=${purpose}`;
+  if (trusted === undefined) issue('server', host, 'root', days, extensions);
+  else {
+    issue('intermediate', 'test issuing', 'root', 1, 'basicConstraints=critical,CA:TRUE');
+    issue('server', host, 'intermediate', days, extensions);
+    appendFileSync(at('server.pem'), pem('intermediate'));
+  }
+  writeFileSync(at('ca.pem'), (trusted ?? ['root']).map(pem).join(''));
   return { caFile: at('ca.pem'), certFile: at('server.pem'), keyFile: at('server.key') };
 }
