@@ -21,7 +21,8 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   expect([checked.code, checked.stdout]).toEqual([3, expect.stringContaining('shard 1')]);
   daemons.push(mesh.start('deliver', '--shard', '1'));
   await daemons[1]?.waitFor(/daemon\.ready/);
-  await mesh.ok('up');
+  // I45: whoever supervises the first one is not to take the second for it.
+  expect(await mesh.ok('up')).toMatchObject({ daemon: { pid: daemons[0]?.pid } });
   await expect.poll(records).toHaveLength(1 + daemons.length); // none of the killed one
   expect(await mesh.ok('down', '--keep-broker')).toMatchObject({ daemon: 'stopped' });
   for (const daemon of daemons) {

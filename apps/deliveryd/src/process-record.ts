@@ -38,17 +38,19 @@ export async function recordedDaemons(file: string): Promise<PidRecord[]> {
 }
 
 /**
- * The daemon's own record of itself, written after it holds the lease, or where it stands by and no other
- * daemon of this root has one; removed only if its own. The one beside it is written in any case.
+ * The daemon's own record of itself, written after it holds the lease. One that stands by, or serves a part
+ * of the shards, leaves that of another daemon alone: whoever supervises that one goes by it. Removed only if its own. The one beside it is written in any case.
  */
 export class ProcessRecord {
   readonly #file: string;
+  readonly #servesPart: boolean;
   #signs: NodeJS.Timeout | undefined;
   #self: PidRecord | undefined;
   #record: PidRecord<DaemonFacts> | undefined;
 
-  constructor(file: string) {
+  constructor(file: string, o: { readonly servesPart: boolean }) {
     this.#file = file;
+    this.#servesPart = o.servesPart;
   }
 
   async write(facts: DaemonFacts): Promise<void> {
@@ -57,7 +59,8 @@ export class ProcessRecord {
     if (this.#self === undefined) await recordedDaemons(this.#file).catch(() => {});
     this.#self = self;
     await writePidRecord(besideOf(this.#file, self.pid), self);
-    if (facts.incarnation === '' && (await this.#isOthers(self.pid))) return;
+    const isBeside = this.#servesPart || facts.incarnation === '';
+    if (isBeside && (await this.#isOthers(self.pid))) return;
     this.#record = { ...self, ...facts };
     await writePidRecord(this.#file, this.#record);
     this.#signs ??= setInterval(() => {
