@@ -160,6 +160,7 @@ export interface Identity {
   readonly credentials: CredentialSource;
   /** Public key of the account that the credential is for. */
   readonly account: string;
+  readonly userKey: string;
   /** What mentions call it. */
   readonly name: string;
 }
@@ -182,7 +183,7 @@ export async function identityOf(file: string): Promise<Identity> {
   if (lifecycle === undefined)
     throw new Plane3Error('credential-unreadable', { detail: `${file} names no lifecycle` });
   const name = nameInTags(facts.tags) ?? lifecycle.actor;
-  return { lifecycle, credentials, account: facts.account, name };
+  return { lifecycle, credentials, account: facts.account, userKey: facts.userKey, name };
 }
 
 /** Tags are kept in lower case by the token library; the file's name has the actor as it is. */

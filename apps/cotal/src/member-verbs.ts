@@ -233,16 +233,31 @@ export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Pro
   const handler = (): void => stop.abort();
   process.on('SIGINT', handler).on('SIGTERM', handler);
   try {
-    return await withMember(mesh, name, f.follow === true, (m) => drain(mesh, m, f, stop.signal));
+    const inDoubt = await keyWatch(mesh, name);
+    return await withMember(mesh, name, f.follow === true, (m) =>
+      drain(mesh, m, { ...f, inDoubt }, stop.signal),
+    );
   } finally {
     process.off('SIGINT', handler).off('SIGTERM', handler);
   }
 }
 
+/** Answers what throws once the agent has another key, or none: no connection of this process is taken again. */
+async function keyWatch(mesh: MeshContext, name: string): Promise<() => Promise<void>> {
+  const { userKey } = await identity(mesh, name);
+  return async () => {
+    if ((await identity(mesh, name)).userKey !== userKey)
+      throw new Plane3Error('failed-precondition', {
+        detail: `${name} has a new key, and the old one is taken no more`,
+        help: 'the same again',
+      });
+  };
+}
+
 export async function drain(
   mesh: MeshContext,
   member: Member,
-  f: InboxFlags,
+  f: InboxFlags & { readonly inDoubt?: () => Promise<void> },
   signal: AbortSignal,
 ): Promise<number> {
   const follow = f.follow === true;
@@ -264,6 +279,7 @@ export async function drain(
     }
     await Promise.all(confirms);
     const doubt = last.mail === 'unknown' ? (last.reason ?? 'no answer') : undefined;
+    if (follow && doubt !== undefined) await f.inDoubt?.();
     if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;

@@ -151,6 +151,14 @@ test('the info of the channel stream is granted with a warning, until it is take
   expect(await after('set', '--stream-info')).toEqual(['done', true]);
 });
 
+test('who follows an inbox ends when its agent gets a new key', async () => {
+  await mesh.ok('agent', 'add', 'fay', '--read', 'team');
+  const inbox = mesh.start('inbox', '--as', 'fay', '--follow');
+  await expect.poll(() => mesh.ok('liveness', 'fay')).toMatchObject({ verdict: 'live' });
+  await mesh.ok('agent', 'set', 'fay', '--read', 'talk');
+  expect([(await inbox.exit()).code, inbox.stderr]).toEqual([3, expect.stringMatching(/new key/)]);
+});
+
 test('S58 evict says whether anything stops a return', async () => {
   const inbox = mesh.start('inbox', '--as', 'bob', '--follow', '--json');
   const live = () => mesh.ok<{ verdict: string }>('liveness', 'bob');
