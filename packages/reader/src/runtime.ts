@@ -246,13 +246,15 @@ export class Reader {
   async behind(member: LifecycleKey): Promise<Outcome<number, ReaderRefusal>> {
     const state = this.#serving()?.desks.get(member)?.state;
     if (state === undefined) return refused('not-started');
-    if (state.atEnd) return done(state.queue.length);
+    const inMemory = (): number => state.queue.length + state.issuing;
+    if (state.atEnd) return done(inMemory());
     const stored = await this.#ports.store.count(member);
     if (stored.kind !== 'done') return stored;
-    if (state.atEnd) return done(state.queue.length); // by now
-    let known = state.held.size;
+    if (state.atEnd) return done(inMemory()); // by now
+    let known = state.held.size - state.issuing;
     for (const n of state.passedOver.values()) known += n;
-    return done(Math.max(0, stored.value - known));
+    // It is short of those that have left the store and are held until that is answered.
+    return done(Math.max(inMemory(), stored.value - known));
   }
 
   /**

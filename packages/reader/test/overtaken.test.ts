@@ -89,6 +89,14 @@ test('nothing is behind for a member that has read everything while it was count
   expect(await w.reader.behind(bob)).toMatchObject({ value: 0 });
 });
 
+test('what is behind is not counted short by entries whose removal is not answered yet', async () => {
+  for (let i = 0; i < 400; i++) w.post(bob);
+  await w.time.settle();
+  w.store.count = async () => ({ kind: 'done', value: 1 });
+  const behind = await w.reader.behind(bob);
+  expect(behind.kind === 'done' && behind.value).toBeGreaterThan(0);
+});
+
 test('a dead letter is not judged by the entry that has its number in the store', async () => {
   const eve = w.member('eve');
   w.mayLeave = () => false;
