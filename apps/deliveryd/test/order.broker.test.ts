@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member } from '@plane3/member';
+import type { Item, Member } from '@plane3/member';
+import { Reader } from '@plane3/reader';
 import type { IssuedAgent } from '@plane3/space/nats';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { World } from './world.ts';
@@ -82,6 +83,17 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
     expect(await readAll(await comesBack(), entries)).toEqual(posted);
   });
 
+  test('keeps that order where the daemon has counted short', async () => {
+    const { behind } = Reader.prototype;
+    const short = vi.spyOn(Reader.prototype, 'behind');
+    onTestFinished(() => short.mockRestore());
+    short.mockImplementation(async function (this: Reader, member) {
+      const o = await behind.call(this, member);
+      return o.kind === 'done' ? { ...o, value: Math.min(o.value, 9) } : o;
+    });
+    expect(await readAll(await comesBack(), 64)).toEqual(posted);
+  });
+
   test('keeps the order where more came than it keeps of live copies', async () => {
     const member = await world.member(mia, { handOver });
     await member.join('team');
@@ -130,6 +142,51 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
     await expect.poll(() => member.state().waiting.live).toBe(2);
     const { items } = await member.receive({ maxEntries: 100 });
     expect(items.slice(63).map((i) => i.text)).toEqual(['63', 'now']);
+  });
+
+  describe('whose host has confirmed posts by their live copies, far ahead of the daemon', () => {
+    const AHEAD = 400;
+    let member: Member;
+    beforeEach(async () => {
+      member = await world.member(mia, { handOver });
+      await member.join('team');
+      await member.receive();
+      await post(AHEAD);
+      await expect.poll(() => member.state().counts.live).toBe(AHEAD);
+    });
+    async function confirmAll(): Promise<void> {
+      const items: Item[] = [];
+      while (items.length < AHEAD) items.push(...(await member.receive({ maxEntries: 256 })).items);
+      await Promise.all(items.map((i) => i.confirm()));
+    }
+
+    test('does not say "no mail" before the mention behind them', async () => {
+      await poster.post('talk', 'you', { mentions: ['mia'] });
+      await expect.poll(() => world.pending(mia)).toBe(AHEAD + 1);
+      await confirmAll();
+      let read = await member.receive();
+      while (read.items.length === 0 && read.mail === 'unknown') read = await member.receive();
+      expect(read.items).toMatchObject([{ text: 'you' }]);
+    });
+
+    test('leaves none of them to the next process', async () => {
+      await confirmAll();
+      await member.close();
+      await expect.poll(() => world.pending(mia)).toBe(0);
+    });
+  });
+
+  test('without presence, a read that waits is soon attached again', async () => {
+    const member = await world.member(mia, { handOver, presence: false });
+    await member.receive();
+    const read = member.receive({ waitMs: 30_000 });
+    const other = await world.member(mia, { handOver, presence: false });
+    await other.receive({ peek: true });
+    await other.close();
+    const sinceMs = performance.now();
+    await poster.post('team', 'next');
+    expect((await read).items).toMatchObject([{ text: 'next' }]);
+    expect(performance.now() - sinceMs).toBeLessThan(6_000); // its renewal would take 12 s
   });
 
   test.each(['is not confirmed', 'has no daemon'])(

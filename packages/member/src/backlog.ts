@@ -41,6 +41,11 @@ export class Backlog {
     return Math.max(0, this.#behind - Math.max(0, this.#came + onDurable - this.#underWay));
   }
 
+  /** Only the daemon's own "none" shows that nothing waits: a number may be short by what it was removing. */
+  get isAtEnd(): boolean {
+    return this.#behind === 0;
+  }
+
   /** More has come than the daemon had told of, and fills the window: that nothing waits would be a guess. */
   isOutrun(held: number, onDurable: number): boolean {
     return (

@@ -45,6 +45,8 @@ export interface Seen {
   tokens: string[];
   /** Of `refused` and `given-up`. */
   reason: string;
+  /** The host has confirmed its live copy, and the durable one is still to come. */
+  isAhead?: boolean;
 }
 
 export interface Copy {
@@ -63,7 +65,7 @@ export type Verdict =
   /** The same post is with the host or waits: its confirm acknowledges this copy too. */
   | { readonly kind: 'merged'; readonly seen: Seen }
   /** The host confirmed this post before: acknowledge the copy and surface nothing. */
-  | { readonly kind: 'acknowledge'; readonly token: string }
+  | { readonly kind: 'acknowledge'; readonly token: string; readonly seen: Seen }
   | { readonly kind: 'refuse'; readonly token: string; readonly reason: string }
   | { readonly kind: 'dropped' };
 
@@ -85,7 +87,7 @@ export class Dedup {
     const { token, again, atMs } = copy;
     if (token === undefined) return { kind: 'dropped' };
     const { stage, reason } = seen;
-    if (stage === 'confirmed') return { kind: 'acknowledge', token };
+    if (stage === 'confirmed') return { kind: 'acknowledge', token, seen };
     if (stage === 'refused') seen.stage = 'back';
     if (stage === 'refused' || (stage === 'given-up' && again))
       return { kind: 'refuse', token, reason };

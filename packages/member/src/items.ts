@@ -35,6 +35,7 @@ export class Items {
       kind: w.kind,
       redelivered: w.redelivered,
       confirm: () => {
+        this.#p.mailbox.confirming(w);
         confirming ??= this.#confirm(w.seen).finally(() => {
           if (w.seen.tokens.length > 0) confirming = undefined;
         });

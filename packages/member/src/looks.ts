@@ -14,6 +14,10 @@ const DIRECT_FRESH_MS = 50;
 
 const ANSWERED: Asked = { answered: true, reason: undefined };
 const LOSSES_UNREAD: Asked = { answered: false, reason: 'notices of lost posts could not be read' };
+export const NOT_AT_END: Asked = {
+  answered: false,
+  reason: 'more waits behind what was no new message',
+};
 const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
 export const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 export const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
@@ -30,6 +34,8 @@ export interface LookedAt {
 
 interface LooksPorts extends LookedAt {
   readonly held: Held;
+  /** Whether the daemon has more, by its last answer, for which this process has room. */
+  readonly isMoreToCome: () => boolean;
   readonly onFrame: (m: Msg) => void;
   readonly onDirect: (m: Msg) => void;
   /** A pull that stood has ended. */
@@ -124,6 +130,12 @@ export class Looks {
     return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
   }
 
+  /** So many posts at most, and no direct message: also once it is closed. */
+  async forPosts(max: number, waitMs: number): Promise<Asked> {
+    const attached = await this.#p.attachment.ask(waitMs);
+    return this.#onlyDirect ? attached : both(attached, await this.#handOver.now(max));
+  }
+
   /** A look that asks the daemon. */
   ask(max: number, waitMs?: number): Promise<Asked> {
     return this.look(max, { attach: true, pull: !this.#onlyDirect, waitMs });
@@ -152,11 +164,13 @@ export class Looks {
       const again = await this.ask(max);
       if (!again.answered) return again;
     }
-    this.#asked = NOT_FOUND;
-    return NOT_FOUND;
+    this.#asked = this.#p.isMoreToCome() ? NOT_AT_END : NOT_FOUND;
+    return this.#asked;
   }
 
   async #isAllFound(): Promise<boolean> {
+    // Its window may be full of copies that were confirmed as they came.
+    if (this.#p.isMoreToCome()) return false;
     if (this.isDirect || this.#handedOver <= this.#p.held.posts) return true;
     return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0);
   }

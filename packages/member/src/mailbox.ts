@@ -56,6 +56,7 @@ const NO_COUNTS: Counts = {
   merged: 0,
   acknowledgedAgain: 0,
   liveDropped: 0,
+  leftToOthers: 0,
   liveInvalid: 0,
   framesTerminated: 0,
   afterLeave: 0,
@@ -84,6 +85,7 @@ export class Mailbox {
   readonly counts: Counts = { ...NO_COUNTS };
   /** Of `counts.liveDropped`. */
   earlyDropped = 0;
+  #ahead = 0;
 
   constructor(channels: ChannelFacts = ALL_LIVE) {
     this.#channels = channels;
@@ -98,6 +100,10 @@ export class Mailbox {
   }
   get size(): number {
     return this.#lanes.size;
+  }
+  /** Posts that were confirmed by an early copy and whose durable copy has not come; of some none will. */
+  get ahead(): number {
+    return this.#ahead;
   }
   get empty(): boolean {
     return this.size + this.#notices.length + this.#gaps.size + this.#overflow.size === 0;
@@ -144,7 +150,9 @@ export class Mailbox {
         return { kind: 'ignored' };
       case 'acknowledge':
         this.counts.acknowledgedAgain++;
-        return verdict;
+        if (verdict.seen.isAhead === true) this.#ahead--;
+        verdict.seen.isAhead = false;
+        return { kind: 'acknowledge', token };
       case 'refuse':
         return verdict;
       case 'merged':
@@ -184,6 +192,7 @@ export class Mailbox {
       gone.push(oldest);
     }
     for (const { seen } of gone) this.forget(seen);
+    this.counts.leftToOthers += gone.length;
     return gone;
   }
 
@@ -244,6 +253,18 @@ export class Mailbox {
   /** Nobody waits for it any more: should a durable copy come, it is new. */
   forget(seen: Seen): void {
     this.#dedup.forget(seen);
+  }
+
+  /** The host is about to confirm it. */
+  confirming({ isEarly, seen }: Waiting): void {
+    if (
+      isEarly !== true ||
+      (seen.stage !== 'surfaced' && seen.stage !== 'handling') ||
+      seen.tokens.length > 0
+    )
+      return;
+    seen.isAhead = true;
+    this.#ahead++;
   }
 
   /** The host has answered for the post: a later copy of it that still waits is not surfaced. */

@@ -117,6 +117,7 @@ export class Member {
       caller,
       inbox,
       mailbox,
+      isSeen: o.presence !== false,
       directly: o.handOver !== 'dlv',
       onChange: () => this.#beat.changed(),
       onAnswer: ({ gaps = 0 }) => {

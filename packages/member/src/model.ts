@@ -206,6 +206,8 @@ export interface Counts {
   merged: number;
   acknowledgedAgain: number;
   liveDropped: number;
+  /** Posts that were dropped unread, two windows behind another process of the member that confirms them. */
+  leftToOthers: number;
   liveInvalid: number;
   framesTerminated: number;
   afterLeave: number;

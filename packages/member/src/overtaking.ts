@@ -1,9 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RECOUNT_PAUSES_MS } from './backlog.ts';
 import type { Mailbox } from './mailbox.ts';
 
 /** So long after its last copy a backlog counts as moving, although no daemon answers: one that starts hands over first. */
 const MOVES_MS = 1_000;
+/** A backlog stands once early copies have waited so long and nothing of it has come. */
+const STANDS_AFTER_MS = 2_000;
+/** Between two questions: doubled while nothing comes. */
+const PAUSE_FIRST_MS = 10;
+const PAUSE_MAX_MS = 160;
 /** A busy daemon is waited for in pieces, between which direct messages and live channels are looked at. */
 const ASK_WAIT_MS = 250;
 
@@ -18,8 +22,8 @@ type Missed = 'none' | 'guessed' | 'uncounted' | 'counted';
 export interface OvertakingPorts {
   readonly mailbox: Mailbox;
   readonly isAttached: () => boolean;
-  /** Posts that wait at the daemon or on the durable, by the last answers. */
-  readonly behind: () => number;
+  /** Whether no post waits at the daemon or on the durable, by their last answers. */
+  readonly isAtEnd: () => boolean;
   /** Whether what is here unconfirmed may be all that the daemon hands over. */
   readonly mayBeFull: () => boolean;
 }
@@ -35,6 +39,7 @@ export class Overtaking {
   #dropped = 0;
   /** The backlog was waited for in vain, and nothing has come since. */
   #stands = false;
+  #waitsSinceMs: number | undefined;
   #cameAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: OvertakingPorts) {
@@ -52,9 +57,10 @@ export class Overtaking {
     if (this.#missed !== 'none') this.#missed = 'counted';
   }
 
-  /** A post was handed over. */
+  /** A post was handed over, be it one that the host has confirmed by its live copy. */
   came(): void {
     this.#stands = false;
+    this.#waitsSinceMs = undefined;
     this.#cameAtMs = performance.now();
     // A daemon that is back serves a pull that stands before it has told of anything.
     if (this.#missed === 'counted' && !this.#p.isAttached()) this.#missed = 'uncounted';
@@ -63,14 +69,15 @@ export class Overtaking {
   /** Where a read would have to give an early copy, fetches the next of the backlog. `ask` tells whether it was answered. */
   async prevent(ask: (waitMs: number) => Promise<boolean>, isEnded: () => boolean): Promise<void> {
     // Beside durable copies they would stay for a backlog that may not be there.
-    const isGuessed = this.#missed === 'guessed' && this.#p.isAttached() && this.#p.behind() === 0;
+    const isGuessed = this.#missed === 'guessed' && this.#p.isAttached() && this.#p.isAtEnd();
     if (isGuessed && this.#p.mailbox.waiting('early') > 0 && !isEnded()) await ask(ASK_WAIT_MS);
-    for (let round = 0; this.#threatens && !this.#stands && !isEnded(); round++) {
-      const mayCome = (await ask(ASK_WAIT_MS)) || this.#p.isAttached() || this.#moves;
-      if (!this.#threatens) return;
-      const pauseMs = RECOUNT_PAUSES_MS[round];
-      if (!mayCome || pauseMs === undefined || this.#p.mayBeFull()) this.#stands = true;
-      else await sleep(pauseMs);
+    for (let pauseMs = PAUSE_FIRST_MS; this.#threatens() && !isEnded(); pauseMs *= 2) {
+      const cameAtMs = this.#cameAtMs;
+      const mayCome = (await ask(ASK_WAIT_MS)) || this.#mayCome;
+      if (!this.#threatens()) return;
+      if (this.#cameAtMs !== cameAtMs) pauseMs = PAUSE_FIRST_MS;
+      if (!mayCome || this.#p.mayBeFull()) this.#stands = true;
+      else await sleep(Math.min(pauseMs, PAUSE_MAX_MS));
     }
   }
 
@@ -79,27 +86,32 @@ export class Overtaking {
     return this.#isBehind && (isEnded || this.#hasOther);
   }
 
-  get #threatens(): boolean {
+  /** Also notes since when early copies wait, which may be over many reads that had something else to give. */
+  #threatens(): boolean {
     const { mailbox } = this.#p;
-    if (!this.#isBehind || this.#hasOther) return false;
-    return (this.#p.isAttached() || this.#moves) && mailbox.waiting('early') > 0;
+    const isNext = mailbox.waiting('early') > 0 && mailbox.waiting('durable') === 0;
+    const waits = this.#isBehind && isNext && this.#mayCome;
+    const nowMs = performance.now();
+    this.#waitsSinceMs = waits ? (this.#waitsSinceMs ?? nowMs) : undefined;
+    if (nowMs - (this.#waitsSinceMs ?? nowMs) >= STANDS_AFTER_MS) this.#stands = true;
+    return waits && !this.#stands && !this.#hasOther;
   }
 
   /** Direct messages and live channels do not wait for the daemon; nor do they keep early copies behind a backlog that stands. */
   get #hasOther(): boolean {
     const { mailbox } = this.#p;
     if (mailbox.waiting('durable') > 0) return true;
-    return mailbox.size > mailbox.waiting('early') && this.#moves;
+    return mailbox.size > mailbox.waiting('early') && this.#mayCome && !this.#stands;
   }
 
-  get #moves(): boolean {
-    return performance.now() - this.#cameAtMs < MOVES_MS;
+  get #mayCome(): boolean {
+    return this.#p.isAttached() || performance.now() - this.#cameAtMs < MOVES_MS;
   }
 
   get #isBehind(): boolean {
     this.#noteDrops();
     if (this.#missed === 'none') return false;
-    if (this.#missed !== 'counted' || this.#p.behind() > 0) return true;
+    if (this.#missed !== 'counted' || !this.#p.isAtEnd()) return true;
     // From here on the live copies are complete, and in order however slow the daemon is.
     if (this.#p.isAttached()) this.#missed = 'none';
     return false;

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Msg, within } from '@plane3/link';
@@ -13,7 +13,7 @@ import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
 import type { Waiting } from './lanes.ts';
-import { ABORTED, both, type LookedAt, Looks } from './looks.ts';
+import { ABORTED, both, type LookedAt, Looks, NOT_AT_END } from './looks.ts';
 import type { Mailbox } from './mailbox.ts';
 import {
   type Item,
@@ -27,6 +27,11 @@ import { Overtaking } from './overtaking.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
+/** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
+const CATCH_UP_MAX_MS = 3_000;
+const CATCH_UP_PAUSES_MS = [10, 50, 200];
+/** Without presence a member does not learn that it is attached no more: a read that waits asks this often. */
+const UNSEEN_WAIT_MAX_MS = 2_000;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -36,6 +41,8 @@ const WINDOWS_MAX = 2;
 export interface ReceiverPorts extends LookedAt {
   /** `cotal.<space token>`. */
   readonly prefix: string;
+  /** Whether the member shows its presence. */
+  readonly isSeen: boolean;
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
 }
@@ -47,8 +54,6 @@ export const rawOf = (m: Msg): RawCopy => ({
   headerNames: m.headers?.keys() ?? [],
   header: headerOf(m),
 });
-
-const NOT_AT_END: Asked = { answered: false, reason: 'more waits behind what was no new message' };
 
 /** Reads what is handed over and gives it to the host; nothing is confirmed by reading. */
 export class Receiver {
@@ -77,12 +82,13 @@ export class Receiver {
     this.overtaking = new Overtaking({
       mailbox: ports.mailbox,
       isAttached: () => ports.attachment.mode !== 'none',
-      behind: () => this.#postsBehind,
-      mayBeFull: () => this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes),
+      isAtEnd: () => this.#backlog.isAtEnd && this.#looks.postsWaiting === 0,
+      mayBeFull: () => this.#mayBeFull,
     });
     this.#looks = new Looks({
       ...ports,
       held: this.#held,
+      isMoreToCome: () => this.#postsBehind > 0 && !this.#mayBeFull,
       onFrame: (m) => this.#arrived(m, judgeFrame),
       onDirect: (m) => this.#arrived(m, judgeDirectCopy),
       onEnd: () => this.wake(),
@@ -111,6 +117,10 @@ export class Receiver {
   get #postsBehind(): number {
     const onDurable = this.#looks.postsWaiting;
     return onDurable + this.#backlog.behind(onDurable);
+  }
+
+  get #mayBeFull(): boolean {
+    return this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes);
   }
 
   hasLeftovers(): Promise<boolean> {
@@ -146,6 +156,7 @@ export class Receiver {
     this.wake();
     this.#looks.close();
     await Promise.allSettled(this.#reads);
+    await this.#catchUp();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
     await this.#acks.close();
   }
@@ -200,7 +211,7 @@ export class Receiver {
         const leftMs = untilMs - performance.now();
         if (!mailbox.empty || leftMs <= 0 || isEnded()) break;
         end();
-        await this.#wait(Math.min(leftMs, PULL_WAIT_MAX_MS));
+        await this.#wait(Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS));
         end = await this.#begin();
         if (mailbox.size > 0 && !looks.isDirect)
           await looks.look(max, { attach: false, pull: true });
@@ -226,6 +237,21 @@ export class Receiver {
     } finally {
       end();
       o.signal?.removeEventListener('abort', wake);
+    }
+  }
+
+  /** What the host has confirmed by live copies the daemon learns only by the durable ones: else the next process gets them all. */
+  async #catchUp(): Promise<void> {
+    const { mailbox, attachment } = this.#p;
+    const untilMs = performance.now() + CATCH_UP_MAX_MS;
+    const isWorthIt = (): boolean =>
+      mailbox.ahead > 0 && attachment.mode !== 'none' && performance.now() < untilMs;
+    for (let vain = 0; isWorthIt(); ) {
+      const { ahead } = mailbox;
+      await this.#looks.forPosts(Math.min(ahead, WINDOW), untilMs - performance.now());
+      if (mailbox.ahead < ahead) vain = 0;
+      else if (vain === CATCH_UP_PAUSES_MS.length) return;
+      else await sleep(CATCH_UP_PAUSES_MS[vain++]);
     }
   }
 
@@ -282,10 +308,10 @@ export class Receiver {
     const put = this.#p.mailbox.putDurable(copy, token);
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
-    if (put.kind !== 'held' || !this.#held.add(put.seen, copy)) return;
+    const isNew = put.kind === 'held' && this.#held.add(put.seen, copy);
     if (copy.kind !== 'post') return;
-    this.#backlog.came();
-    this.overtaking.came();
+    if (isNew) this.#backlog.came();
+    if (isNew || put.kind === 'acknowledge') this.overtaking.came();
   }
 
   async #give(
