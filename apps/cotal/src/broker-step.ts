@@ -233,7 +233,7 @@ export async function ensureBroker(
     return { record, started: false };
   }
   requireOwnMesh(ctx.paths.jetStreamFolder);
-  requireCertificate(wanted);
+  await requireCertificate(wanted);
   const host = wanted.listen ?? HOST;
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
@@ -272,9 +272,13 @@ export async function ensureBroker(
   return { record, started: true };
 }
 
-function requireCertificate({ tls, transport }: MeshRecord): void {
+async function requireCertificate({ tls, transport }: MeshRecord): Promise<void> {
   if (tls !== undefined && transport.kind === 'tls')
-    checkCertificate({ ...tls, caFile: transport.caFile, name: transport.serverName ?? TLS_NAME });
+    await checkCertificate({
+      ...tls,
+      caFile: transport.caFile,
+      name: transport.serverName ?? TLS_NAME,
+    });
 }
 
 /** A broker shows the certificate that it has read, until it ends or is told to read it anew. */
@@ -292,7 +296,7 @@ async function takeUpCertificate(
   if (!isNewer(certFile) && !isNewer(keyFile)) return;
   const now = new Date();
   try {
-    requireCertificate(mesh);
+    await requireCertificate(mesh);
     await reloadBroker(broker);
     utimesSync(brokerConfig, now, now);
     ctx.out.note('the broker has read its certificate anew');

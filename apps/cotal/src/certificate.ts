@@ -1,6 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
+import { duplexPair } from 'node:stream';
+import { connect, createSecureContext, TLSSocket } from 'node:tls';
 import { Plane3Error } from '@plane3/protocol';
 
 export interface BrokerCertificate {
@@ -12,15 +15,17 @@ export interface BrokerCertificate {
   readonly name: string;
 }
 
-const CHAIN_MAX = 10;
 /** The extended key usage `serverAuth` (RFC 5280, 4.2.1.12). */
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
+/** Codes of OpenSSL. */
+const OF_DATES = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
+const OF_STRANGERS = /^UNABLE_TO_|SELF_SIGNED|^CERT_SIGNATURE/;
 
 /**
  * What a client would refuse is refused before a broker is started with it: dates, name, key, purpose
  * and authority. Throws `transport-refused` with the check that failed.
  */
-export function checkCertificate(c: BrokerCertificate, nowMs = Date.now()): void {
+export async function checkCertificate(c: BrokerCertificate): Promise<void> {
   const chain = readCertificates(c.certFile);
   const leaf = chain[0] as X509Certificate;
   const matches = isIP(c.name) === 0 ? leaf.checkHost(c.name) : leaf.checkIP(c.name);
@@ -34,8 +39,48 @@ export function checkCertificate(c: BrokerCertificate, nowMs = Date.now()): void
     refuse(c.certFile, `${c.keyFile} is the key of another certificate`);
   if (leaf.keyUsage?.includes(FOR_SERVERS) === false)
     refuse(c.certFile, 'it is not for servers: its extended key usage lacks serverAuth');
-  for (const cert of [...chain, ...(c.caFile === undefined ? [] : authorities(c, chain))])
-    checkDates(c.certFile, cert, nowMs);
+  if (c.caFile === undefined) return checkDates(c.certFile, chain);
+  const trusted = readCertificates(c.caFile);
+  const code = await refusalOfClient(c, c.caFile);
+  if (code === undefined) return;
+  if (OF_DATES.test(code)) {
+    checkDates(c.certFile, chain);
+    checkDates(c.caFile, trusted);
+  }
+  if (code === 'UNABLE_TO_GET_ISSUER_CERT')
+    refuse(
+      c.caFile,
+      'it has the authority that signed the certificate, but no root above that',
+      'add the root to it, then the same command again',
+    );
+  const why = OF_STRANGERS.test(code)
+    ? `no authority in ${c.caFile} has signed it`
+    : 'clients refuse it';
+  refuse(c.certFile, `${why} (${code})`);
+}
+
+/** By a handshake in memory: no rules of our own judge a chain as a client does. Answers its error's code. */
+async function refusalOfClient(c: BrokerCertificate, caFile: string): Promise<string | undefined> {
+  const files = { cert: read(c.certFile), key: read(c.keyFile) };
+  const [near, far] = duplexPair();
+  try {
+    const secureContext = createSecureContext(files);
+    const server = new TLSSocket(far as Socket, { isServer: true, secureContext });
+    const client = connect({
+      socket: near,
+      ca: read(caFile),
+      checkServerIdentity: () => undefined,
+    });
+    server.on('error', (e) => client.destroy(e));
+    client.on('error', () => {}); // also after the answer
+    await once(client, 'secureConnect');
+    return undefined;
+  } catch (e) {
+    return (e as NodeJS.ErrnoException).code ?? String(e);
+  } finally {
+    near.destroy();
+    far.destroy();
+  }
 }
 
 export interface CertificateTerm {
@@ -55,38 +100,14 @@ export function certificateTerm(file: string): CertificateTerm | undefined {
   }
 }
 
-function checkDates(file: string, cert: X509Certificate, nowMs: number): void {
-  const whose = cert.subject.replaceAll('\n', ', ');
-  if (nowMs > Date.parse(cert.validTo)) refuse(file, `${whose} expired at ${cert.validTo}`);
-  if (nowMs < Date.parse(cert.validFrom))
-    refuse(file, `${whose} is not valid before ${cert.validFrom}`);
-}
-
-/** The certificates of the CA file that vouch for the chain. Clients go on until a root, which has signed itself. */
-function authorities(c: BrokerCertificate, chain: readonly X509Certificate[]): X509Certificate[] {
-  const caFile = c.caFile as string;
-  const trusted = readCertificates(caFile);
-  const vouching: X509Certificate[] = [];
-  let at = chain[0] as X509Certificate;
-  for (let i = 0; i < CHAIN_MAX; i++) {
-    const issuers = [...trusted, ...chain].filter((x) => signed(x, at));
-    const root = issuers.find((x) => trusted.includes(x) && signed(x, x));
-    if (root !== undefined) return [...vouching, root];
-    const next = issuers.find((x) => x !== at);
-    if (next === undefined) break;
-    if (trusted.includes(next)) vouching.push(next);
-    at = next;
+function checkDates(file: string, certs: readonly X509Certificate[]): void {
+  for (const { subject, validFrom, validTo } of certs) {
+    const whose = subject.replaceAll('\n', ', ');
+    if (Date.now() > Date.parse(validTo)) refuse(file, `${whose} expired at ${validTo}`);
+    if (Date.now() < Date.parse(validFrom))
+      refuse(file, `${whose} is not valid before ${validFrom}`);
   }
-  if (vouching.length === 0) return refuse(c.certFile, `no authority in ${caFile} has signed it`);
-  return refuse(
-    caFile,
-    'it has the authority that signed the certificate, but no root above that',
-    'add the root to it, then the same command again',
-  );
 }
-
-const signed = (issuer: X509Certificate, cert: X509Certificate): boolean =>
-  cert.checkIssued(issuer) && cert.verify(issuer.publicKey);
 
 function readCertificates(file: string): X509Certificate[] {
   const blocks = read(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);

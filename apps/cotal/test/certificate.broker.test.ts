@@ -31,6 +31,7 @@ test.each([
   [{ trusted: ['root'] }, undefined],
   [{ trusted: ['intermediate', 'root'] }, undefined],
   [{ purpose: 'clientAuth,serverAuth' }, undefined],
+  [{ days: -1 }, /expired at/],
   [{ trusted: ['intermediate'] }, /no root/],
   [{ purpose: 'clientAuth' }, /not for servers/],
   [{ purpose: 'anyExtendedKeyUsage' }, /not for servers/],
@@ -38,6 +39,6 @@ test.each([
   const made = makeCertificates(wishes);
   const check = () => checkCertificate({ ...made, name: 'localhost' });
   expect(await isTakenByClient(made)).toBe(why === undefined);
-  if (why === undefined) expect(check).not.toThrow();
-  else expect(check).toThrow(why);
+  if (why === undefined) await check();
+  else await expect(check()).rejects.toThrow(why);
 });
