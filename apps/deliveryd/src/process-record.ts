@@ -8,6 +8,7 @@ import {
   runningOf,
   writePidRecord,
 } from '@plane3/broker';
+import type { SpacePaths } from '@plane3/space';
 
 export interface DaemonFacts {
   /** Empty: it stands by, as others serve all of its shards. */
@@ -38,19 +39,22 @@ export async function recordedDaemons(file: string): Promise<PidRecord[]> {
 }
 
 /**
- * The daemon's own record of itself, written after it holds the lease. One that stands by, or serves a part
- * of the shards, leaves that of another daemon alone: whoever supervises that one goes by it. Removed only if its own. The one beside it is written in any case.
+ * The daemon's own record of itself, written after it holds the lease. One that only stands by, or was started by hand for
+ * shards of its own, leaves that of another daemon alone: `cotal up` follows its daemon by it. Removed only if its own. The one beside it is written in any case.
  */
 export class ProcessRecord {
   readonly #file: string;
-  readonly #servesPart: boolean;
+  readonly #startingFile: string;
+  #isBeside: boolean;
   #signs: NodeJS.Timeout | undefined;
   #self: PidRecord | undefined;
   #record: PidRecord<DaemonFacts> | undefined;
 
-  constructor(file: string, o: { readonly servesPart: boolean }) {
-    this.#file = file;
-    this.#servesPart = o.servesPart;
+  /** `replacesNobody`: it serves named shards, and takes over no others. */
+  constructor(paths: SpacePaths, o: { readonly replacesNobody: boolean }) {
+    this.#file = paths.deliveryPid;
+    this.#startingFile = paths.deliveryStartingPid;
+    this.#isBeside = o.replacesNobody;
   }
 
   async write(facts: DaemonFacts): Promise<void> {
@@ -59,7 +63,9 @@ export class ProcessRecord {
     if (this.#self === undefined) await recordedDaemons(this.#file).catch(() => {});
     this.#self = self;
     await writePidRecord(besideOf(this.#file, self.pid), self);
-    const isBeside = this.#servesPart || facts.incarnation === '';
+    if (this.#isBeside && (await runningOf(this.#startingFile))?.pid === self.pid)
+      this.#isBeside = false;
+    const isBeside = this.#isBeside || facts.incarnation === '';
     if (isBeside && (await this.#isOthers(self.pid))) return;
     this.#record = { ...self, ...facts };
     await writePidRecord(this.#file, this.#record);

@@ -89,7 +89,8 @@ function logFailure(log: Logger, e: unknown): number {
 
 async function serve(settings: Settings, log: Logger): Promise<number> {
   const paths = spacePaths(settings.root, settings.space);
-  const record = new ProcessRecord(paths.deliveryPid, { servesPart: settings.shard !== undefined });
+  const replacesNobody = settings.shard !== undefined && settings.standby.length === 0;
+  const record = new ProcessRecord(paths, { replacesNobody });
   const stop = armSignals(log);
   const stopCollecting = keepSmall();
   let access = { remove: () => {} };
