@@ -233,10 +233,11 @@ export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Pro
   const handler = (): void => stop.abort();
   process.on('SIGINT', handler).on('SIGTERM', handler);
   try {
-    const inDoubt = await keyWatch(mesh, name);
-    return await withMember(mesh, name, f.follow === true, (m) =>
-      drain(mesh, m, { ...f, inDoubt }, stop.signal),
-    );
+    const requireSameKey = await keyWatch(mesh, name);
+    return await withMember(mesh, name, f.follow === true, (m) => {
+      const inDoubt = async () => (m.state().connected ? undefined : requireSameKey());
+      return drain(mesh, m, { ...f, inDoubt }, stop.signal);
+    });
   } finally {
     process.off('SIGINT', handler).off('SIGTERM', handler);
   }

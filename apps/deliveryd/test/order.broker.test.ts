@@ -151,29 +151,41 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
       member = await world.member(mia, { handOver });
       await member.join('team');
       await member.receive();
-      await post(AHEAD);
+      await post(1, 70_000);
+      await post(AHEAD - 1);
       await expect.poll(() => member.state().counts.live).toBe(AHEAD);
     });
-    async function confirmAll(): Promise<void> {
+    async function confirmAll(from = 0): Promise<void> {
       const items: Item[] = [];
       while (items.length < AHEAD) items.push(...(await member.receive({ maxEntries: 256 })).items);
-      await Promise.all(items.map((i) => i.confirm()));
+      await Promise.all(items.slice(from).map((i) => i.confirm()));
     }
 
-    test('does not say "no mail" before the mention behind them', async () => {
-      await poster.post('talk', 'you', { mentions: ['mia'] });
-      await expect.poll(() => world.pending(mia)).toBe(AHEAD + 1);
-      await confirmAll();
-      let read = await member.receive();
-      while (read.items.length === 0 && read.mail === 'unknown') read = await member.receive();
-      expect(read.items).toMatchObject([{ text: 'you' }]);
-    });
+    test.each([0, 1])(
+      'does not say "no mail" before the mention behind them, with %i unconfirmed',
+      async (kept) => {
+        await poster.post('talk', 'you', { mentions: ['mia'] });
+        await expect.poll(() => world.pending(mia)).toBe(AHEAD + 1);
+        await confirmAll(kept);
+        let read = await member.receive();
+        while (read.items.length === 0 && read.mail === 'unknown') read = await member.receive();
+        expect(read.items).toMatchObject([{ text: 'you' }]);
+      },
+    );
 
     test('leaves none of them to the next process', async () => {
       await confirmAll();
       await member.close();
       await expect.poll(() => world.pending(mia)).toBe(0);
     });
+  });
+
+  test('says "no mail" where what waits does not fit beside what is unconfirmed', async () => {
+    await post(1, 60_000);
+    await post(1, 1_000_000);
+    const member = await world.member(mia, { handOver });
+    expect((await member.receive({ waitMs: 30_000 })).items).toHaveLength(1);
+    expect(await member.receive()).toMatchObject({ items: [], mail: 'answered', more: 1 });
   });
 
   test('without presence, a read that waits is soon attached again', async () => {

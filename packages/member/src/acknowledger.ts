@@ -22,11 +22,17 @@ export class Acknowledger {
   readonly #link: Link;
   readonly #inbox: Inbox;
   readonly #batch: ConfirmBatch;
+  #asking = 0;
 
   constructor(o: { readonly link: Link; readonly inbox: Inbox; readonly batch: ConfirmBatch }) {
     this.#link = o.link;
     this.#inbox = o.inbox;
     this.#batch = o.batch;
+  }
+
+  /** Whether the broker has yet to answer for a copy of a durable. */
+  get isAsking(): boolean {
+    return this.#asking > 0;
   }
 
   /** Answered by the broker, so that a consumer that goes right afterwards has counted it. */
@@ -43,7 +49,8 @@ export class Acknowledger {
   }
 
   async #ask(token: string, body: Uint8Array): Promise<Outcome<void, ConfirmRefusal>> {
-    const answer = await this.#inbox.ask(token, body, ACK_TIMEOUT_MS);
+    this.#asking++;
+    const answer = await this.#inbox.ask(token, body, ACK_TIMEOUT_MS).finally(() => this.#asking--);
     if (answer.kind === 'done') return done(undefined);
     if (answer.kind === 'unknown') return answer;
     return {

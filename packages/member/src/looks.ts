@@ -34,8 +34,10 @@ export interface LookedAt {
 
 interface LooksPorts extends LookedAt {
   readonly held: Held;
-  /** Whether the daemon has more, by its last answer, for which this process has room. */
-  readonly isMoreToCome: () => boolean;
+  /** Posts that wait at the daemon, by its last answer. */
+  readonly behind: () => number;
+  /** Whether the broker has yet to answer an acknowledgement. */
+  readonly isConfirming: () => boolean;
   readonly onFrame: (m: Msg) => void;
   readonly onDirect: (m: Msg) => void;
   /** A pull that stood has ended. */
@@ -131,9 +133,9 @@ export class Looks {
   }
 
   /** So many posts at most, and no direct message: also once it is closed. */
-  async forPosts(max: number, waitMs: number): Promise<Asked> {
-    const attached = await this.#p.attachment.ask(waitMs);
-    return this.#onlyDirect ? attached : both(attached, await this.#handOver.now(max));
+  async forPosts(max: number): Promise<Asked> {
+    const attached = await this.#p.attachment.ask();
+    return this.#onlyDirect || !attached.answered ? attached : this.#handOver.now(max);
   }
 
   /** A look that asks the daemon. */
@@ -152,27 +154,36 @@ export class Looks {
     return this.#direct.now(room);
   }
 
-  /** An empty durable proves nothing where copies were removed behind the daemon's back. */
+  /** An empty durable proves nothing where copies were removed behind the daemon's back, or it has more to give. */
   async proveNoMail(max: number, isEnded: () => boolean): Promise<Asked> {
     for (let round = 0; ; round++) {
       const asked = await this.#lastLook();
-      if (!asked.answered || this.#p.mailbox.size > 0 || (await this.#isAllFound())) return asked;
+      const doubt = asked.answered && this.#p.mailbox.size === 0 ? await this.#doubt() : undefined;
+      if (doubt === undefined) return asked;
       const pauseMs = RECOUNT_PAUSES_MS[round];
-      if (pauseMs === undefined) break;
+      if (pauseMs === undefined) {
+        this.#asked = doubt;
+        return doubt;
+      }
       await sleep(pauseMs);
       if (isEnded()) return ABORTED;
       const again = await this.ask(max);
       if (!again.answered) return again;
     }
-    this.#asked = this.#p.isMoreToCome() ? NOT_AT_END : NOT_FOUND;
-    return this.#asked;
   }
 
-  async #isAllFound(): Promise<boolean> {
-    // Its window may be full of copies that were confirmed as they came.
-    if (this.#p.isMoreToCome()) return false;
-    if (this.isDirect || this.#handedOver <= this.#p.held.posts) return true;
-    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0);
+  async #doubt(): Promise<Asked | undefined> {
+    if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
+    if (this.isDirect || this.#handedOver <= this.#p.held.posts) return undefined;
+    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
+  }
+
+  /** Whether a host has all that the daemon counts as out. Else that hands over more: they were confirmed as they came. */
+  async #isWindowHeld(): Promise<boolean> {
+    const missing = this.#handedOver - this.#p.held.posts;
+    if (missing <= 0) return this.#p.held.posts > 0;
+    if (this.isDirect || this.#p.isConfirming()) return false;
+    return missing <= ((await this.#handOver.elsewhere()) ?? 0);
   }
 
   async #lastLook(): Promise<Asked> {

@@ -83,12 +83,13 @@ export class Receiver {
       mailbox: ports.mailbox,
       isAttached: () => ports.attachment.mode !== 'none',
       isAtEnd: () => this.#backlog.isAtEnd && this.#looks.postsWaiting === 0,
-      mayBeFull: () => this.#mayBeFull,
+      mayBeFull: () => this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes),
     });
     this.#looks = new Looks({
       ...ports,
       held: this.#held,
-      isMoreToCome: () => this.#postsBehind > 0 && !this.#mayBeFull,
+      behind: () => this.#backlog.behind(0),
+      isConfirming: () => this.#acks.isAsking,
       onFrame: (m) => this.#arrived(m, judgeFrame),
       onDirect: (m) => this.#arrived(m, judgeDirectCopy),
       onEnd: () => this.wake(),
@@ -117,10 +118,6 @@ export class Receiver {
   get #postsBehind(): number {
     const onDurable = this.#looks.postsWaiting;
     return onDurable + this.#backlog.behind(onDurable);
-  }
-
-  get #mayBeFull(): boolean {
-    return this.#backlog.mayBeFull(this.#held.posts, this.#held.postBytes);
   }
 
   hasLeftovers(): Promise<boolean> {
@@ -228,9 +225,13 @@ export class Receiver {
         this.#backlog.isOutrun(this.#held.posts, looks.postsWaiting)
       )
         await attachment.ask();
-      await this.overtaking.prevent(async (ms) => (await looks.ask(max, ms)).answered, isEnded);
+      const ask = async (ms: number): Promise<boolean> => (await looks.ask(max, ms)).answered;
+      await this.overtaking.prevent(ask, isEnded);
       const saysNoMail = asked.answered && mailbox.size + looks.unread === 0 && !isEnded();
-      if (saysNoMail) asked = await looks.proveNoMail(max, isEnded);
+      if (saysNoMail) {
+        asked = await looks.proveNoMail(max, isEnded);
+        await this.overtaking.prevent(ask, isEnded); // an early copy may have ended that
+      }
       if (this.#closed) return this.#afterClose();
       if (mailbox.size === 0 && looks.unread > 0) asked = both(asked, NOT_AT_END);
       return await this.#give(o, max, asked, by);
@@ -248,7 +249,8 @@ export class Receiver {
       mailbox.ahead > 0 && attachment.mode !== 'none' && performance.now() < untilMs;
     for (let vain = 0; isWorthIt(); ) {
       const { ahead } = mailbox;
-      await this.#looks.forPosts(Math.min(ahead, WINDOW), untilMs - performance.now());
+      const look = this.#looks.forPosts(Math.min(ahead, WINDOW));
+      if ((await within(untilMs - performance.now(), look))?.answered !== true) return;
       if (mailbox.ahead < ahead) vain = 0;
       else if (vain === CATCH_UP_PAUSES_MS.length) return;
       else await sleep(CATCH_UP_PAUSES_MS[vain++]);
