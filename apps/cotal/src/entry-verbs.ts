@@ -153,8 +153,8 @@ export async function onDeadLetters(
   } catch (e) {
     const rest = `up to ${IDS_PER_CALL} more may be ${wanted}: cotal dead-letters list`;
     if (results.length > 0) showPart(rest);
-    // One shard may have acted where another has failed, or the answer was lost.
-    else mesh.out.warn(`some letters may be ${wanted} all the same: cotal dead-letters list`);
+    else if (isPlane3Error(e) && 'shard' in e.context)
+      mesh.out.warn(`letters of other shards may be ${wanted}: cotal dead-letters list`);
     throw e;
   }
   return results.length < named.length

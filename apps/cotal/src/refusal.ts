@@ -6,13 +6,21 @@ import { Plane3Error } from '@plane3/protocol';
 export const LEASE_UNREAD_KIND = 'lease-unread';
 
 /** A refusal of the daemon as the failure of a verb. That nobody serves has one code and one repair. */
-export function refusalOf({ code, message, details }: CallFailure): Plane3Error {
+export function refusalOf(
+  { code, message, details }: CallFailure,
+  context: { readonly shard?: number } = {},
+): Plane3Error {
   if (details?.some((d) => d.kind === NO_RESPONDERS_KIND) === true)
-    return new Plane3Error('not-serving', { detail: message });
+    return new Plane3Error('not-serving', { detail: message, context });
   if (details?.some((d) => d.kind === LEASE_UNREAD_KIND) === true)
-    return new Plane3Error(code, { detail: message, help: 'see what is wrong: cotal doctor' });
+    return new Plane3Error(code, {
+      detail: message,
+      context,
+      help: 'see what is wrong: cotal doctor',
+    });
   return new Plane3Error(code, {
     detail: message,
+    context,
     ...(code === 'contract-mismatch'
       ? { help: 'the daemon is of another version; start this one: cotal down && cotal up' }
       : {}),

@@ -55,7 +55,7 @@ export async function everyPage<C extends DeliveryCommand>(
 }
 
 /**
- * Asks the daemon of every shard; one that does not answer fails the whole. Side by side: in the time that
+ * Asks the daemon of every shard; one that does not answer fails the whole, as `context.shard`. Side by side: in the time that
  * one needs to drain, another one would take over what a third has given back.
  */
 export async function askEach<C extends DeliveryCommand>(
@@ -72,8 +72,12 @@ export async function askEach<C extends DeliveryCommand>(
     everyPage<C>(args, async (more) => {
       const answer = await holder.call(command, more, deadlineMs, shard);
       if (answer === undefined)
-        throw new Plane3Error('not-serving', { detail: `nobody serves shard ${shard}` });
-      if (!answer.ok) throw refusalOf({ ...answer, message: `shard ${shard}: ${answer.message}` });
+        throw new Plane3Error('not-serving', {
+          detail: `nobody serves shard ${shard}`,
+          context: { shard },
+        });
+      if (!answer.ok)
+        throw refusalOf({ ...answer, message: `shard ${shard}: ${answer.message}` }, { shard });
       return answer.data;
     });
   const parts = await Promise.all(Array.from({ length: count }, (_, shard) => ofShard(shard)));

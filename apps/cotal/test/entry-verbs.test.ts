@@ -69,3 +69,22 @@ test.each([
   expect(out.warn).toHaveBeenCalledWith(expect.stringContaining(`${count} of 300`));
   expect(process.listeners('SIGINT')).toEqual(listeners);
 });
+
+test.each([
+  [1, 0],
+  [2, 1],
+])(
+  'with the last of %i shards away, that others may have acted is said %i times',
+  async (count, times) => {
+    const call = async (_command: string, _args: object, _deadlineMs: number, shard = 0) =>
+      shard === count - 1 ? undefined : yes({ results: [{ id: 1, result: 'dropped' }] });
+    const holder = { shards: async () => count, call, close: async () => {} };
+    vi.spyOn(Holder, 'open').mockResolvedValue(holder as unknown as Holder);
+    const warn = vi.fn();
+    const mesh = { record: { mode: 'auth' }, out: { warn } } as unknown as MeshContext;
+    await expect(onDeadLetters(mesh, 'drop', [1], {})).rejects.toMatchObject({
+      code: 'not-serving',
+    });
+    expect(warn).toHaveBeenCalledTimes(times);
+  },
+);

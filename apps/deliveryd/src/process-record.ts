@@ -40,7 +40,8 @@ export async function recordedDaemons(file: string): Promise<PidRecord[]> {
 
 /**
  * The daemon's own record of itself, written after it holds the lease. One that only stands by, or was started by hand for
- * shards of its own, leaves that of another daemon alone: `cotal up` follows its daemon by it. Removed only if its own. The one beside it is written in any case.
+ * shards of its own, leaves that of another daemon alone: `cotal up` follows its daemon by it.
+ * Removed only if its own. The one beside it is written in any case.
  */
 export class ProcessRecord {
   readonly #file: string;

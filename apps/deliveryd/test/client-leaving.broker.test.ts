@@ -188,6 +188,7 @@ test('a second process that does not read keeps two windows of what the first ha
   let posted = 0;
   await post(200, '');
   await expect.poll(() => idle.state().receiving.unconfirmed).toBe(128);
+  await expect.poll(() => idle.state().counts.leftToOthers).toBe(72);
   await post(30, 'x'.repeat(200_000));
   await expect.poll(() => idle.state().receiving.unconfirmed).toBe(10);
   await stop();

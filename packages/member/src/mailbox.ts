@@ -257,12 +257,8 @@ export class Mailbox {
 
   /** The host is about to confirm it. */
   confirming({ isEarly, seen }: Waiting): void {
-    if (
-      isEarly !== true ||
-      (seen.stage !== 'surfaced' && seen.stage !== 'handling') ||
-      seen.tokens.length > 0
-    )
-      return;
+    const isWithHost = seen.stage === 'surfaced' || seen.stage === 'handling';
+    if (isEarly !== true || !isWithHost || seen.tokens.length > 0) return;
     seen.isAhead = true;
     this.#ahead++;
   }
