@@ -28,9 +28,9 @@ export async function withMember<T>(
   mesh: MeshContext,
   name: string,
   presence: boolean,
-  act: (member: Member) => Promise<T>,
+  act: (member: Member, userKey: string | undefined) => Promise<T>,
 ): Promise<T> {
-  const { lifecycle, credentials, name: called = name } = await identity(mesh, name);
+  const { lifecycle, credentials, userKey, name: called = name } = await identity(mesh, name);
   const member = await Member.open({
     space: mesh.space,
     lifecycle,
@@ -44,7 +44,7 @@ export async function withMember<T>(
     },
   });
   try {
-    return await act(member);
+    return await act(member, userKey);
   } finally {
     await member.close();
   }
@@ -233,9 +233,9 @@ export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Pro
   const handler = (): void => stop.abort();
   process.on('SIGINT', handler).on('SIGTERM', handler);
   try {
-    const requireSameKey = await keyWatch(mesh, name);
-    return await withMember(mesh, name, f.follow === true, (m) => {
-      const inDoubt = async () => (m.state().connected ? undefined : requireSameKey());
+    return await withMember(mesh, name, f.follow === true, (m, userKey) => {
+      const inDoubt = async () =>
+        m.state().connected ? undefined : requireSameKey(mesh, name, userKey);
       return drain(mesh, m, { ...f, inDoubt }, stop.signal);
     });
   } finally {
@@ -243,16 +243,17 @@ export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Pro
   }
 }
 
-/** Answers what throws once the agent has another key, or none: no connection of this process is taken again. */
-async function keyWatch(mesh: MeshContext, name: string): Promise<() => Promise<void>> {
-  const { userKey } = await identity(mesh, name);
-  return async () => {
-    if ((await identity(mesh, name)).userKey !== userKey)
-      throw new Plane3Error('failed-precondition', {
-        detail: `${name} has a new key, and the old one is taken no more`,
-        help: 'the same again',
-      });
-  };
+/** Throws once the agent has another key, or none: no connection of this process is taken again. */
+async function requireSameKey(
+  mesh: MeshContext,
+  name: string,
+  userKey: string | undefined,
+): Promise<void> {
+  if ((await identity(mesh, name)).userKey !== userKey)
+    throw new Plane3Error('failed-precondition', {
+      detail: `${name} has a new key, and the old one is taken no more`,
+      help: 'the same again',
+    });
 }
 
 export async function drain(
