@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identify, readPidFile, removePidRecord, runningOf, writePidRecord } from '@plane3/broker';
-import { asWanted } from '@plane3/deliveryd';
+import { asWanted, type DaemonRecord, recordedDaemons } from '@plane3/deliveryd';
 import type { StatusData } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context, MeshContext } from './context.ts';
@@ -19,12 +19,6 @@ const DEGRADED_GRACE_MS = 8_000;
 /** Waiting for a dead holder's lease: its TTL and this much more. */
 const LEASE_SLACK_MS = 2_000;
 
-interface DaemonPid {
-  /** Empty: it stands by. */
-  readonly incarnation: string;
-  readonly space: string;
-}
-
 export interface Serving {
   readonly pid: number;
   readonly status: StatusData;
@@ -40,6 +34,8 @@ export interface DaemonWishes {
   /** For a new space: how many shards it is to have. */
   readonly shards?: number | undefined;
   readonly serveTimeoutMs: number;
+  /** It is followed from here: one that is aside will not do. */
+  readonly follows?: boolean;
 }
 
 export type DaemonProcess =
@@ -48,15 +44,28 @@ export type DaemonProcess =
   | { readonly kind: 'none' }
   | { readonly kind: 'unprovable'; readonly detail: string };
 
-export async function daemonProcess({ paths }: Pick<Context, 'paths'>): Promise<DaemonProcess> {
-  const file = await readPidFile<DaemonPid>(paths.deliveryPid);
-  if (file.kind === 'absent') return startingDaemon(paths);
+/** The one of the root's record, or that `up` is starting. With `is`: such a one among all daemons of the root. */
+export async function daemonProcess(
+  { paths }: Pick<Context, 'paths'>,
+  is?: (daemon: DaemonRecord) => boolean,
+): Promise<DaemonProcess> {
+  const file = await readPidFile<DaemonRecord>(paths.deliveryPid);
   if (file.kind === 'unreadable') return { kind: 'unprovable', detail: file.detail };
-  if (file.standing === 'unprovable')
+  if (file.kind === 'record' && file.standing === 'unprovable')
     return { kind: 'unprovable', detail: `process ${file.record.pid} cannot be proved from here` };
-  if (file.standing !== 'proved-ours') return startingDaemon(paths);
-  return { kind: 'running', pid: file.record.pid, incarnation: file.record.incarnation };
+  let found = file.kind === 'record' && file.standing === 'proved-ours' ? file.record : undefined;
+  if (is !== undefined && (found === undefined || !is(found)))
+    found = (await recordedDaemons(paths.deliveryPid)).find(is);
+  if (found === undefined) return startingDaemon(paths);
+  return { kind: 'running', pid: found.pid, incarnation: found.incarnation };
 }
+
+/** The one that `up --foreground` keeps running, whichever other daemons the root has. */
+export const followedDaemon = (ctx: Pick<Context, 'paths'>): Promise<DaemonProcess> =>
+  daemonProcess(ctx, (daemon) => daemon.isAside !== true);
+
+const wantedDaemon = (mesh: MeshContext, o: DaemonWishes): Promise<DaemonProcess> =>
+  o.follows === true ? followedDaemon(mesh) : daemonProcess(mesh);
 
 async function startingDaemon(paths: Context['paths']): Promise<DaemonProcess> {
   const pid = (await runningOf(paths.deliveryStartingPid))?.pid;
@@ -109,7 +118,7 @@ export async function unservedShards(
 }
 
 async function startOrFind(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
-  const found = await daemonProcess(mesh);
+  const found = await wantedDaemon(mesh, o);
   if (found.kind === 'unprovable')
     throw new Plane3Error('not-ours', {
       detail: found.detail,
@@ -148,7 +157,7 @@ async function servingInstead(
   o: DaemonWishes,
 ): Promise<Serving> {
   if (!(failure instanceof Plane3Error) || failure.code !== 'lease-held') throw failure;
-  const own = await daemonProcess(mesh);
+  const own = await wantedDaemon(mesh, o);
   if (own.kind !== 'running' || own.pid === pid) throw failure;
   const serving = await awaitServing(mesh, own.pid, undefined, o);
   if (serving === undefined) throw failure;
@@ -169,7 +178,7 @@ async function awaitServing(
     while (performance.now() < untilMs) {
       if (child !== undefined && (child.exitCode !== null || child.signalCode !== null))
         throw exitReason('daemon', mesh.paths.deliveryLog, child);
-      const own = await daemonProcess(mesh);
+      const own = await daemonProcess(mesh, (daemon) => daemon.pid === pid);
       if (own.kind === 'running' && own.pid === pid && own.incarnation !== undefined) {
         if (own.incarnation === '')
           throw new Plane3Error('lease-held', {

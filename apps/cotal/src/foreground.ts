@@ -1,11 +1,16 @@
-import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findBroker, type PidRecord, removePidRecord, runningOf } from '@plane3/broker';
+import {
+  findBroker,
+  type PidRecord,
+  readPidFile,
+  removePidRecord,
+  runningOf,
+} from '@plane3/broker';
 import { pause, racing } from '@plane3/link';
 import { ERRORS, type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { readMeshRecord } from '@plane3/space';
 import type { Context } from './context.ts';
-import { daemonProcess } from './daemon-step.ts';
+import { type DaemonProcess, daemonProcess, followedDaemon } from './daemon-step.ts';
 import { stopAll, stopStarting } from './down.ts';
 import { lastWords } from './last-words.ts';
 import { claimRecord } from './mesh-lock.ts';
@@ -53,7 +58,7 @@ export async function inForeground(
 /** Also for a daemon here that still reads what it needs: begun anew it would never be through. */
 const goesOn = async (ctx: Context, code: ErrorCode): Promise<boolean> =>
   FOR_OTHERS.includes(code) ||
-  (code === 'not-serving' && (await daemonProcess(ctx)).kind === 'running');
+  (code === 'not-serving' && (await followedDaemon(ctx)).kind === 'running');
 
 const runsAlready = async (ctx: Context): Promise<boolean> =>
   (await findBroker(ctx.paths.brokerPid)).kind === 'running' ||
@@ -73,8 +78,11 @@ export async function keepUp(
 ): Promise<void> {
   const policy = new RestartPolicy();
   let sinceMs = performance.now();
+  let lastPid: number | undefined;
   while (!stop.aborted) {
-    const ended = await whatEnded(ctx);
+    const daemon = await followedDaemon(ctx);
+    if (daemon.kind === 'running') lastPid = daemon.pid;
+    const ended = await whatEnded(ctx, daemon, lastPid);
     const ranMs = performance.now() - sinceMs;
     if (ended === undefined || (FOR_OTHERS.includes(ended.code) && ranMs < STEADY_MS)) {
       await pause(LOOK_EVERY_MS, stop);
@@ -87,6 +95,7 @@ export async function keepUp(
     await pause(delayMs, stop);
     if (stop.aborted) return;
     sinceMs = performance.now();
+    lastPid = undefined;
     await unlessStopped(ctx, restart(), stop).catch((e: unknown) => {
       // Tried again like a run that was short; what cannot be repaired by that ends it.
       if (!isPlane3Error(e) || isFinal(e)) throw e;
@@ -112,15 +121,22 @@ async function unlessStopped(ctx: Context, start: Promise<unknown>, stop: AbortS
 const isFinal = (e: Plane3Error): boolean =>
   ERRORS[e.code].disposition === 'refuse' && !['lease-held', 'not-serving'].includes(e.code);
 
-async function whatEnded(ctx: Context): Promise<Plane3Error | undefined> {
+/** `lastPid`: of the daemon, if it was seen to run since the last start. */
+async function whatEnded(
+  ctx: Context,
+  daemon: DaemonProcess,
+  lastPid: number | undefined,
+): Promise<Plane3Error | undefined> {
   const { paths } = ctx;
   const record = readMeshRecord(ctx.root, ctx.space);
   if (record?.broker === 'own' && (await findBroker(paths.brokerPid)).kind !== 'running')
     return new Plane3Error('not-serving', { detail: 'the broker ended', help: paths.brokerLog });
   if (record?.mode === 'open') return undefined;
-  if ((await daemonProcess(ctx)).kind !== 'running') {
-    // One that was killed left its record and no word: the last words are of another one then.
-    const said = existsSync(paths.deliveryPid) ? undefined : lastWords(paths.deliveryLog);
+  if (daemon.kind !== 'running') {
+    // All daemons of a root write one log. A start that failed has left the record of its own.
+    const failed = await readPidFile(paths.deliveryStartingPid);
+    const pid = lastPid ?? (failed.kind === 'record' ? failed.record.pid : undefined);
+    const said = lastWords(paths.deliveryLog, pid);
     return new Plane3Error(said?.code ?? 'not-serving', {
       detail: `the daemon ended: ${said?.text ?? 'without a word, so it was killed'}`,
       help: `look at ${paths.deliveryLog}`,

@@ -28,6 +28,7 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
     acceptRecreated: flags.acceptRecreated === true,
     shards: flags.shards,
     serveTimeoutMs: flags.timeoutMs ?? SERVE_TIMEOUT_MS,
+    follows: flags.foreground === true,
   };
   let serves = true;
   const start = (isFirst: boolean): Promise<void> =>

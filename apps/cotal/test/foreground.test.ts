@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -52,11 +53,35 @@ it('broker and manager go on where the first start finds a store that people hav
 });
 
 /** As a daemon of this root writes it; here it is the process of the tests. */
-const daemonRuns = async (incarnation: string): Promise<void> => {
+const daemonRuns = async (incarnation: string, facts = {}): Promise<void> => {
   const { deliveryPid: file } = ctx.paths;
   mkdirSync(path.dirname(file), { recursive: true });
-  await writePidRecord(file, { ...(await ownIdentity()), incarnation, space: 'main' });
+  await writePidRecord(file, { ...(await ownIdentity()), incarnation, space: 'main', ...facts });
 };
+
+it('a daemon that was started by hand for some shards is not taken for the one that is followed', async () => {
+  await daemonRuns('other', { isAside: true });
+  const wishes = { wait: false, acceptRecreated: false, serveTimeoutMs: 0, follows: true };
+  const started = ensureDaemon(ctx as MeshContext, wishes);
+  await expect(started).rejects.toThrow(`process ${child.pid} did not answer`);
+});
+
+it.each([
+  ['was killed', { event: 'daemon.ready' }, /the daemon ended: without a word/],
+  ['said why', { event: 'daemon.exit', code: 'end-lost', msg: 'mine' }, /the daemon ended: mine/],
+])('the end of the followed daemon, which %s, is seen beside another', async (_, last, said) => {
+  await daemonRuns('other', { isAside: true });
+  const { deliveryLog, deliveryStartingPid } = ctx.paths;
+  const gone = { ...(await ownIdentity()), pid: spawnSync('true').pid };
+  await writePidRecord(deliveryStartingPid, gone);
+  const others = { event: 'daemon.exit', code: 'end-lost', msg: 'not mine', pid: 1 };
+  const lines = [{ ...last, pid: gone.pid }, others];
+  writeFileSync(deliveryLog, lines.map((l) => JSON.stringify(l)).join('\n'));
+  const stop = new AbortController();
+  const note = vi.spyOn(ctx.out, 'note').mockImplementation(() => stop.abort());
+  await keepUp(ctx, async () => {}, stop.signal);
+  expect(note.mock.lastCall?.[0]).toMatch(said);
+});
 
 it('a daemon whose first start takes longer than anybody waits is followed, not begun anew', async () => {
   await daemonRuns('slow');

@@ -9,7 +9,7 @@ export { type LiveSubscriptions, liveMembers } from './live-members.ts';
 export { createFileLogger, createLogger, type Logger } from './log.ts';
 export { LOG_EVENTS } from './log-events.ts';
 export { fileCredential, type Mesh, resolveMesh } from './mesh.ts';
-export { recordedDaemons } from './process-record.ts';
+export { type DaemonRecord, recordedDaemons } from './process-record.ts';
 export { RenewalLease } from './renewal-lease.ts';
 export type { DeliveryReport } from './report.ts';
 export { runDeliveryd } from './run.ts';

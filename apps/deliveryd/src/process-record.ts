@@ -9,12 +9,16 @@ import {
   writePidRecord,
 } from '@plane3/broker';
 import type { SpacePaths } from '@plane3/space';
+import type { Settings } from './settings.ts';
 
-export interface DaemonFacts {
+interface DaemonFacts {
   /** Empty: it stands by, as others serve all of its shards. */
   readonly incarnation: string;
   readonly space: string;
+  /** It was started by hand for named shards: it does not stand for the daemon that `cotal up` follows. */
+  readonly isAside?: boolean;
 }
+export type DaemonRecord = PidRecord<DaemonFacts>;
 
 /** The record's time is moved on so often: what a kill leaves behind tells when it was. */
 const SIGN_OF_LIFE_MS = 2_000;
@@ -25,12 +29,12 @@ const besideOf = (file: string, pid: number): string => file.replace(/pid$/, `${
  * Every daemon of a root that provably runs. `file` names one only, so each has a record beside it;
  * those of the dead are removed here.
  */
-export async function recordedDaemons(file: string): Promise<PidRecord[]> {
-  const running: PidRecord[] = [];
+export async function recordedDaemons(file: string): Promise<DaemonRecord[]> {
+  const running: DaemonRecord[] = [];
   for (const name of await readdir(path.dirname(file)).catch(() => [])) {
     const beside = besideOf(file, Number(name.split('.').at(-2)));
     if (path.basename(beside) !== name) continue;
-    const found = await readPidFile(beside);
+    const found = await readPidFile<DaemonFacts>(beside);
     if (found.kind !== 'record' || found.standing === 'unprovable') continue;
     if (found.standing === 'proved-ours') running.push(found.record);
     else await removePidRecord(beside, found.record);
@@ -39,41 +43,43 @@ export async function recordedDaemons(file: string): Promise<PidRecord[]> {
 }
 
 /**
- * The daemon's own record of itself, written after it holds the lease. One that only stands by, or was started by hand for
- * shards of its own, leaves that of another daemon alone: `cotal up` follows its daemon by it.
- * Removed only if its own. The one beside it is written in any case.
+ * The daemon's own record of itself, written after it holds the lease. One that only stands by, or is aside and takes over
+ * no shards, leaves the root's record to another daemon. Removed only if its own. The one beside it is written in any case.
  */
 export class ProcessRecord {
   readonly #file: string;
   readonly #startingFile: string;
-  #isBeside: boolean;
+  readonly #shards: Pick<Settings, 'shard' | 'standby'>;
   #signs: NodeJS.Timeout | undefined;
-  #self: PidRecord | undefined;
-  #record: PidRecord<DaemonFacts> | undefined;
+  #self: DaemonRecord | undefined;
+  #record: DaemonRecord | undefined;
 
-  /** `replacesNobody`: it serves named shards, and takes over no others. */
-  constructor(paths: SpacePaths, o: { readonly replacesNobody: boolean }) {
+  constructor(paths: SpacePaths, shards: Pick<Settings, 'shard' | 'standby'>) {
     this.#file = paths.deliveryPid;
     this.#startingFile = paths.deliveryStartingPid;
-    this.#isBeside = o.replacesNobody;
+    this.#shards = shards;
   }
 
-  async write(facts: DaemonFacts): Promise<void> {
-    const self = await ownIdentity();
+  async write(facts: Omit<DaemonFacts, 'isAside'>): Promise<void> {
     // What the killed have left does not pile up, and is in nobody's way.
     if (this.#self === undefined) await recordedDaemons(this.#file).catch(() => {});
+    const isAside = this.#self?.isAside ?? (await this.#isAside());
+    const self = { ...(await ownIdentity()), ...facts, isAside };
     this.#self = self;
     await writePidRecord(besideOf(this.#file, self.pid), self);
-    if (this.#isBeside && (await runningOf(this.#startingFile))?.pid === self.pid)
-      this.#isBeside = false;
-    const isBeside = this.#isBeside || facts.incarnation === '';
-    if (isBeside && (await this.#isOthers(self.pid))) return;
-    this.#record = { ...self, ...facts };
-    await writePidRecord(this.#file, this.#record);
+    const yields = facts.incarnation === '' || (isAside && this.#shards.standby.length === 0);
+    if (yields && (await this.#isOthers(self.pid))) return;
+    this.#record = self;
+    await writePidRecord(this.#file, self);
     this.#signs ??= setInterval(() => {
       const now = new Date();
       utimes(this.#file, now, now).catch(() => {}); // taken away by somebody: nothing depends on it
     }, SIGN_OF_LIFE_MS).unref();
+  }
+
+  async #isAside(): Promise<boolean> {
+    if (this.#shards.shard === undefined) return false;
+    return (await runningOf(this.#startingFile))?.pid !== process.pid;
   }
 
   async #isOthers(pid: number): Promise<boolean> {

@@ -89,8 +89,7 @@ function logFailure(log: Logger, e: unknown): number {
 
 async function serve(settings: Settings, log: Logger): Promise<number> {
   const paths = spacePaths(settings.root, settings.space);
-  const replacesNobody = settings.shard !== undefined && settings.standby.length === 0;
-  const record = new ProcessRecord(paths, { replacesNobody });
+  const record = new ProcessRecord(paths, settings);
   const stop = armSignals(log);
   const stopCollecting = keepSmall();
   let access = { remove: () => {} };
