@@ -48,7 +48,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   post: ['cotal post team "hello" --as bob', 'cotal post team "look" --as bob --mention alice'],
   receipt: ['cotal receipt team 42 --as bob'],
   history: ['cotal history team --as bob --last 50'],
-  inbox: ['cotal inbox --as bob --wait 2s', 'cotal inbox --as bob --follow --json'],
+  inbox: ['cotal inbox --as bob --wait 2s', 'cotal inbox --as bob --follow --join team --json'],
   'cluster-config': [
     'cotal cluster-config brokers --node a.example.org,b.example.org,c.example.org',
   ],

@@ -2,7 +2,8 @@ import { type Item, Member } from '@plane3/member';
 import { done, type Outcome, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
-import { drain, leave, notJoined, untilTold } from '../src/member-verbs.ts';
+import { drain } from '../src/inbox-verbs.ts';
+import { leave, notJoined, untilTold } from '../src/member-verbs.ts';
 
 const itemOf = (parts: object[]) =>
   ({

@@ -348,6 +348,11 @@ it('open mode: live only, without a daemon; a durable join there says so', async
     const told = await mesh.run(...verb, '--as', 'bob');
     expect([told.code, told.stderr]).toEqual([3, expect.stringContaining('is in open mode')]);
   }
+  const follower = mesh.start('inbox', '--as', 'bob', '--follow', '--join', 'team', '--max', '1');
+  await follower.waitFor(/^team: joined live/);
+  await mesh.ok('post', 'team', 'anybody there?', '--as', 'alice');
+  await follower.waitFor(/^team - +local.alice: anybody there\?$/);
+  expect((await follower.exit()).code).toBe(0);
   expect(existsSync(pathsOf(mesh).deliveryLog)).toBe(false);
   await mesh.end();
 });

@@ -1,14 +1,6 @@
 import { type Command, Option } from 'commander';
-import {
-  history,
-  type InboxFlags,
-  inbox,
-  join,
-  leave,
-  type PostFlags,
-  post,
-  receipt,
-} from '../member-verbs.ts';
+import { history, type InboxFlags, inbox } from '../inbox-verbs.ts';
+import { join, leave, type PostFlags, post, receipt } from '../member-verbs.ts';
 import { duration, type Globals, list, numbered, type Tools, whole } from './verb.ts';
 
 interface AsOptions extends Globals {
@@ -40,6 +32,7 @@ export function memberVerbs(p: Command, { verb, mesh, setExit }: Tools): void {
     );
   as(verb(p, 'inbox', 'read and confirm what waits'))
     .option('--follow', 'stay and show what comes')
+    .option('--join <channels>', 'join these first, and show their live posts too', list)
     .addOption(new Option('--peek', 'show without confirming').conflicts('follow'))
     .option('--max <n>', 'at most so many', whole(1))
     .option('--wait <duration>', 'wait so long for the first', duration)
