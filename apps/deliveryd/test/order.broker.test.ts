@@ -173,6 +173,11 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
       },
     );
 
+    test('says "no mail" once it has worked through them', async () => {
+      await confirmAll();
+      expect(await member.receive()).toMatchObject({ items: [], mail: 'answered' });
+    });
+
     test('leaves none of them to the next process', async () => {
       await confirmAll();
       await member.close();

@@ -78,9 +78,10 @@ export class Acknowledger {
     this.#send([token], TERM);
   }
 
-  async close(): Promise<void> {
+  /** Answers whether the broker has got all that was sent. */
+  async close(): Promise<boolean> {
     await this.#batch.close();
-    await this.#link.flush();
+    return (await this.#link.flush()).kind === 'done';
   }
 
   /** Needs no answer: one that is lost costs a hand-over after the ack wait. */

@@ -1,6 +1,6 @@
 import type { AttachData } from '@plane3/endpoint';
 
-/** The daemon is asked again for what waits behind a full window at most this often. */
+/** The daemon is asked again at most this often: for what waits behind a full window, and by reads that wait. */
 const ASK_EVERY_MS = 1_000;
 /** With so much the window may be full by its bytes: only the daemon knows how large the next post is. */
 const HEAVY_BYTES = 64 << 10;
@@ -56,6 +56,11 @@ export class Backlog {
   /** With a full window more may wait than was told, and only the daemon knows. */
   isDue(held: number, heldBytes: number, nowMs: number): boolean {
     return this.mayBeFull(held, heldBytes) && nowMs - this.#atMs >= ASK_EVERY_MS;
+  }
+
+  /** For how much longer the daemon's "nothing waits" spares a read that waits the question: it hands over unasked. */
+  freshMs(nowMs: number): number {
+    return this.isAtEnd ? Math.max(0, this.#atMs + ASK_EVERY_MS - nowMs) : 0;
   }
 
   mayBeFull(held: number, heldBytes: number): boolean {

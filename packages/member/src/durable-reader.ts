@@ -2,6 +2,7 @@ import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/li
 import { done, type Outcome, parseAck } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
 import { type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
+import { Strays } from './strays.ts';
 
 /** One pull waits at most this long; a longer wait is several, so that a dead one is noticed. */
 export const PULL_WAIT_MAX_MS = 30_000;
@@ -18,6 +19,8 @@ const HEAD_BYTES_MAX = 64 << 10;
  */
 const LAST_LOOK_MS = 10;
 const INFO_TIMEOUT_MS = 1_000;
+/** A pull that was slow to reach the broker ends so much later. */
+const PULL_LATE_MS = 2_000;
 
 export interface DurableReaderPorts {
   readonly link: Link;
@@ -30,12 +33,15 @@ export interface DurableReaderPorts {
   readonly onCopy: (m: Msg) => void;
   /** A pull that stood has ended: something came, or its time is over. */
   readonly onEnd: () => void;
+  /** Has messages come again that went to a lost pull: some of these acknowledgement subjects are theirs. */
+  readonly onStrays: (acks: readonly string[]) => Promise<unknown>;
 }
 
 /** One of the member's own durables: what is there now, and a pull that stands while a read waits. */
 export class DurableReader {
   readonly #p: DurableReaderPorts;
   readonly #pulls: PullConsumer;
+  readonly #strays = new Strays();
   #standing: Pull | undefined;
   #last: Outcome<number, PullRefusal> = done(0);
   #behind = 0;
@@ -58,6 +64,11 @@ export class DurableReader {
     return this.#behind + this.#repeats;
   }
 
+  /** Whether a lost pull may still take a message, which wakes nobody here. */
+  get mayStray(): boolean {
+    return this.#strays.arePossible;
+  }
+
   wentBack(): void {
     this.#repeats++;
   }
@@ -70,7 +81,8 @@ export class DurableReader {
   }
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
-  now(room: number): Promise<Asked> {
+  async now(room: number): Promise<Asked> {
+    if (this.#strays.arePossible && this.#p.link.connected) await this.#fetchStrays();
     const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
     return this.#ask({ batch: room, waitMs: 0, bytesMax });
   }
@@ -106,8 +118,19 @@ export class DurableReader {
     return true;
   }
 
-  cancel(): void {
-    this.#standing?.cancel();
+  /** `false`: the broker has not answered. */
+  async cancel(): Promise<boolean> {
+    return (await this.#standing?.cancel()) ?? true;
+  }
+
+  async #fetchStrays(): Promise<void> {
+    const { stream, durable, held, onStrays } = this.#p;
+    const askedAtMs = performance.now();
+    const info = await this.#info();
+    const seqs = this.#strays.among(info, askedAtMs);
+    if (info === undefined || seqs.length === 0 || info.num_ack_pending <= held()) return;
+    const { consumer_seq: sent } = info.delivered;
+    await onStrays(seqs.map((seq) => `$JS.ACK.${stream}.${durable}.1.${seq}.${sent}.0.0`));
   }
 
   async #ask(o: PullOptions): Promise<Asked> {
@@ -133,12 +156,16 @@ export class DurableReader {
   }
 
   #pull(o: PullOptions): Pull {
-    return this.#pulls.pull(o, (m) => {
+    const endsAtMs = performance.now() + o.waitMs + PULL_LATE_MS;
+    const pull = this.#pulls.pull(o, (m) => {
       const ack = parseAck(m.reply ?? '');
+      if (ack !== undefined) this.#strays.came(ack);
       this.#behind = ack?.waiting ?? 0;
       this.#isRepeating = (ack?.deliveries ?? 1) > 1;
       this.#repeats = this.#isRepeating ? Math.max(0, this.#repeats - 1) : 0;
       this.#p.onCopy(m);
     });
+    void pull.answer.then(({ kind }) => kind === 'unknown' && this.#strays.lost(endsAtMs));
+    return pull;
   }
 }

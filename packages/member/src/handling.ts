@@ -61,6 +61,8 @@ export class Handling {
   /** Read, and neither taken nor given up. */
   readonly #has = new Set<Item>();
   #underWay: Item | undefined;
+  /** That the broker has yet to answer; the windows bound them. */
+  readonly #confirms = new Set<Promise<unknown>>();
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   #turn: Promise<void> = Promise.resolve();
@@ -84,7 +86,7 @@ export class Handling {
     return [...this.#has].filter((item) => item !== this.#underWay);
   }
 
-  /** Waits for the call that is under way, within a bound. */
+  /** Waits for the call and the confirms that are under way, within a bound. */
   stop(): Promise<void> {
     this.#stopped ??= this.#end();
     return this.#stopped;
@@ -94,7 +96,10 @@ export class Handling {
     this.#stop.abort();
     clearTimeout(this.#timer);
     const ended = this.#running.then(() => this.#turn);
-    await within(STOP_WAIT_MS, ended);
+    await within(
+      STOP_WAIT_MS,
+      ended.then(() => Promise.all(this.#confirms)),
+    );
     this.#leave();
     // A read that ends late may still bring something; a call that does has nothing left to give back.
     void ended.then(() => this.#has.size > 0 && this.#leave());
@@ -152,7 +157,7 @@ export class Handling {
     try {
       await this.#handler({ ...item, refuse });
       this.#over(item);
-      if (!isRefused) await item.confirm();
+      if (!isRefused) await this.#confirm(item);
     } catch (e) {
       this.#p.onFailure();
       if (this.#p.failed(item)) this.#failed(item, reasonOf(e));
@@ -160,6 +165,16 @@ export class Handling {
     }
     this.#underWay = undefined;
     this.#schedule();
+  }
+
+  /** To wait for the answer would allow one message a round trip. It gets a turn to leave in: the next call may block. */
+  async #confirm(item: Item): Promise<void> {
+    const confirm: Promise<unknown> = item
+      .confirm()
+      .catch(() => this.#p.onFailure())
+      .finally(() => this.#confirms.delete(confirm));
+    this.#confirms.add(confirm);
+    await new Promise((ok) => setImmediate(ok));
   }
 
   #failed(item: Item, reason: string): void {

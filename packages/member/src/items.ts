@@ -5,11 +5,14 @@ import type { Held } from './held.ts';
 import type { Waiting } from './lanes.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { ConfirmRefusal, Item } from './model.ts';
-import { givenUp } from './notices.ts';
+import { givenUp, type Notice } from './notices.ts';
 import { GIVEN_UP_MAX } from './retries.ts';
 import { shownOf } from './shown.ts';
 
 type Confirmed = Outcome<void, ConfirmRefusal>;
+
+/** A direct message comes again each minute: after so many refusals it has had as long as one whose handler fails. */
+const REFUSALS_MAX = 4;
 
 export interface ItemsPorts {
   readonly mailbox: Mailbox;
@@ -21,8 +24,9 @@ export interface ItemsPorts {
 export class Items {
   readonly #p: ItemsPorts;
   readonly #given = new WeakMap<Item, Waiting>();
-  /** Direct messages that the handler has given up, oldest first, without their content. */
-  #stuck: { readonly seen: Seen; readonly tell: () => void; readonly reason: string }[] = [];
+  /** Direct messages that nobody here takes, oldest first, without their content. */
+  readonly #stuck = new Map<Seen, { readonly notice: Notice; readonly reason: string }>();
+  readonly #refusals = new WeakMap<Seen, number>();
 
   constructor(ports: ItemsPorts) {
     this.#p = ports;
@@ -41,9 +45,10 @@ export class Items {
         });
         return confirming;
       },
-      refuse: (reason) => this.#refuse(w, reason),
+      refuse: (reason) => this.#refuse(item, w.seen, reason),
     };
     this.#given.set(item, w);
+    this.#stuck.delete(w.seen);
     return item;
   }
 
@@ -60,24 +65,12 @@ export class Items {
     return seen.tokens.length > 0;
   }
 
-  /**
-   * The handler is called no more for it. A post ends as a dead letter. Direct messages have none: they
-   * wait for the next process, but not so many that the broker gives out no others.
-   */
+  /** The handler is called no more for it. A post ends as a dead letter. */
   givenUp(item: Item, reason: string): void {
     const seen = this.#handled(item)?.seen;
     if (seen === undefined) return;
-    if (item.kind !== 'direct') {
-      this.#giveUp(seen, reason);
-      return;
-    }
-    const { from, id } = item;
-    const tell = (): void => this.#p.mailbox.notice(givenUp(from, id, reason));
-    this.#stuck.push({ seen, reason, tell });
-    const oldest = this.#stuck.length > GIVEN_UP_MAX ? this.#stuck.shift() : undefined;
-    if (oldest === undefined) return;
-    this.#giveUp(oldest.seen, oldest.reason);
-    oldest.tell();
+    if (item.kind === 'direct') this.#keepStuck(item, seen, reason);
+    else this.#giveUp(seen, reason);
   }
 
   /**
@@ -88,8 +81,8 @@ export class Items {
     this.#p.mailbox.putAgain(idle.flatMap((item) => this.#handled(item) ?? []));
     const called = underWay && this.#handled(underWay);
     if (called !== undefined) called.seen.stage = 'surfaced';
-    for (const { seen } of this.#stuck) if (seen.stage === 'handling') seen.stage = 'back';
-    this.#stuck = [];
+    for (const seen of this.#stuck.keys()) if (seen.stage === 'handling') seen.stage = 'back';
+    this.#stuck.clear();
   }
 
   /**
@@ -115,16 +108,35 @@ export class Items {
     for (const token of giveUpSeen(seen, reason)) void this.#p.acks.refuse(token, reason);
   }
 
-  async #refuse(w: Waiting, reason: string): Promise<Confirmed> {
-    const { seen } = w;
-    this.#answered(seen);
-    if (w.kind === 'direct') {
-      // Nobody counts refusals of a direct message: it comes again after its ack wait.
-      if (seen.stage !== 'confirmed') seen.stage = 'back';
+  /** Direct messages have no dead letters: they wait for the next process, but not so many that the broker gives out no others. */
+  #keepStuck({ from, id }: Item, seen: Seen, reason: string): void {
+    this.#stuck.set(seen, { notice: givenUp(from, id, reason), reason });
+    const [oldest] = this.#stuck;
+    if (oldest === undefined || this.#stuck.size <= GIVEN_UP_MAX) return;
+    const [gone, why] = oldest;
+    this.#answered(gone);
+    this.#giveUp(gone, why.reason);
+    this.#p.mailbox.notice(why.notice);
+  }
+
+  async #refuse(item: Item, seen: Seen, reason: string): Promise<Confirmed> {
+    if (item.kind === 'direct') {
+      this.#refuseDirect(item, seen, reason);
       return done(undefined);
     }
+    this.#answered(seen);
     const asks = refuseSeen(seen, reason).map((token) => this.#p.acks.refuse(token, reason));
     return (await Promise.all(asks)).find((o) => o.kind !== 'done') ?? done(undefined);
+  }
+
+  /** The broker is told nothing: it comes again after its ack wait. */
+  #refuseDirect(item: Item, seen: Seen, reason: string): void {
+    if (seen.stage === 'confirmed' || seen.stage === 'back') return;
+    this.#answered(seen);
+    seen.stage = 'back';
+    const refusals = (this.#refusals.get(seen) ?? 0) + 1;
+    this.#refusals.set(seen, refusals);
+    if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason);
   }
 
   /** What could not be acknowledged stays with the post: a second confirm tries it again. */
@@ -145,6 +157,7 @@ export class Items {
   }
 
   #answered(seen: Seen): void {
+    this.#stuck.delete(seen);
     this.#p.held.drop(seen);
     this.#p.mailbox.withdraw(seen);
   }

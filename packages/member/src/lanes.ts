@@ -11,6 +11,8 @@ export interface Waiting {
   redelivered: boolean;
   /** Of a live copy: its channel has a backstop or is to get one, so older posts may still be handed over. */
   isEarly?: boolean;
+  /** Of a live copy: it mentions this member, so a durable copy comes on any channel. */
+  readonly isMention?: boolean;
   /** Of a live copy: how many came before it. */
   readonly nth?: number;
   readonly copy: LiveCopy | DurableCopy | DirectCopy;

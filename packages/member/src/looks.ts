@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link, Msg } from '@plane3/link';
+import { type Link, type Msg, within } from '@plane3/link';
 import { directDurable, handOverDurable, type Lifecycle } from '@plane3/protocol';
+import type { Acknowledger } from './acknowledger.ts';
+import type { Arrivals } from './arrivals.ts';
 import type { Asked, Attachment } from './attachment.ts';
 import { RECOUNT_PAUSES_MS } from './backlog.ts';
 import { DurableReader, PULL_BYTES_MAX } from './durable-reader.ts';
@@ -11,6 +12,11 @@ import type { Mailbox } from './mailbox.ts';
 const REPULL_PAUSE_MS = 500;
 /** While something else waits to be read, direct messages are looked for this often. */
 const DIRECT_FRESH_MS = 50;
+
+/** While a lost pull may take a message, a read that waits looks for that this often. */
+const STRAYS_EVERY_MS = 5_000;
+/** So long an empty read works through copies that are no news. */
+const NO_NEWS_MAX_MS = 2_000;
 
 const ANSWERED: Asked = { answered: true, reason: undefined };
 const LOSSES_UNREAD: Asked = { answered: false, reason: 'notices of lost posts could not be read' };
@@ -36,12 +42,10 @@ interface LooksPorts extends LookedAt {
   readonly held: Held;
   /** Posts that wait at the daemon, by its last answer. */
   readonly behind: () => number;
-  /** Whether the broker has yet to answer an acknowledgement. */
-  readonly isConfirming: () => boolean;
+  readonly acks: Acknowledger;
+  readonly arrivals: Arrivals;
   readonly onFrame: (m: Msg) => void;
   readonly onDirect: (m: Msg) => void;
-  /** A pull that stood has ended. */
-  readonly onEnd: () => void;
 }
 
 /** Asks the daemon and the member's two durables for what waits, and says whether they have answered. */
@@ -57,7 +61,8 @@ export class Looks {
 
   constructor(ports: LooksPorts) {
     this.#p = ports;
-    const { link, streams, member, held, onEnd } = ports;
+    const { link, streams, member, held, attachment, acks, arrivals } = ports;
+    const onEnd = (): void => arrivals.wake();
     this.#handOver = new DurableReader({
       link,
       stream: streams.dlv,
@@ -66,6 +71,11 @@ export class Looks {
       held: () => held.posts,
       onCopy: ports.onFrame,
       onEnd,
+      // The daemon hands over in order, and counts what is given back.
+      onStrays: () => {
+        attachment.anew();
+        return attachment.ask();
+      },
     });
     this.#direct = new DurableReader({
       link,
@@ -75,6 +85,7 @@ export class Looks {
       held: () => held.facts.count - held.posts,
       onCopy: ports.onDirect,
       onEnd,
+      onStrays: (tokens) => acks.putBack(tokens),
     });
   }
 
@@ -109,24 +120,48 @@ export class Looks {
     const hears = this.#direct.stand(ms);
     const handsOver = this.#onlyDirect || this.#handOver.stand(ms);
     // What cannot stand (no durable, no right) is looked at again after a pause.
-    return hears && handsOver ? ms : Math.min(ms, REPULL_PAUSE_MS);
+    if (!hears || !handsOver) return Math.min(ms, REPULL_PAUSE_MS);
+    const mayStray = this.#direct.mayStray || (!this.#onlyDirect && this.#handOver.mayStray);
+    return mayStray ? Math.min(ms, STRAYS_EVERY_MS) : ms;
   }
 
   close(): void {
     this.#closed = true;
-    this.#handOver.cancel();
-    this.#direct.cancel();
+  }
+
+  /** Ends the pulls that stand, once what is on its way to them is here. `false`: the broker has not answered. */
+  async cancel(): Promise<boolean> {
+    return (await Promise.all([this.#handOver.cancel(), this.#direct.cancel()])).every(Boolean);
   }
 
   /** One look: attach where it is due, then what is on the durables. */
-  async look(
-    max: number,
-    o: { readonly attach: boolean; readonly pull: boolean; readonly waitMs?: number | undefined },
-  ): Promise<Asked> {
+  look(max: number, o: { readonly attach: boolean }): Promise<Asked> {
+    return this.#look(max, o.attach ? this.#p.attachment.ask() : ANSWERED, true);
+  }
+
+  /** A look that asks the daemon. */
+  ask(max: number, waitMs?: number): Promise<Asked> {
+    return this.#look(max, this.#p.attachment.ask(waitMs), !this.#onlyDirect);
+  }
+
+  /** The same for a read that has nothing. `undefined`: something has come that does not wait for a daemon. */
+  async askUnlessHeard(max: number): Promise<Asked | undefined> {
+    const { arrivals, attachment, mailbox } = this.#p;
+    const isHeard = (): boolean => mailbox.size > mailbox.waiting('durable');
+    const attached = arrivals.during(isHeard, (heard) => Promise.race([attachment.ask(), heard]));
+    const looked = this.#look(
+      max,
+      attached.then((a) => a ?? ANSWERED),
+      !this.#onlyDirect,
+    );
+    return (await Promise.all([attached, looked]))[0] ? looked : undefined;
+  }
+
+  async #look(max: number, attaching: Promise<Asked> | Asked, pull: boolean): Promise<Asked> {
     const direct = this.#lookForDirect(max);
-    const attached = o.attach ? await this.#p.attachment.ask(o.waitMs) : ANSWERED;
+    const attached = await attaching;
     const room = max - this.#p.mailbox.waiting('durable');
-    const pulls = !this.isDirect && o.pull && room > 0 && !this.#closed;
+    const pulls = !this.isDirect && pull && room > 0 && !this.#closed;
     const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
     this.#asked = both(both(attached, pulled), await direct);
     return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
@@ -136,11 +171,6 @@ export class Looks {
   async forPosts(max: number): Promise<Asked> {
     const attached = await this.#p.attachment.ask();
     return this.#onlyDirect || !attached.answered ? attached : this.#handOver.now(max);
-  }
-
-  /** A look that asks the daemon. */
-  ask(max: number, waitMs?: number): Promise<Asked> {
-    return this.look(max, { attach: true, pull: !this.#onlyDirect, waitMs });
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */
@@ -156,23 +186,31 @@ export class Looks {
 
   /** An empty durable proves nothing where copies were removed behind the daemon's back, or it has more to give. */
   async proveNoMail(max: number, isEnded: () => boolean): Promise<Asked> {
-    for (let round = 0; ; round++) {
+    const { mailbox, arrivals } = this.#p;
+    const untilMs = performance.now() + NO_NEWS_MAX_MS;
+    let known = mailbox.counts.acknowledgedAgain;
+    for (let vain = 0; ; vain++) {
       const asked = await this.#lastLook();
-      const doubt = asked.answered && this.#p.mailbox.size === 0 ? await this.#doubt() : undefined;
+      const doubt = asked.answered && mailbox.size === 0 ? await this.#doubt() : undefined;
       if (doubt === undefined) return asked;
-      const pauseMs = RECOUNT_PAUSES_MS[round];
+      if (mailbox.counts.acknowledgedAgain > known && performance.now() < untilMs) vain = 0;
+      known = mailbox.counts.acknowledgedAgain;
+      const pauseMs = RECOUNT_PAUSES_MS[vain];
       if (pauseMs === undefined) {
         this.#asked = doubt;
         return doubt;
       }
-      await sleep(pauseMs);
+      const isOver = (): boolean => mailbox.size > 0 || isEnded();
+      if (!isOver()) await arrivals.during(isOver, (over) => within(pauseMs, over));
       if (isEnded()) return ABORTED;
+      if (mailbox.size > mailbox.waiting('durable')) return asked;
       const again = await this.ask(max);
       if (!again.answered) return again;
     }
   }
 
   async #doubt(): Promise<Asked | undefined> {
+    if (this.unread > 0) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
     if (this.isDirect || this.#handedOver <= this.#p.held.posts) return undefined;
     return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
@@ -182,7 +220,7 @@ export class Looks {
   async #isWindowHeld(): Promise<boolean> {
     const missing = this.#handedOver - this.#p.held.posts;
     if (missing <= 0) return this.#p.held.posts > 0;
-    if (this.isDirect || this.#p.isConfirming()) return false;
+    if (this.isDirect || this.#p.acks.isAsking) return false;
     return missing <= ((await this.#handOver.elsewhere()) ?? 0);
   }
 

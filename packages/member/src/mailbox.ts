@@ -101,7 +101,7 @@ export class Mailbox {
   get size(): number {
     return this.#lanes.size;
   }
-  /** Posts that were confirmed by an early copy and whose durable copy has not come; of some none will. */
+  /** Posts that were confirmed by a live copy and whose durable copy has not come; of some none will. */
   get ahead(): number {
     return this.#ahead;
   }
@@ -109,7 +109,7 @@ export class Mailbox {
     return this.size + this.#notices.length + this.#gaps.size + this.#overflow.size === 0;
   }
 
-  putLive(copy: LiveCopy): void {
+  putLive(copy: LiveCopy, isMention = false): void {
     const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest));
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
@@ -118,7 +118,16 @@ export class Mailbox {
     if (isEarly) this.#early.add(copy.channel);
     else if (this.#early.delete(copy.channel)) this.#lanes.madeLive(copy.channel);
     const nth = this.counts.live;
-    this.#add({ kind: 'live', seq: undefined, redelivered: false, isEarly, nth, copy, seen });
+    this.#add({
+      kind: 'live',
+      seq: undefined,
+      redelivered: false,
+      isEarly,
+      isMention,
+      nth,
+      copy,
+      seen,
+    });
     const count = (): number => this.waiting('live') + this.waiting('early');
     const bytes = (): number => this.bytes('live') + this.bytes('early');
     while (count() > LIVE_BUFFER_MAX || (count() > 1 && bytes() > LIVE_BYTES_MAX))
@@ -256,9 +265,9 @@ export class Mailbox {
   }
 
   /** The host is about to confirm it. */
-  confirming({ isEarly, seen }: Waiting): void {
+  confirming({ isEarly, isMention, seen }: Waiting): void {
     const isWithHost = seen.stage === 'surfaced' || seen.stage === 'handling';
-    if (isEarly !== true || !isWithHost || seen.tokens.length > 0) return;
+    if (!(isEarly || isMention) || !isWithHost || seen.tokens.length > 0) return;
     seen.isAhead = true;
     this.#ahead++;
   }

@@ -373,8 +373,9 @@ export class Member {
     for (const off of this.#offs) off();
     this.#pulse.stop();
     this.#channels.close();
-    await this.#receiver.close();
-    if (this.#o.presence !== false) await this.#beat.stop();
+    const isHeard = await this.#receiver.close();
+    const offline = this.#o.presence === false ? undefined : this.#beat.stop();
+    if (isHeard) await offline;
     await this.#attachment.close();
     this.#caller.close();
     this.#inbox.close();
@@ -389,7 +390,9 @@ export class Member {
       return;
     }
     if (this.#mailbox.hasLeft(verdict.channel)) return;
-    this.#mailbox.putLive(verdict);
+    const name = (this.#o.name ?? this.#o.lifecycle.actor).toLowerCase();
+    const isMention = verdict.message.mentions?.some((m) => m.toLowerCase() === name);
+    this.#mailbox.putLive(verdict, isMention);
     this.#receiver.wake();
   }
 

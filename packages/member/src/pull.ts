@@ -28,10 +28,11 @@ export interface PullOptions {
   readonly bytesMax?: number;
 }
 
-/** A pull that is out. `cancel` stops listening; what comes later is handed over again. */
+/** A pull that is out. */
 export interface Pull {
   readonly answer: Promise<Outcome<number, PullRefusal>>;
-  cancel(): void;
+  /** Ends it, and still takes what is on its way. Answers whether the broker has confirmed that. */
+  cancel(): Promise<boolean>;
 }
 
 /** One of the member's own consumers, read by bounded pulls. */
@@ -54,7 +55,7 @@ export class PullConsumer {
   /** `onCopy` gets each copy as it comes; the answer: how many came, and that no more are there. */
   pull(o: PullOptions, onCopy: (m: Msg) => void): Pull {
     const inbox = `${this.#head}.${this.#count++}`;
-    let cancel: () => void = () => undefined;
+    let cancel = async (): Promise<boolean> => false;
     const answer = new Promise<Outcome<number, PullRefusal>>((resolve) => {
       let count = 0;
       let bytes = 0;
@@ -103,7 +104,12 @@ export class PullConsumer {
         sub.unsubscribe();
         resolve(outcome);
       };
-      cancel = () => end(done(count));
+      cancel = async () => {
+        sub.drain().catch(() => undefined); // it has ended, or the connection has
+        const flushed = await this.#link.flush();
+        end(done(count));
+        return flushed.kind === 'done';
+      };
       const request =
         o.waitMs > 0
           ? { batch: o.batch, expires: Math.ceil(o.waitMs) * NS_PER_MS }

@@ -4,6 +4,7 @@ import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Msg, within } from '@plane3/link';
 import { HEADER } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
+import { Arrivals } from './arrivals.ts';
 import { type Asked, ATTACH_DEADLINE_MS, WINDOW, WINDOW_BYTES } from './attachment.ts';
 import { Backlog } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
@@ -70,7 +71,7 @@ export class Receiver {
   /** Those that wait or are under way, and when the last one ended. */
   readonly #reads = new Set<Promise<Received>>();
   #readAtMs = performance.now();
-  readonly #wake = new Set<() => void>();
+  readonly #arrivals = new Arrivals();
   #closed = false;
 
   constructor(ports: ReceiverPorts) {
@@ -89,10 +90,10 @@ export class Receiver {
       ...ports,
       held: this.#held,
       behind: () => this.#backlog.behind(0),
-      isConfirming: () => this.#acks.isAsking,
+      acks: this.#acks,
+      arrivals: this.#arrivals,
       onFrame: (m) => this.#arrived(m, judgeFrame),
       onDirect: (m) => this.#arrived(m, judgeDirectCopy),
-      onEnd: () => this.wake(),
     });
   }
 
@@ -133,7 +134,7 @@ export class Receiver {
 
   /** Something arrived that a waiting read should look at. */
   wake(): void {
-    for (const f of this.#wake) f();
+    this.#arrivals.wake();
   }
 
   /** `by`: who has what it answers. */
@@ -148,14 +149,17 @@ export class Receiver {
     return read;
   }
 
-  async close(): Promise<void> {
+  /** Answers whether the broker has answered. */
+  async close(): Promise<boolean> {
     this.#closed = true;
     this.wake();
     this.#looks.close();
     await Promise.allSettled(this.#reads);
     await this.#catchUp();
+    const isHeard = await this.#looks.cancel();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
-    await this.#acks.close();
+    const closed = this.#acks.close();
+    return isHeard && closed;
   }
 
   /** A copy that was handed over directly: it is here, whoever reads. */
@@ -199,19 +203,24 @@ export class Receiver {
       const isDue = this.#backlog.isDue(this.held.count, this.#held.postBytes, performance.now());
       const wasSilent = attachment.isSilent;
       let attachedNow = attachment.mode === 'none' || isDue;
-      let asked = await looks.look(max, { attach: attachedNow, pull: true });
+      let asked = await looks.look(max, { attach: attachedNow });
       // A notice ends the wait, but says nothing of whether there is mail.
       while (mailbox.size === 0 && !isEnded()) {
+        const isLast = !mailbox.empty || performance.now() >= untilMs;
+        const isSpared = !attachedNow && !isLast && attachment.mode !== 'none';
+        const freshMs = isSpared ? this.#backlog.freshMs(performance.now()) : 0;
         // What the daemon may hand over now is there once it has answered.
-        if (!attachedNow) asked = await looks.ask(max);
+        const told = attachedNow || freshMs > 0 ? asked : await looks.askUnlessHeard(max);
         attachedNow = false;
+        if (told === undefined) continue;
+        asked = told;
         const leftMs = untilMs - performance.now();
-        if (!mailbox.empty || leftMs <= 0 || isEnded()) break;
+        if (freshMs === 0 && (!mailbox.empty || leftMs <= 0 || isEnded())) break;
         end();
-        await this.#wait(Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS));
+        const standsMs = Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS);
+        await this.#wait(Math.max(1, standsMs), freshMs || standsMs);
         end = await this.#begin();
-        if (mailbox.size > 0 && !looks.isDirect)
-          await looks.look(max, { attach: false, pull: true });
+        if (mailbox.size > 0 && !looks.isDirect) await looks.look(max, { attach: false });
       }
       // The daemon may only be slow: a read that has nothing to give leaves it the time of one attach.
       if (wasSilent && attachment.isSilent && waitMs === 0 && mailbox.empty && !isEnded()) {
@@ -227,7 +236,7 @@ export class Receiver {
         await attachment.ask();
       const ask = async (ms: number): Promise<boolean> => (await looks.ask(max, ms)).answered;
       await this.overtaking.prevent(ask, isEnded);
-      const saysNoMail = asked.answered && mailbox.size + looks.unread === 0 && !isEnded();
+      const saysNoMail = asked.answered && mailbox.size === 0 && !isEnded();
       if (saysNoMail) {
         asked = await looks.proveNoMail(max, isEnded);
         await this.overtaking.prevent(ask, isEnded); // an early copy may have ended that
@@ -274,15 +283,9 @@ export class Receiver {
     return end;
   }
 
-  /** Until something arrives. */
-  async #wait(ms: number): Promise<void> {
-    let wake = (): void => {};
-    const woken = new Promise<void>((ok) => {
-      wake = ok;
-    });
-    this.#wake.add(wake);
-    await within(this.#looks.stand(ms), woken);
-    this.#wake.delete(wake);
+  /** Until something arrives. Pulls stand for `standsMs`, also where the wait is shorter. */
+  #wait(standsMs: number, waitMs = standsMs): Promise<void> {
+    return this.#arrivals.wait(Math.min(this.#looks.stand(standsMs), waitMs));
   }
 
   #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): void {

@@ -76,7 +76,7 @@ test('what it has given up is shown for the newest ones, and their content is le
   await handling.stop();
 });
 
-test('direct messages that are given up wait for the next process, but not so many that no others come', () => {
+function directMessages() {
   const mailbox = new Mailbox();
   const refused: string[] = [];
   const refuse = async (token: string) => void refused.push(token);
@@ -87,6 +87,22 @@ test('direct messages that are given up wait for the next process, but not so ma
     return mailbox.putDurable({ kind: 'direct', channel: undefined, ...rest } as never, `t${n}`)
       .kind;
   };
+  return { mailbox, items, refused, put };
+}
+
+test('direct messages that are refused again and again do not keep all others away either', async () => {
+  const { mailbox, items, refused, put } = directMessages();
+  for (let round = 0; round < 5; round++) {
+    expect(refused).toHaveLength(round < 4 ? 0 : 100);
+    for (let n = refused.length; n < 600; n++) put(n, round > 0);
+    for (const w of mailbox.take({ entries: 600, bytes: 1e9 })) await items.of(w).refuse('junk');
+  }
+  expect(refused).toEqual(Array.from({ length: 100 }, (_, n) => `t${n}`));
+  expect(mailbox.takeNotices()).toHaveLength(100);
+});
+
+test('direct messages that are given up wait for the next process, but not so many that no others come', () => {
+  const { mailbox, items, refused, put } = directMessages();
   for (let n = 0; n < 600; n++) put(n, false);
   for (const w of mailbox.take({ entries: 600, bytes: 1e9 }, 'handling'))
     items.givenUp(items.of(w), 'what is this?');

@@ -1,0 +1,188 @@
+import type { Item, Member } from '@plane3/member';
+import { directDurable, handOverDurable, spaceNames } from '@plane3/protocol';
+import type { IssuedAgent } from '@plane3/space/nats';
+import type { Relay } from '@plane3/testkit';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { ForeignAgent } from './foreign-agent.ts';
+import type { RunningDaemon } from './running-daemon.ts';
+import { World } from './world.ts';
+
+/** Far below the ack wait of a minute, after which all of it would come anyway. */
+const SOON_MS = 20_000;
+const read = ['team', 'talk'];
+
+let world: World;
+let daemon: RunningDaemon;
+let poster: ForeignAgent;
+let teller: Member;
+let agents = 0;
+beforeAll(async () => {
+  world = await World.start();
+  daemon = await world.daemon({ ackWaitMs: 60_000, viewFreshnessMs: 30_000 });
+  await world.channel('talk', 'live');
+  const sender = await world.agent('poster', { read });
+  poster = await world.foreign(sender);
+  teller = await world.member(sender, { presence: false });
+});
+afterAll(() => world.stop());
+
+async function scene(handOver: 'direct' | 'dlv') {
+  const agent = await world.agent(`mia${agents++}`, { read });
+  const relay = await world.relay();
+  const member = await world.member(agent, { handOver, through: relay });
+  onTestFinished(() => member.close());
+  await member.receive();
+  const mention = (text: string) =>
+    poster.post('talk', text, { mentions: [agent.lifecycle.actor] });
+  const tell = (text: string) => teller.direct(agent.lifecycle, text);
+  return { agent, relay, member, mention, tell };
+}
+
+/** A read that waits, once its pull stands at the broker. */
+async function waiting(member: Member, relay: Relay) {
+  const stands = new Promise<void>((ok) => relay.onceSeen('toServer', '"expires":', ok));
+  const got = member.receive({ waitMs: SOON_MS });
+  await stands;
+  await member.list();
+  return { got };
+}
+
+async function take(member: Member, count: number): Promise<string[]> {
+  const items: Item[] = [];
+  const signal = AbortSignal.timeout(SOON_MS);
+  while (items.length < count && !signal.aborted)
+    items.push(...(await member.receive({ waitMs: SOON_MS, signal })).items);
+  await Promise.all(items.map((i) => i.confirm()));
+  return items.map((i) => i.text);
+}
+
+/** As a connection has it that its client has given up, and the broker not yet. */
+async function deadPull(agent: IssuedAgent, of: 'dm' | 'dlv'): Promise<void> {
+  const link = await world.link(agent);
+  const durable = (of === 'dm' ? directDurable : handOverDurable)(agent.lifecycle);
+  const reply = `${link.inboxPrefix}.dead`;
+  link.nc.subscribe(reply, { callback: () => {} });
+  const next = `$JS.API.CONSUMER.MSG.NEXT.${spaceNames(world.space).streams[of]}.${durable}`;
+  link.nc.publish(next, JSON.stringify({ batch: 1, expires: 30e9 }), { reply });
+  await link.flush();
+}
+
+describe('what the broker gives to a connection that is gone comes soon', () => {
+  test('a direct message that was on its way, among those of others', async () => {
+    const { relay, member, tell } = await scene('direct');
+    const other = await scene('direct');
+    await tell('held');
+    expect((await member.receive({ waitMs: SOON_MS })).items).toHaveLength(1);
+    const { got } = await waiting(member, relay);
+    relay.hold('toClient');
+    await other.tell('before');
+    await tell('on its way');
+    await other.tell('behind');
+    await expect.poll(() => relay.heldBytes('toClient')).toBeGreaterThan(0);
+    relay.cut();
+    relay.release();
+    expect((await got).items).toMatchObject([{ text: 'on its way' }]);
+  });
+
+  test.each(['dm', 'dlv'] as const)('what a pull on %s takes after the reconnect', async (of) => {
+    const { agent, relay, member, mention, tell } = await scene('dlv');
+    const { got } = await waiting(member, relay);
+    relay.refuse(true);
+    relay.cut();
+    await expect.poll(() => member.state().connected).toBe(false);
+    await deadPull(agent, of);
+    relay.refuse(false);
+    await expect.poll(() => member.state().handOver.mode).toBe('dlv');
+    const send = of === 'dm' ? tell : mention;
+    await send('taken');
+    await send('next');
+    const first = (await got).items;
+    await Promise.all(first.map((i) => i.confirm()));
+    const texts = [...first.map((i) => i.text), ...(await take(member, 2 - first.length))];
+    expect(texts.sort()).toEqual(['next', 'taken']);
+  });
+
+  test('a direct message that crosses the close', async () => {
+    const { agent, relay, member, tell } = await scene('direct');
+    await waiting(member, relay);
+    relay.hold('toClient');
+    await tell('crosses');
+    await expect.poll(() => relay.heldBytes('toClient')).toBeGreaterThan(0);
+    relay.onceSeen('toServer', 'UNSUB', () => relay.release());
+    await member.close();
+    expect(await take(await world.member(agent), 1)).toEqual(['crosses']);
+  });
+});
+
+describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
+  test('a mention that was confirmed by its live copy is not left to the next process', async () => {
+    const { agent, member, mention } = await scene(handOver);
+    await member.join('talk');
+    const got = member.receive({ waitMs: SOON_MS });
+    daemon.relay.hold('toClient');
+    onTestFinished(() => daemon.relay.release());
+    await mention('you');
+    const [item] = (await got).items;
+    await item?.confirm();
+    expect(item?.kind).toBe('live');
+    const closed = member.close();
+    daemon.relay.release();
+    await closed;
+    expect(member.state().counts.acknowledgedAgain).toBe(1);
+    await expect.poll(() => world.pending(agent)).toBe(0);
+  });
+
+  test('a live post does not wait for the answer of the daemon', async () => {
+    const { relay, member } = await scene(handOver);
+    await member.join('talk');
+    daemon.relay.hold('toClient');
+    onTestFinished(() => daemon.relay.release());
+    const asks = new Promise<void>((ok) => relay.onceSeen('toServer', '.attach.', ok));
+    const got = member.receive({ waitMs: SOON_MS });
+    await asks;
+    await poster.post('talk', 'now');
+    expect((await got).items).toMatchObject([{ text: 'now' }]);
+    expect(member.state().handOver.mode).toBe(handOver); // else the question has had its deadline
+  });
+
+  test('a member that keeps up does not ask the daemon after each post', async () => {
+    const { agent, relay, member } = await scene(handOver);
+    await world.joinAs(agent, 'team');
+    const from = relay.captured('toServer').length;
+    const sinceMs = performance.now();
+    for (let n = 0; n < 30; n++) {
+      const got = take(member, 1);
+      await member.list();
+      await poster.post('team', `${n}`);
+      expect(await got).toEqual([`${n}`]);
+    }
+    const asked = relay.captured('toServer', from).split('.attach.').length - 1;
+    expect(asked).toBeLessThan(3 + (performance.now() - sinceMs) / 500);
+  });
+
+  test('a handler does not wait for the answer to a confirm, but its stop does', async () => {
+    const { agent, relay, member, tell } = await scene(handOver);
+    for (const text of ['1', '2', '3']) await tell(text);
+    const texts: string[] = [];
+    const sinceMs = performance.now();
+    const stop = member.handle((item) => {
+      relay.hold('toServer');
+      texts.push(item.text);
+    });
+    await expect.poll(() => texts).toEqual(['1', '2', '3']);
+    expect(performance.now() - sinceMs).toBeLessThan(3_500); // each would wait 2 s
+    const stopped = stop();
+    relay.release();
+    await stopped;
+    expect((await (await world.member(agent)).receive()).items).toEqual([]);
+  });
+});
+
+test('a close does not wait for a broker that has proved silent', async () => {
+  const { relay, member } = await scene('direct');
+  await waiting(member, relay);
+  relay.drop();
+  const sinceMs = performance.now();
+  await member.close();
+  expect(performance.now() - sinceMs).toBeLessThan(7_000); // its presence alone would take 5 s more
+});

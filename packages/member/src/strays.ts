@@ -1,0 +1,71 @@
+import type { ConsumerInfo } from '@plane3/link';
+import type { AckSubject } from '@plane3/protocol';
+
+/** Of the newest sequences that may be a stray's, so many are named. An older one comes after its ack wait. */
+const NAMED_MAX = 256;
+/** Looks in a row that the broker may leave unanswered, as in an election, before the ack wait is left to do it. */
+const UNANSWERED_MAX = 8;
+
+type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor'>;
+
+/**
+ * Messages that a durable has given to a pull whose answer was lost. The broker may keep the connection, and with it
+ * the pull, after its client has given up; what goes there would come again only after the ack wait (ADR 87). Pure.
+ */
+export class Strays {
+  /** Until then such a pull may take a message; set until the durable was looked at afterwards. */
+  #untilMs: number | undefined;
+  /** The highest stream sequence that came before, and those that came since. */
+  #beforeSeq = 0;
+  readonly #since = new Set<number>();
+  #came = 0;
+  /** Deliveries that went elsewhere, as of the last look. */
+  #missed = 0;
+  #unanswered = 0;
+
+  get arePossible(): boolean {
+    return this.#untilMs !== undefined;
+  }
+
+  /** A pull has no answer, and may stand until then. */
+  lost(untilMs: number): void {
+    this.#untilMs = Math.max(this.#untilMs ?? 0, untilMs);
+  }
+
+  came({ seq, consumerSeq }: Pick<AckSubject, 'seq' | 'consumerSeq'>): void {
+    this.#came++;
+    if (this.arePossible) {
+      this.#since.add(seq);
+      return;
+    }
+    this.#beforeSeq = Math.max(this.#beforeSeq, seq);
+    this.#missed = consumerSeq - this.#came;
+  }
+
+  /**
+   * The stream sequences among which they are, oldest first; none if nothing went elsewhere since the last look.
+   * Most are messages of others: the stream has those of all. `counts`: as the broker gave them after `askedAtMs`, if it did.
+   */
+  among(counts: Counts | undefined, askedAtMs: number): number[] {
+    const seqs: number[] = [];
+    if (counts !== undefined) {
+      const { delivered, ack_floor: floor } = counts;
+      const missed = delivered.consumer_seq - this.#came;
+      const afterSeq = Math.max(this.#beforeSeq, floor.stream_seq);
+      if (missed !== this.#missed)
+        for (let seq = delivered.stream_seq; seq > afterSeq && seqs.length < NAMED_MAX; seq--)
+          if (!this.#since.has(seq)) seqs.unshift(seq);
+      this.#missed = missed;
+    }
+    this.#unanswered = counts === undefined ? this.#unanswered + 1 : 0;
+    const isLast = counts !== undefined || this.#unanswered >= UNANSWERED_MAX;
+    if (isLast && askedAtMs > (this.#untilMs ?? 0)) this.#end();
+    return seqs;
+  }
+
+  #end(): void {
+    this.#untilMs = undefined;
+    for (const seq of this.#since) this.#beforeSeq = Math.max(this.#beforeSeq, seq);
+    this.#since.clear();
+  }
+}
