@@ -316,3 +316,16 @@ describe('faults', () => {
     expect(new Set((await space.fires()).map((f) => f.subject)).size).toBe(20);
   });
 });
+
+it('a durable that somebody has paused ends the session, and no other begins', async () => {
+  await space.makeStreams();
+  const opened = await sessionsOf(space, {}).open();
+  if (opened.kind !== 'done') return expect.fail(JSON.stringify(opened));
+  const { streams, durables } = space.names;
+  const pause = `CONSUMER.PAUSE.${streams.timerRequests}.${durables.timers}`;
+  await space.api('s', pause, { pause_until: '2100-01-01T00:00:00Z' });
+  const refusal = { kind: 'refused', detail: expect.stringContaining('paused') };
+  await expect.poll(() => opened.value.requests.pull(1, 10, () => {})).toMatchObject(refusal);
+  await opened.value.close();
+  expect(await sessionsOf(space, {}).open()).toMatchObject(refusal);
+});

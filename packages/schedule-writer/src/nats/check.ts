@@ -104,7 +104,8 @@ export async function ensureDurable(
   return back.kind === 'done' ? done(undefined) : translated(back, `${wish.stream} ${wish.name}`);
 }
 
-function durableFault({ config }: ConsumerInfo, wish: DurableWish): string | undefined {
+function durableFault({ config, paused }: ConsumerInfo, wish: DurableWish): string | undefined {
+  if (paused === true) return `paused until ${config.pause_until}: resume it at the broker`;
   const have: Record<string, unknown> = { ...config };
   const want = {
     ack_policy: 'explicit',

@@ -1,9 +1,11 @@
-import { type ConsumerName, type Link, type Msg, Puller } from '@plane3/link';
-import { type AckSubject, done, type Outcome } from '@plane3/protocol';
+import { type ConsumerName, JetStreamApi, type Link, type Msg, Puller } from '@plane3/link';
+import { type AckSubject, done, type Outcome, refused } from '@plane3/protocol';
 import type { Delivery, RequestSource, SourceRefusal } from '../ports.ts';
 import { factsOf } from './request-facts.ts';
 
 const NS_PER_MS = 1_000_000;
+/** A durable that somebody has paused answers like one without requests: after so many empty pulls it is looked at. */
+const EMPTY_PULLS_MAX = 4;
 
 const encoder = new TextEncoder();
 const ACK = encoder.encode('+ACK');
@@ -15,8 +17,11 @@ const term = (reason: string): Uint8Array => encoder.encode(`+TERM ${reason}`);
 export class NatsRequestSource implements RequestSource {
   readonly #link: Link;
   readonly #puller: Puller;
+  readonly #name: ConsumerName;
+  #emptyPulls = 0;
 
-  private constructor(link: Link, puller: Puller) {
+  private constructor(link: Link, name: ConsumerName, puller: Puller) {
+    this.#name = name;
     this.#link = link;
     this.#puller = puller;
   }
@@ -26,19 +31,27 @@ export class NatsRequestSource implements RequestSource {
     name: ConsumerName,
   ): Promise<Outcome<NatsRequestSource, 'permission-denied'>> {
     const opened = await Puller.open(link, name);
-    return opened.kind === 'done' ? done(new NatsRequestSource(link, opened.value)) : opened;
+    return opened.kind === 'done' ? done(new NatsRequestSource(link, name, opened.value)) : opened;
   }
 
   strays(): number {
     return this.#puller.strays();
   }
 
-  pull(
+  async pull(
     countMax: number,
     waitMs: number,
     onRequest: (d: Delivery) => void,
   ): Promise<Outcome<number, SourceRefusal>> {
-    return this.#puller.pull(countMax, waitMs, (m, from) => onRequest(this.#delivery(m, from)));
+    const pulled = await this.#puller.pull(countMax, waitMs, (m, from) =>
+      onRequest(this.#delivery(m, from)),
+    );
+    const isEmpty = pulled.kind === 'done' && pulled.value === 0 && !this.#puller.isClosed;
+    if (!isEmpty || ++this.#emptyPulls % EMPTY_PULLS_MAX !== 0) return pulled;
+    const { stream, consumer } = this.#name;
+    const info = await new JetStreamApi(this.#link).consumerInfo(stream, consumer);
+    const isPaused = info.kind === 'done' && info.value.paused === true;
+    return isPaused ? refused('rejected', `${consumer} is paused`) : pulled;
   }
 
   close(): void {
