@@ -364,7 +364,7 @@ it('going back revives no read of history that was ended since, and mixes with n
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
 });
 
-it('neither a consumer that the broker cannot write or make again, nor a lowered limit spoils a backup', async () => {
+it('neither a consumer that the broker cannot write or make again, nor a lowered limit or a seal spoils a backup', async () => {
   const { mesh, other, folder } = await meshes();
   const { uid } = await mesh.ok<{ uid: string }>(
     'agent',
@@ -402,8 +402,12 @@ it('neither a consumer that the broker cannot write or make again, nor a lowered
   await mesh.ok('backup', folder);
   const set = readBackupSet(folder);
   for (const s of set.streams) if (s.role === 'chat') s.head.config['max_msg_size'] = 10;
+  const sealed = { sealed: true, deny_delete: true, deny_purge: true };
+  for (const s of set.streams) if (s.role === 'inbox') Object.assign(s.head.config, sealed);
   writeBackupSet(folder, set);
+  await mesh.ok('down');
   await other.ok('restore', folder);
+  await other.ok('up');
 });
 
 it('a restore needs no $SYS key: a broker may refuse that of the backup', async () => {

@@ -1,21 +1,31 @@
 import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
-import { Plane3Error } from '@plane3/protocol';
+import { Plane3Error, spaceNames } from '@plane3/protocol';
 import {
   CLOSED_ROLES,
   piecesOf,
   RESTORING,
   rowsOf,
   type StreamCopy,
+  streamSpecs,
   UNSET_FIELDS,
 } from '@plane3/space';
 import { copyIn, putRows } from '@plane3/space/nats';
 import { proved } from '../proved.ts';
 import { forkMark } from './forks.ts';
 
-const configAs = ({ head: { config, state } }: StreamCopy, incarnation: string) => ({
+/** Those that a stream of this role has in every space. */
+function denialsOf(role: StreamCopy['role']) {
+  const config = streamSpecs(spaceNames('any')).find((s) => s.role === role)?.config;
+  return (
+    config && { deny_delete: config.deny_delete, deny_purge: config.deny_purge, sealed: false }
+  );
+}
+
+const configAs = ({ role, head: { config, state } }: StreamCopy, incarnation: string) => ({
   ...config,
-  // No daemon starts with one, and no update takes `persist_mode` away.
+  // No daemon starts with one, and no update takes `persist_mode`, a denial or a seal away.
   ...Object.fromEntries(UNSET_FIELDS.map((field) => [field, undefined])),
+  ...denialsOf(role),
   metadata: {
     ...(config['metadata'] as object),
     ...incarnationMark(incarnation),

@@ -9,7 +9,13 @@ import {
   type SpaceNames,
   unknown,
 } from '@plane3/protocol';
-import { compareStream, configBeside, RESTORING, type StreamReport } from '../stream-compare.ts';
+import {
+  compareStream,
+  configBeside,
+  type Difference,
+  RESTORING,
+  type StreamReport,
+} from '../stream-compare.ts';
 import { type StreamSpec, withSizeLimit } from '../streams.ts';
 import { StreamApi, type StreamState } from './stream-api.ts';
 
@@ -205,8 +211,13 @@ export function requireWhole(reports: readonly StreamReport[]): void {
   throw new Plane3Error('stream-mismatch', {
     detail: text.join('; '),
     context: { reports: wrong },
-    ...(wrong.some((r) => r.differences.some((d) => d.field === 'persist_mode')) && {
+    ...(wrong.some((r) => r.differences.some(isForGood)) && {
       help: 'only a stream that is made anew loses that: cotal backup DIR, then cotal restore DIR --older',
     }),
   });
 }
+
+/** No update takes it away. A stream that is sealed has both denials. */
+const isForGood = ({ field, have }: Difference): boolean =>
+  field === 'persist_mode' ||
+  ((field === 'deny_delete' || field === 'deny_purge') && have === true);
