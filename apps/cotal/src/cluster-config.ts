@@ -63,12 +63,14 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     files.push(file);
   }
   const server = nodes.map((n) => `nats://${n.host}:${n.port}`).join(',');
-  const value = { space: ctx.space, files, server, replicas: 3 };
+  // With three replicas on five brokers the loss of two stops the streams that both have held.
+  const replicas = nodes.length >= 5 ? 5 : 3;
+  const value = { space: ctx.space, files, server, replicas };
   ctx.out.data(value, () =>
     [
       ...files.map((f) => `written  ${f}`),
       'copy each folder to its host and run there, in the folder: nats-server -c nats-server.conf',
-      `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas 3 --server ${server}`,
+      `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas ${replicas} --server ${server}`,
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);
