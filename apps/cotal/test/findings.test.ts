@@ -196,6 +196,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     'part-degraded',
     ofPart('registry', { state: 'degraded', reason: 'the memberships lost their end' }),
   ],
+  [
+    'a stream without a majority',
+    'stream-unanswered',
+    ofPart('reader', { state: 'degraded', reason: 'DLV', facts: { trouble: 'stream-unanswered' } }),
+  ],
   ['a mute holder elsewhere', 'mute-elsewhere', { ...silent, seat: { kind: 'mute', ...held } }],
   [
     'a row that outlives its time',
@@ -287,6 +292,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'stream-unanswered',
   'hidden-read',
   'clocks-apart',
   'replica-away',

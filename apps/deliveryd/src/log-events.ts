@@ -37,6 +37,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'credential.kept': 'the one in the store was refused; the one before stays',
   'store.differs': 'the manager renews other files than this daemon reads',
   'clock.apart': 'the clock of this machine is 30 s or more ahead of the broker’s, or behind it',
+  'store.changed': 'somebody has changed settings of a stream or bucket; no daemon starts on them',
   'store.dropping':
     'somebody has put a limit on the member store by which the broker drops entries',
   'store.missing': 'the member store is gone, with all that waited in it',

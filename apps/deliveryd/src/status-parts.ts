@@ -6,6 +6,7 @@ import type { ReaderStatus } from '@plane3/reader';
 import type { RegistryStatus } from '@plane3/registry';
 import { flatCounters } from './counters.ts';
 import type { StoreWatch } from './store-watch.ts';
+import type { StreamsTrouble } from './streams-watch.ts';
 
 /** The contract of `status` takes no more. */
 const REASON_LENGTH_MAX = 1_024;
@@ -16,6 +17,7 @@ export interface StatusFacts {
   readonly classTrouble: string | undefined;
   readonly reader: ReaderStatus;
   readonly store: Pick<StoreWatch, 'isMissing' | 'droppingLimit'>;
+  readonly streams: StreamsTrouble | undefined;
   /** Notices of lost posts that are kept for members. */
   readonly lossNotices: number;
   readonly registry: RegistryStatus;
@@ -103,12 +105,13 @@ function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusP
   };
 }
 
-function readerTrouble({ reader, store }: StatusFacts): string | undefined {
+function readerTrouble({ reader, store, streams }: StatusFacts): string | undefined {
   if (store.isMissing)
     return 'the member store is missing, with all that waited in it: cotal doctor';
   if (store.droppingLimit !== undefined)
     return `the broker drops entries by the member store's ${store.droppingLimit}: cotal doctor`;
   if (reader.handOverMissing) return 'the hand-over stream is missing: entries wait in the store';
+  if (streams !== undefined) return `${streams.text.slice(0, REASON_LENGTH_MAX / 2)}: cotal doctor`;
   if (reader.untold === 0) return undefined;
   return `entries of ${reader.untold} members were found by the watchdog only, again and again`;
 }
@@ -123,6 +126,11 @@ function readerPart(f: StatusFacts): StatusPart {
   const { reader, fenceRepairs, sinceMs: since } = f;
   const trouble = readerTrouble(f);
   const reason = trouble ?? unfitIn(reader);
+  const facts = {
+    ...(f.streams && { trouble: f.streams.kind }),
+    // One slow member is its own affair: it is named, and nothing looks degraded for it.
+    ...(reader.oldestUnconfirmed && { oldest_unconfirmed: reader.oldestUnconfirmed.member }),
+  };
   return {
     state: reader.phase === 'serving' && trouble === undefined ? 'serving' : 'degraded',
     since,
@@ -138,10 +146,7 @@ function readerPart(f: StatusFacts): StatusPart {
       withheld: reader.withheld,
       open_publishes: reader.openPublishes,
     }),
-    // One slow member is its own affair: it is named, and nothing looks degraded for it.
-    ...(reader.oldestUnconfirmed === undefined
-      ? {}
-      : { facts: { oldest_unconfirmed: reader.oldestUnconfirmed.member } }),
+    ...(Object.keys(facts).length === 0 ? {} : { facts }),
   };
 }
 

@@ -1,9 +1,10 @@
 import { JetStreamApi, type Link } from '@plane3/link';
-import { bucketStream, Plane3Error, type SpaceNames } from '@plane3/protocol';
+import { bucketStream, done, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import { deliverySpecs, type StreamReport, streamSpecs } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import type { Connections } from './connections.ts';
 import { denied } from './must.ts';
+import { StreamsWatch } from './streams-watch.ts';
 
 /** Nobody pulls from it, so the broker removes it after that. */
 const PROBE_LIVES_NS = 1e9;
@@ -30,6 +31,25 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
   }
   if (lone !== undefined && (await isStoreClustered(c.space, names)))
     throw new Plane3Error('lone-replica', { detail: lone });
+}
+
+/** Of the same streams, by the same rules. */
+export function watchStreams(
+  c: Pick<Connections, 'space' | 'vault'>,
+  names: SpaceNames,
+  onChanged: (text: string) => void,
+): StreamsWatch {
+  const all = streamSpecs(names);
+  return new StreamsWatch({
+    specs: [...deliverySpecs(all, 'space'), ...deliverySpecs(all, 'vault')],
+    judge: async (spec) => {
+      const link = c[spec.account];
+      const seen = await verifyStreams(link, [spec]);
+      if (seen.kind === 'done') return done(withoutChoices(seen.value[0] as StreamReport));
+      return link.connected ? seen : undefined;
+    },
+    onChanged,
+  });
 }
 
 /**

@@ -66,3 +66,25 @@ test('I12 a daemon tells of a limit that is put on the member store beside it', 
     { limit: 'max_age' },
   ]);
 });
+
+test('I12 and of any other setting that a start would refuse, until it is repaired', async () => {
+  await world.provision();
+  const daemon = await world.daemon();
+  onTestFinished(() => daemon.stop());
+  const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
+  const members = bucketStream(buckets.members);
+  for (const [stream, change] of [
+    [members, { max_age: HOUR_NS }],
+    [streams.inbox, { max_msg_size: 4_000 }],
+  ] as const) {
+    const { config } = must(await vault.streamInfo(stream));
+    must(await vault.call(`STREAM.UPDATE.${stream}`, { ...config, ...change }));
+  }
+  const reason = expect.stringContaining(`${members}.max_age, ${streams.inbox}.max_msg_size`);
+  await expect
+    .poll(() => daemon.delivery.status(), { timeout: 45_000 })
+    .toMatchObject({ state: 'degraded', parts: { reader: { reason } } });
+  expect(daemon.log.filter((l) => l.event === 'store.changed')).toHaveLength(1);
+  await world.provision();
+  await expect.poll(() => daemon.delivery.status()).toMatchObject({ state: 'serving' });
+});

@@ -237,6 +237,7 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       {
         ...base(streams.inbox, [`${P}.dinbox.>`]),
         discard: 'new',
+        max_msg_size: -1, // a copy that it refuses for its size is given up
         allow_direct: true,
         allow_msg_ttl: true,
         allow_atomic: true,

@@ -6,7 +6,7 @@ import type { StoreRoom } from '../store-room.ts';
 import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts';
-import { partFindings } from './part-findings.ts';
+import { NO_MAJORITY, partFindings } from './part-findings.ts';
 import { shardFindings } from './shard-findings.ts';
 import { streamFindings } from './stream-findings.ts';
 
@@ -182,6 +182,7 @@ function brokerFindings(f: Facts): Finding[] {
         'not-looked-at',
         `streams and durables could not be looked at: ${unread}`,
         'cotal doctor',
+        NO_MAJORITY,
       ),
     );
   const lacks = [...new Set((streams ?? []).flatMap((s) => s.lacks))];

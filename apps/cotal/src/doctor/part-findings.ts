@@ -3,6 +3,8 @@ import type { Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
 /** Parts that are judged by themselves; the faults of lodgers are none of delivery. */
+export const NO_MAJORITY =
+  'on a cluster a stream answers only while most of its replicas run: start the brokers that are down';
 const OWN_FINDINGS = ['views', 'fan_out', ...LODGERS];
 /** Nothing tells when all that was lost has been done again. */
 const LOSS_TOLD_MS = 86_400_000;
@@ -62,9 +64,15 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
             'it tries again by itself; what it says meanwhile: cotal logs',
           ),
     );
+  const reader = parts['reader'];
+  const ofStreams = reader?.facts?.['trouble'];
+  if (ofStreams === 'stream-unanswered')
+    found.push(fault('stream-unanswered', reader?.reason ?? '', null, NO_MAJORITY));
+  // No new daemon mends those; a changed stream has a finding of its own.
+  const own = ofStreams === undefined ? OWN_FINDINGS : [...OWN_FINDINGS, 'reader'];
   if (!isCaused && status?.state !== 'starting')
     for (const [name, p] of Object.entries(parts))
-      if (p.state !== 'serving' && !OWN_FINDINGS.includes(name))
+      if (p.state !== 'serving' && !own.includes(name))
         found.push(fault('part-degraded', `${name}: ${p.reason ?? p.state}`, NEW_DAEMON));
   const writer = parts['schedule_writer'];
   const overdue = count('schedule_writer', 'overdue_now');
