@@ -79,7 +79,7 @@ export function storesOf(p: EngineParts): Stores {
     inbox,
     stream,
     watch,
-    streams: watchStreams(connections, names, (text) =>
+    streams: watchStreams(connections, p.settings.space, (text) =>
       p.log.error({ event: 'store.changed', component: 'store' }, text),
     ),
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),

@@ -1,5 +1,5 @@
 import type { Outcome } from '@plane3/protocol';
-import type { StreamReport, StreamSpec } from '@plane3/space';
+import type { StreamSpec } from '@plane3/space';
 
 const LOOK_EVERY_MS = 15_000;
 /** While something is wrong: `cotal up` repairs a stream, and then waits for the daemon to say that it serves. */
@@ -14,8 +14,8 @@ export interface StreamsTrouble {
 
 export interface StreamsWatchParts {
   readonly specs: readonly StreamSpec[];
-  /** As a start judges it. `undefined`: there is no connection, which others tell of. */
-  readonly judge: (spec: StreamSpec) => Promise<Outcome<StreamReport, string> | undefined>;
+  /** The settings for which a start would refuse it. `undefined`: no connection or no right, which others tell of. */
+  readonly changesOf: (spec: StreamSpec) => Promise<Outcome<readonly string[]> | undefined>;
   /** Told once for each set of changes. */
   readonly onChanged: (text: string) => void;
 }
@@ -60,7 +60,7 @@ export class StreamsWatch {
   async #look(): Promise<void> {
     const changes: string[] = [];
     for (const spec of this.#p.specs) {
-      const seen = await this.#p.judge(spec);
+      const seen = await this.#p.changesOf(spec);
       if (this.#isStopped) return;
       if (seen?.kind !== 'done') {
         const atMs = performance.now();
@@ -69,8 +69,7 @@ export class StreamsWatch {
         this.#unanswered = seen?.kind === 'unknown' ? { text, sinceMs, atMs } : undefined;
         return;
       }
-      if (seen.value.kind === 'mismatch')
-        changes.push(...seen.value.differences.map((d) => `${spec.config.name}.${d.field}`));
+      if (seen.value.length > 0) changes.push(`${spec.config.name} (${seen.value.join(', ')})`);
     }
     this.#unanswered = undefined;
     const text = changes.length === 0 ? undefined : `somebody has changed ${changes.join(', ')}`;

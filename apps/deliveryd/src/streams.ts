@@ -1,6 +1,13 @@
 import { JetStreamApi, type Link } from '@plane3/link';
-import { bucketStream, done, Plane3Error, type SpaceNames } from '@plane3/protocol';
-import { deliverySpecs, type StreamReport, streamSpecs } from '@plane3/space';
+import { bucketStream, done, Plane3Error, type SpaceNames, spaceNames } from '@plane3/protocol';
+import {
+  compareStream,
+  type Difference,
+  deliverySpecs,
+  type StreamReport,
+  type StreamSpec,
+  streamSpecs,
+} from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import type { Connections } from './connections.ts';
 import { denied } from './must.ts';
@@ -33,20 +40,24 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
     throw new Plane3Error('lone-replica', { detail: lone });
 }
 
-/** Of the same streams, by the same rules. */
+/** Of the same streams, by the same rules: those of the space, whichever shard asks. */
 export function watchStreams(
   c: Pick<Connections, 'space' | 'vault'>,
-  names: SpaceNames,
+  space: string,
   onChanged: (text: string) => void,
 ): StreamsWatch {
-  const all = streamSpecs(names);
+  const all = streamSpecs(spaceNames(space));
   return new StreamsWatch({
     specs: [...deliverySpecs(all, 'space'), ...deliverySpecs(all, 'vault')],
-    judge: async (spec) => {
+    changesOf: async (spec) => {
       const link = c[spec.account];
-      const seen = await verifyStreams(link, [spec]);
-      if (seen.kind === 'done') return done(withoutChoices(seen.value[0] as StreamReport));
-      return link.connected ? seen : undefined;
+      // Unlike the look of a start this takes no answer from a stream without a leader.
+      const info = await new JetStreamApi(link).streamInfo(spec.config.name);
+      if (info.kind === 'unknown') return link.connected ? info : undefined;
+      if (info.kind === 'refused')
+        return info.reason === 'not-found' ? done(['missing']) : undefined;
+      const { differences } = compareStream(spec, { ...info.value.config });
+      return done(differences.filter((d) => !isChosen(spec, d)).map((d) => d.field));
     },
     onChanged,
   });
@@ -94,8 +105,13 @@ const isReplicated = (r: StreamReport): boolean => (r.replicas ?? 1) > 1;
  */
 const CHOSEN: readonly string[] = ['max_age', 'duplicate_window'];
 
+const isChosen = (
+  { account, role }: Pick<StreamSpec, 'account' | 'role'>,
+  d: Difference,
+): boolean => (account === 'space' || role === 'lease') && CHOSEN.includes(d.field);
+
 function withoutChoices(r: StreamReport): StreamReport {
-  if (r.kind !== 'mismatch' || (r.account === 'vault' && r.role !== 'lease')) return r;
-  const differences = r.differences.filter((d) => !CHOSEN.includes(d.field));
+  if (r.kind !== 'mismatch') return r;
+  const differences = r.differences.filter((d) => !isChosen(r, d));
   return differences.length === 0 ? { ...r, kind: 'same' } : { ...r, differences };
 }

@@ -68,9 +68,9 @@ test('I12 a daemon tells of a limit that is put on the member store beside it', 
 });
 
 test('I12 and of any other setting that a start would refuse, until it is repaired', async () => {
-  await world.provision();
-  const daemon = await world.daemon();
-  onTestFinished(() => daemon.stop());
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const daemon = await world.daemon({ shards: 2 });
   const vault = new JetStreamApi(await world.links.get('provisioner-vault'));
   const members = bucketStream(buckets.members);
   for (const [stream, change] of [
@@ -80,11 +80,15 @@ test('I12 and of any other setting that a start would refuse, until it is repair
     const { config } = must(await vault.streamInfo(stream));
     must(await vault.call(`STREAM.UPDATE.${stream}`, { ...config, ...change }));
   }
-  const reason = expect.stringContaining(`${members}.max_age, ${streams.inbox}.max_msg_size`);
+  const reason = expect.stringContaining(
+    `changed ${members} (max_age), ${streams.inbox} (max_msg_size):`,
+  );
   await expect
     .poll(() => daemon.delivery.status(), { timeout: 45_000 })
     .toMatchObject({ state: 'degraded', parts: { reader: { reason } } });
-  expect(daemon.log.filter((l) => l.event === 'store.changed')).toHaveLength(1);
+  const told = () => daemon.log.filter((l) => l.event === 'store.changed');
+  await expect.poll(told).toHaveLength(2);
+  expect(new Set(told().map((l) => l.msg)).size, 'each shard tells the same').toBe(1);
   await world.provision();
   await expect.poll(() => daemon.delivery.status()).toMatchObject({ state: 'serving' });
 });

@@ -1,8 +1,9 @@
+import { Link } from '@plane3/link';
 import type { Item, Member } from '@plane3/member';
 import { directDurable, handOverDurable, spaceNames } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import type { Relay } from '@plane3/testkit';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { World } from './world.ts';
@@ -158,6 +159,24 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
     }
     const asked = relay.captured('toServer', from).split('.attach.').length - 1;
     expect(asked).toBeLessThan(3 + (performance.now() - sinceMs) / 500);
+  });
+
+  test('the confirms of a handler have left when its next call begins', async () => {
+    const { agent, relay, member } = await scene(handOver);
+    await world.joinAs(agent, 'team');
+    for (let n = 0; n < 8; n++) await poster.post('team', `${n}`);
+    await expect.poll(() => world.pending(agent)).toBe(8);
+    const published = vi.spyOn(Link.prototype, 'publish');
+    onTestFinished(() => published.mockRestore());
+    const ofAgent = new RegExp(`(hand-?ack|\\$JS\\.ACK).*${agent.lifecycle.actor}`);
+    const sent: number[] = [];
+    member.handle(() => {
+      relay.hold('toClient'); // none is answered
+      sent.push(published.mock.calls.filter(([subject]) => ofAgent.test(subject)).length);
+    });
+    await expect.poll(() => sent.length).toBeGreaterThan(3);
+    relay.release();
+    expect(sent.slice(0, 4)).toEqual([0, 1, 2, 3]);
   });
 
   test('a handler does not wait for the answer to a confirm, but its stop does', async () => {

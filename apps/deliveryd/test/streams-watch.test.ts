@@ -1,20 +1,20 @@
 import { done, spaceNames, unknown } from '@plane3/protocol';
-import { type StreamReport, streamSpecs } from '@plane3/space';
+import { streamSpecs } from '@plane3/space';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StreamsWatch, type StreamsWatchParts } from '../src/streams-watch.ts';
 
-const SAME = done({ kind: 'same' } as StreamReport);
-const CHANGED = done({ kind: 'mismatch', differences: [{ field: 'max_msgs' }] } as never);
+const SAME = done([]);
+const CHANGED = done(['max_msgs']);
 
 let watch: StreamsWatch;
-let ofHandOver: Awaited<ReturnType<StreamsWatchParts['judge']>>;
+let ofHandOver: Awaited<ReturnType<StreamsWatchParts['changesOf']>>;
 let told: string[];
 beforeEach(() => {
   vi.useFakeTimers();
   told = [];
   watch = new StreamsWatch({
     specs: streamSpecs(spaceNames('main')),
-    judge: async ({ role }) => (role === 'dlv' ? ofHandOver : SAME),
+    changesOf: async ({ role }) => (role === 'dlv' ? ofHandOver : SAME),
     onChanged: (text) => told.push(text),
   });
   watch.start();
@@ -31,7 +31,7 @@ test('a change is told once, stands while nobody answers, and is soon over when 
   expect(await after(60_000, CHANGED)).toMatchObject({ kind: 'stream-changed' });
   expect(await after(5_000, undefined)).toMatchObject({ kind: 'stream-changed' });
   expect(await after(2_000, SAME)).toBeUndefined();
-  expect(told).toEqual(['somebody has changed DLV_main.max_msgs']);
+  expect(told).toEqual(['somebody has changed DLV_main (max_msgs)']);
 });
 
 test('a stream without an answer is named, but not for an election or a lost connection', async () => {

@@ -80,6 +80,11 @@ export class ConfirmBatch {
     });
   }
 
+  /** What waits goes now, whatever is on its way. */
+  hurry(): void {
+    this.#send();
+  }
+
   /** Sends what waits, and waits for what is out. */
   async close(): Promise<void> {
     this.#send();

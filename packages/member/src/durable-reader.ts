@@ -127,8 +127,8 @@ export class DurableReader {
     const { stream, durable, held, onStrays } = this.#p;
     const askedAtMs = performance.now();
     const info = await this.#info();
-    const seqs = this.#strays.among(info, askedAtMs);
-    if (info === undefined || seqs.length === 0 || info.num_ack_pending <= held()) return;
+    const seqs = this.#strays.among(info, askedAtMs, held());
+    if (info === undefined || seqs.length === 0) return;
     const { consumer_seq: sent } = info.delivered;
     await onStrays(seqs.map((seq) => `$JS.ACK.${stream}.${durable}.1.${seq}.${sent}.0.0`));
   }

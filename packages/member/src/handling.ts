@@ -44,6 +44,8 @@ export interface HandlingPorts {
   readonly givenUp: (item: Item, reason: string) => void;
   /** What the handler has and does not work on is for whoever reads next. */
   readonly stopped: (idle: readonly Item[], underWay: Item | undefined) => void;
+  /** Confirms that wait for others to go with leave now. */
+  readonly hurry: () => void;
   readonly onFailure: () => void;
 }
 
@@ -174,6 +176,7 @@ export class Handling {
       .catch(() => this.#p.onFailure())
       .finally(() => this.#confirms.delete(confirm));
     this.#confirms.add(confirm);
+    this.#p.hurry();
     await new Promise((ok) => setImmediate(ok));
   }
 

@@ -263,22 +263,7 @@ export class Member {
   handle(handler: Handler, options: HandleOptions = {}): () => Promise<void> {
     if (this.#handling !== undefined) throw new Plane3Error('usage', { detail: 'handled already' });
     if (this.#closing !== undefined) return async () => {};
-    const { items } = this.#receiver;
-    const handling = new Handling(
-      {
-        receive: (o) => this.#receiver.receive(o, 'handling'),
-        has: (item) => items.has(item),
-        failed: (item) => items.failed(item),
-        givenUp: (item, reason) => items.givenUp(item, reason),
-        stopped: (idle, underWay) => {
-          items.stopped(idle, underWay);
-          this.#receiver.wake();
-        },
-        onFailure: () => this.#mailbox.counts.handlerFailed++,
-      },
-      handler,
-      options,
-    );
+    const handling = new Handling(this.#receiver.forHandling, handler, options);
     this.#handling = handling;
     return async () => {
       await handling.stop();

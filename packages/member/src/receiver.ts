@@ -11,6 +11,7 @@ import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
 import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
+import type { HandlingPorts } from './handling.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
 import type { Waiting } from './lanes.ts';
@@ -119,6 +120,22 @@ export class Receiver {
   get #postsBehind(): number {
     const onDurable = this.#looks.postsWaiting;
     return onDurable + this.#backlog.behind(onDurable);
+  }
+
+  get forHandling(): HandlingPorts {
+    const { items } = this;
+    return {
+      receive: (o) => this.receive(o, 'handling'),
+      has: (item) => items.has(item),
+      failed: (item) => items.failed(item),
+      givenUp: (item, reason) => items.givenUp(item, reason),
+      stopped: (idle, underWay) => {
+        items.stopped(idle, underWay);
+        this.wake();
+      },
+      hurry: () => this.#p.confirms.hurry(),
+      onFailure: () => this.#p.mailbox.counts.handlerFailed++,
+    };
   }
 
   hasLeftovers(): Promise<boolean> {

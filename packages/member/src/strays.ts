@@ -5,8 +5,13 @@ import type { AckSubject } from '@plane3/protocol';
 const NAMED_MAX = 256;
 /** Looks in a row that the broker may leave unanswered, as in an election, before the ack wait is left to do it. */
 const UNANSWERED_MAX = 8;
+/**
+ * One for what was on its way, one for the pull that stands. More would be a second process of the member
+ * at work, and two that take from each other handle everything twice.
+ */
+const ROUNDS_MAX = 2;
 
-type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor'>;
+type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor' | 'num_ack_pending'>;
 
 /**
  * Messages that a durable has given to a pull whose answer was lost. The broker may keep the connection, and with it
@@ -22,6 +27,7 @@ export class Strays {
   /** Deliveries that went elsewhere, as of the last look. */
   #missed = 0;
   #unanswered = 0;
+  #rounds = 0;
 
   get arePossible(): boolean {
     return this.#untilMs !== undefined;
@@ -30,6 +36,7 @@ export class Strays {
   /** A pull has no answer, and may stand until then. */
   lost(untilMs: number): void {
     this.#untilMs = Math.max(this.#untilMs ?? 0, untilMs);
+    this.#rounds = 0;
   }
 
   came({ seq, consumerSeq }: Pick<AckSubject, 'seq' | 'consumerSeq'>): void {
@@ -45,21 +52,23 @@ export class Strays {
   /**
    * The stream sequences among which they are, oldest first; none if nothing went elsewhere since the last look.
    * Most are messages of others: the stream has those of all. `counts`: as the broker gave them after `askedAtMs`, if it did.
+   * `held`: so many are here, unconfirmed.
    */
-  among(counts: Counts | undefined, askedAtMs: number): number[] {
+  among(counts: Counts | undefined, askedAtMs: number, held = 0): number[] {
     const seqs: number[] = [];
     if (counts !== undefined) {
       const { delivered, ack_floor: floor } = counts;
       const missed = delivered.consumer_seq - this.#came;
       const afterSeq = Math.max(this.#beforeSeq, floor.stream_seq);
-      if (missed !== this.#missed)
+      if (missed !== this.#missed && counts.num_ack_pending > held)
         for (let seq = delivered.stream_seq; seq > afterSeq && seqs.length < NAMED_MAX; seq--)
           if (!this.#since.has(seq)) seqs.unshift(seq);
       this.#missed = missed;
     }
     this.#unanswered = counts === undefined ? this.#unanswered + 1 : 0;
     const isLast = counts !== undefined || this.#unanswered >= UNANSWERED_MAX;
-    if (isLast && askedAtMs > (this.#untilMs ?? 0)) this.#end();
+    if (seqs.length > 0) this.#rounds++;
+    if (this.#rounds >= ROUNDS_MAX || (isLast && askedAtMs > (this.#untilMs ?? 0))) this.#end();
     return seqs;
   }
 

@@ -29,6 +29,7 @@ function start(items: readonly Item[], handler: () => Promise<void>, attemptsMax
     failed: () => true,
     givenUp: () => undefined,
     stopped: (idle, underWay) => void back.push({ idle, underWay }),
+    hurry: () => undefined,
     onFailure: () => undefined,
   };
   const pace = { firstMs: 1, ceilingMs: 1, attemptsMax };

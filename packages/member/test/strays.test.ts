@@ -5,6 +5,7 @@ const counts = (sent: number, lastSeq: number, floorSeq = 0) =>
   ({
     delivered: { consumer_seq: sent, stream_seq: lastSeq },
     ack_floor: { stream_seq: floorSeq },
+    num_ack_pending: 1,
   }) as Parameters<Strays['among']>[0];
 
 /** An earlier process has had six; this one has the message at 10, and loses a pull that stands until 100. */
@@ -22,6 +23,11 @@ test('names nothing that has come here, and nothing twice without a new delivery
   expect(strays.among(counts(9, 14), 2)).toEqual([11, 13, 14]);
   expect(strays.among(counts(9, 14), 3)).toEqual([]);
   expect(strays.among(counts(10, 14, 12), 4)).toEqual([13, 14]); // the lost pull took it once more
+  expect(strays.arePossible).toBe(false); // or it would go on taking from a second process
+});
+
+test('names nothing where all that is unconfirmed is here', () => {
+  expect(afterLoss().among(counts(9, 14), 1, 1)).toEqual([]);
 });
 
 test('names a bounded number, the newest', () => {

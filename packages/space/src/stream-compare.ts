@@ -37,7 +37,7 @@ export const RESTORING = 'restoring';
 export const UNSET_FIELDS = ['persist_mode', 'subject_transform', 'republish', 'sources'] as const;
 
 export interface Difference {
-  readonly field: keyof StreamConfig | (typeof UNSET_FIELDS)[number];
+  readonly field: keyof StreamConfig | (typeof UNSET_FIELDS)[number] | 'sealed';
   readonly want: unknown;
   readonly have: unknown;
 }
@@ -92,6 +92,7 @@ export function compareStream(
   for (const field of UNSET_FIELDS)
     if ((have[field] ?? 'default') !== 'default')
       differences.push({ field, want: null, have: have[field] });
+  if (have['sealed'] === true) differences.push({ field: 'sealed', want: false, have: true });
   return { differences, lacks };
 }
 

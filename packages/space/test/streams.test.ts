@@ -109,6 +109,8 @@ test('more room than needed is no difference, nor are more replicas; where one v
 test.each([
   ['persist_mode', 'async', ['persist_mode']],
   ['persist_mode', 'default', []],
+  ['sealed', true, ['sealed']],
+  ['sealed', false, []],
   ['subject_transform', { src: '>', dest: 'x.>' }, ['subject_transform']],
   ['republish', { src: '>', dest: 'x.>' }, ['republish']],
   ['sources', [{ name: 'OTHER' }], ['sources']],

@@ -69,7 +69,10 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
   if (ofStreams === 'stream-unanswered')
     found.push(fault('stream-unanswered', reader?.reason ?? '', null, NO_MAJORITY));
   // No new daemon mends those; a changed stream has a finding of its own.
-  const own = ofStreams === undefined ? OWN_FINDINGS : [...OWN_FINDINGS, 'reader'];
+  const isNamed =
+    ofStreams === 'stream-unanswered' ||
+    (ofStreams !== undefined && streams?.some((s) => s.kind === 'mismatch'));
+  const own = isNamed ? [...OWN_FINDINGS, 'reader'] : OWN_FINDINGS;
   if (!isCaused && status?.state !== 'starting')
     for (const [name, p] of Object.entries(parts))
       if (p.state !== 'serving' && !own.includes(name))

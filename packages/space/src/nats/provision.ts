@@ -217,7 +217,7 @@ export function requireWhole(reports: readonly StreamReport[]): void {
   });
 }
 
-/** No update takes it away. A stream that is sealed has both denials. */
+/** No update takes it away. */
 const isForGood = ({ field, have }: Difference): boolean =>
   field === 'persist_mode' ||
-  ((field === 'deny_delete' || field === 'deny_purge') && have === true);
+  (have === true && ['sealed', 'deny_delete', 'deny_purge'].includes(field));
