@@ -88,7 +88,10 @@ test('the manager ends a read that a killed command has left', async () => {
   await link.close();
   expect(made.kind).toBe('done');
   await mesh.startAfter(at('CONSUMER.DELETE', 'die'), 'agent', 'retire', 'hider').exit();
-  await expect.poll(() => readFileSync(paths.managerLog, 'utf8')).toContain('manager.reads-ended');
+  // Mostly within 10 s. A look that is too early for a slow command, or unanswered, is made again after a minute.
+  await expect
+    .poll(() => readFileSync(paths.managerLog, 'utf8'), { timeout: 120_000 })
+    .toContain('manager.reads-ended');
 });
 
 test('a rotation that is killed at its last push is named, and finished', async () => {

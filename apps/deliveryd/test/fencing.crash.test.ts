@@ -111,13 +111,16 @@ test('S40, S167: a daemon stopped past its lease, with copies in its sockets, ha
 test('S153: credentials that ended while the daemon was stopped are never offered when it wakes', async () => {
   await begin();
   const d = await ownProcess();
+  await d.waitFor(/timers\.serving/); // a stop between the look at a credential and its write offers it late
   const ending = await adoptShort(world, 4_000);
+  const allEndAtMs = Date.now() + 4_000;
   d.pause();
   // The broker ends each connection with its credential, and nobody reads what it says.
   const heard = relay.captured('toClient').length;
   await expect
     .poll(() => relay.captured('toClient', heard).split('User Authentication Expired').length)
     .toBeGreaterThan(FILES.length);
+  await expect.poll(Date.now).toBeGreaterThan(allEndAtMs); // those may have been of an earlier try
   const before = relay.captured('toServer').length;
   const renewed = await renewFiles(world, 3_600_000);
   d.resume();
