@@ -48,7 +48,7 @@ export function watchStreams(
 ): StreamsWatch {
   const all = streamSpecs(spaceNames(space));
   return new StreamsWatch({
-    specs: [...deliverySpecs(all, 'space'), ...deliverySpecs(all, 'vault')],
+    specs: [...deliverySpecs(all, 'vault'), ...deliverySpecs(all, 'space')],
     changesOf: async (spec) => {
       const link = c[spec.account];
       // Unlike the look of a start this takes no answer from a stream without a leader.

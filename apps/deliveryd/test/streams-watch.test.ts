@@ -13,7 +13,7 @@ beforeEach(() => {
   vi.useFakeTimers();
   told = [];
   watch = new StreamsWatch({
-    specs: streamSpecs(spaceNames('main')),
+    specs: streamSpecs(spaceNames('main')).slice(0, 4), // the last is DLV: it has every fourth turn
     changesOf: async ({ role }) => (role === 'dlv' ? ofHandOver : SAME),
     onChanged: (text) => told.push(text),
   });
@@ -37,7 +37,7 @@ test('a change is told once, stands while nobody answers, and is soon over when 
 test('a stream without an answer is named, but not for an election or a lost connection', async () => {
   expect(await after(25_000, unknown('no leader'))).toBeUndefined();
   expect(await after(60_000, undefined)).toBeUndefined();
-  expect(await after(31_000, unknown('no leader'))).toEqual({
+  expect(await after(33_000, unknown('no leader'))).toEqual({
     kind: 'stream-unanswered',
     text: 'the broker does not answer for DLV_main',
   });
