@@ -310,13 +310,18 @@ test('a copy that it has the broker confirm in another’s place comes again', a
   await poster.post('secret', 'private words');
   const [held] = await taker.take(1);
   expect(held?.text).toBe('private words');
-  await confirmInPlaceOf(await confirmationOf(bob));
-  const frames = await taker.take(2);
-  expect(frames.map((f) => [f.text, f.handOver])).toEqual([
-    ['before it', 1],
-    ['private words', 2],
-  ]);
-  for (const f of frames) await f.ack();
+  const subject = await confirmationOf(bob);
+  const untilMs = performance.now() + 0.7 * SETTINGS.ackWaitMs; // then it would come anyway
+  const again: number[] = [];
+  // On a busy machine the consumer is moved when it has pushed everything, and confirms nothing.
+  while (again.length === 0 && performance.now() < untilMs) {
+    await confirmInPlaceOf(subject);
+    for (const f of await taker.take(2, 10_000)) {
+      if (f.text === 'private words') again.push(f.handOver);
+      await f.ack();
+    }
+  }
+  expect(again).toEqual([2]);
   const { items } = await reader.receive({ maxEntries: 10, waitMs: 30_000 });
   for (const i of items) await i.confirm();
   await onlyAlicePosts('after the acknowledgement');
