@@ -201,6 +201,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     'stream-unanswered',
     ofPart('reader', { state: 'degraded', reason: 'DLV', facts: { trouble: 'stream-unanswered' } }),
   ],
+  [
+    'a changed stream that only the daemon has seen',
+    'stream-changed',
+    ofPart('reader', { state: 'degraded', reason: 'DLV', facts: { trouble: 'stream-changed' } }),
+  ],
   ['a mute holder elsewhere', 'mute-elsewhere', { ...silent, seat: { kind: 'mute', ...held } }],
   [
     'a row that outlives its time',

@@ -210,7 +210,6 @@ class DeliveryEngine implements Engine {
     // Without a cursor (a space's first start) every post that is kept is decided.
     const from = { fenceSeq: fence.inbox, incarnation, onRecreated: this.#p.settings.onRecreated };
     await this.#step('member store', async () => done(await watch.start()));
-    this.#stores.streams.start();
     await this.#step('fan-out', () => unlessStoreDenied(this.#p, this.#fanOut.start(from)));
     await this.#step('witness', () => this.#witness.start());
     const judgedBy = rights.view.revision;
@@ -283,7 +282,6 @@ class DeliveryEngine implements Engine {
     const reader = this.#reader.stop({ retract: !inDoubt });
     const fanOut = this.#fanOut.stop();
     await Promise.all([server, reader, fanOut]);
-    this.#stores.streams.stop();
     watch.stop(); // not before: the reader removes what is confirmed to the last
     await this.#receipts.stop();
     // From here on they only say good-bye to the broker, one call after the other. The lease waits
@@ -398,7 +396,7 @@ class DeliveryEngine implements Engine {
       classTrouble: this.#classes.trouble,
       reader: this.#reader.status(),
       store: watch,
-      streams: this.#stores.streams.trouble,
+      streams: this.#p.streams.trouble,
       lossNotices: gaps.status().notices,
       registry: this.#registry.status(),
       fencesLost: this.#p.fencesLost,

@@ -14,7 +14,7 @@ import { shardCount } from './shard-count.ts';
 import { type Closed, stoppable } from './shard-daemon.ts';
 import { ShardSet } from './shard-set.ts';
 import { lookAtStore } from './store-look.ts';
-import { requireStreams } from './streams.ts';
+import { requireStreams, watchStreams } from './streams.ts';
 import { lookAtWithheld } from './withheld-look.ts';
 
 /** One look serves a whole scrape. */
@@ -112,8 +112,10 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
     const time = timeOf(o.time);
     const onClosed = removeMetrics;
     const parts = { ...o, log, time, mesh, names, connections, observer, http, count, onClosed };
-    shards = new ShardSet(parts);
+    const streams = watchStreams(connections, names, log);
+    shards = new ShardSet({ ...parts, streams });
     await shards.start(orStopped);
+    streams.start();
     return shards;
   } catch (e) {
     await connections?.close();

@@ -9,6 +9,7 @@ import type { Logger } from './log.ts';
 import type { Mesh } from './mesh.ts';
 import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
+import type { StreamsWatch } from './streams-watch.ts';
 import type { Recollection } from './witness.ts';
 
 /** What one term of the lease is built from. */
@@ -20,6 +21,8 @@ export interface EngineParts {
   /** Those of the shard. */
   readonly names: SpaceNames;
   readonly connections: Connections;
+  /** Of the process: what it has found outlasts a term. */
+  readonly streams: StreamsWatch;
   readonly mesh: Mesh;
   readonly lease: LeaseRuntime;
   /** Into the vault, for rows that no fence guards: nothing is sent once the term is in doubt. */

@@ -32,6 +32,7 @@ import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
 import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
+import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Recollection } from './witness.ts';
 
@@ -74,6 +75,7 @@ export interface DaemonParts {
   readonly shard: Shard;
   /** Whoever opened them closes them, after this has stopped. */
   readonly connections: Connections;
+  readonly streams: StreamsWatch;
   readonly observer: Admitted;
   /** It does not begin with its process. */
   readonly isTakenOver: boolean;
@@ -300,6 +302,7 @@ export class ShardDaemon {
       shard,
       names: shard.names,
       connections,
+      streams: this.#p.streams,
       mesh,
       lease: this.#lease,
       termWrites: termWrites(connections.vaultWrites, this.#lease),

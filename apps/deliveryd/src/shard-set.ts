@@ -170,6 +170,7 @@ export class ShardSet {
 
   async #close(): Promise<Closed> {
     clearInterval(this.#watch);
+    this.#p.streams.stop();
     this.#endTakeOvers();
     const disconnects = this.#disconnects.stop();
     await Promise.all([...this.#daemons.values()].map((d) => d.close()));

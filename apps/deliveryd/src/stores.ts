@@ -16,8 +16,6 @@ import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
 import { StateMarkers } from './state-markers.ts';
 import { StoreWatch } from './store-watch.ts';
-import { watchStreams } from './streams.ts';
-import type { StreamsWatch } from './streams-watch.ts';
 
 /** What lies at the broker, as one engine sees it. None of them knows of a runtime; the runtimes share them. */
 export interface Stores {
@@ -27,7 +25,6 @@ export interface Stores {
   readonly inbox: JetStreamApi;
   readonly stream: ChannelStream;
   readonly watch: StoreWatch;
-  readonly streams: StreamsWatch;
   readonly entries: EntryStore;
   readonly rights: RightsDirectory;
   readonly channels: ChannelDirectory;
@@ -79,9 +76,6 @@ export function storesOf(p: EngineParts): Stores {
     inbox,
     stream,
     watch,
-    streams: watchStreams(connections, p.settings.space, (text) =>
-      p.log.error({ event: 'store.changed', component: 'store' }, text),
-    ),
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
     rights,
     channels: new ChannelDirectory(connections.vault, names, freshnessMs),

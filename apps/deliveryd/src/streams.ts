@@ -1,5 +1,5 @@
 import { JetStreamApi, type Link } from '@plane3/link';
-import { bucketStream, done, Plane3Error, type SpaceNames, spaceNames } from '@plane3/protocol';
+import { bucketStream, done, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import {
   compareStream,
   type Difference,
@@ -10,6 +10,7 @@ import {
 } from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import type { Connections } from './connections.ts';
+import type { Logger } from './log.ts';
 import { denied } from './must.ts';
 import { StreamsWatch } from './streams-watch.ts';
 
@@ -40,13 +41,9 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
     throw new Plane3Error('lone-replica', { detail: lone });
 }
 
-/** Of the same streams, by the same rules: those of the space, whichever shard asks. */
-export function watchStreams(
-  c: Pick<Connections, 'space' | 'vault'>,
-  space: string,
-  onChanged: (text: string) => void,
-): StreamsWatch {
-  const all = streamSpecs(spaceNames(space));
+/** Of the same streams, by the same rules. */
+export function watchStreams(c: Connections, names: SpaceNames, log: Logger): StreamsWatch {
+  const all = streamSpecs(names);
   return new StreamsWatch({
     specs: [...deliverySpecs(all, 'vault'), ...deliverySpecs(all, 'space')],
     changesOf: async (spec) => {
@@ -59,7 +56,7 @@ export function watchStreams(
       const { differences } = compareStream(spec, { ...info.value.config });
       return done(differences.filter((d) => !isChosen(spec, d)).map((d) => d.field));
     },
-    onChanged,
+    onChanged: (text) => log.error({ event: 'store.changed', component: 'store' }, text),
   });
 }
 

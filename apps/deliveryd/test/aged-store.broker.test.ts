@@ -87,8 +87,7 @@ test('I12 and of any other setting that a start would refuse, until it is repair
     .poll(() => daemon.delivery.status(), { timeout: 45_000 })
     .toMatchObject({ state: 'degraded', parts: { reader: { reason } } });
   const told = () => daemon.log.filter((l) => l.event === 'store.changed');
-  await expect.poll(told).toHaveLength(4);
-  expect(new Set(told().map((l) => l.msg)).size, 'each shard tells the same').toBe(2);
+  expect(told(), 'once for each stream, not for each shard').toHaveLength(2);
   await world.provision();
   await expect.poll(() => daemon.delivery.status()).toMatchObject({ state: 'serving' });
 });

@@ -68,9 +68,10 @@ export class Acknowledger {
     );
   }
 
-  /** As {@link giveBack}, and answered once the next pull finds them. */
-  async putBack(tokens: readonly string[]): Promise<void> {
-    await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
+  /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
+  async putBack(tokens: readonly string[]): Promise<boolean> {
+    const answers = await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
+    return answers.every((o) => o.kind === 'done');
   }
 
   /** Never to be handed over again. */

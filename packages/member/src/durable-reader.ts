@@ -33,8 +33,8 @@ export interface DurableReaderPorts {
   readonly onCopy: (m: Msg) => void;
   /** A pull that stood has ended: something came, or its time is over. */
   readonly onEnd: () => void;
-  /** Has messages come again that went to a lost pull: some of these acknowledgement subjects are theirs. */
-  readonly onStrays: (acks: readonly string[]) => Promise<unknown>;
+  /** Has messages come again that went to a lost pull: some of these acknowledgement subjects are theirs. `false`: no answer. */
+  readonly onStrays: (acks: readonly string[]) => Promise<boolean>;
 }
 
 /** One of the member's own durables: what is there now, and a pull that stands while a read waits. */
@@ -82,7 +82,10 @@ export class DurableReader {
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
   async now(room: number): Promise<Asked> {
-    if (this.#strays.arePossible && this.#p.link.connected) await this.#fetchStrays();
+    if (this.#strays.arePossible && this.#p.link.connected) {
+      const beganMs = performance.now();
+      this.#strays.looked(beganMs, await this.#fetchStrays());
+    }
     const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
     return this.#ask({ batch: room, waitMs: 0, bytesMax });
   }
@@ -123,14 +126,15 @@ export class DurableReader {
     return (await this.#standing?.cancel()) ?? true;
   }
 
-  async #fetchStrays(): Promise<void> {
+  /** Whether all that it asked was answered. */
+  async #fetchStrays(): Promise<boolean> {
     const { stream, durable, held, onStrays } = this.#p;
-    const askedAtMs = performance.now();
     const info = await this.#info();
-    const seqs = this.#strays.among(info, askedAtMs, held());
-    if (info === undefined || seqs.length === 0) return;
+    if (info === undefined) return false;
     const { consumer_seq: sent } = info.delivered;
-    await onStrays(seqs.map((seq) => `$JS.ACK.${stream}.${durable}.1.${seq}.${sent}.0.0`));
+    const ackOf = (seq: number): string => `$JS.ACK.${stream}.${durable}.1.${seq}.${sent}.0.0`;
+    const seqs = this.#strays.among(info, held());
+    return seqs.length === 0 || onStrays(seqs.map(ackOf));
   }
 
   async #ask(o: PullOptions): Promise<Asked> {

@@ -72,9 +72,9 @@ export class Looks {
       onCopy: ports.onFrame,
       onEnd,
       // The daemon hands over in order, and counts what is given back.
-      onStrays: () => {
+      onStrays: async () => {
         attachment.anew();
-        return attachment.ask();
+        return (await attachment.ask()).answered;
       },
     });
     this.#direct = new DurableReader({

@@ -5,11 +5,6 @@ import type { AckSubject } from '@plane3/protocol';
 const NAMED_MAX = 256;
 /** Looks in a row that the broker may leave unanswered, as in an election, before the ack wait is left to do it. */
 const UNANSWERED_MAX = 8;
-/**
- * One for what was on its way, one for the pull that stands. More would be a second process of the member
- * at work, and two that take from each other handle everything twice.
- */
-const ROUNDS_MAX = 2;
 
 type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor' | 'num_ack_pending'>;
 
@@ -24,10 +19,15 @@ export class Strays {
   #beforeSeq = 0;
   readonly #since = new Set<number>();
   #came = 0;
-  /** Deliveries that went elsewhere, as of the last look. */
-  #missed = 0;
+  /** Deliveries that went elsewhere, as of the last look that has dealt with them. */
+  #missed: number | undefined = 0;
   #unanswered = 0;
-  #rounds = 0;
+  /**
+   * One for what was on its way, and one for each pull that may stand. What goes elsewhere beyond that is a second
+   * process of the member at work, and two that take from each other handle everything twice.
+   */
+  #roundsLeft = 0;
+  #hasNamed = false;
 
   get arePossible(): boolean {
     return this.#untilMs !== undefined;
@@ -36,7 +36,7 @@ export class Strays {
   /** A pull has no answer, and may stand until then. */
   lost(untilMs: number): void {
     this.#untilMs = Math.max(this.#untilMs ?? 0, untilMs);
-    this.#rounds = 0;
+    this.#roundsLeft = Math.max(this.#roundsLeft, 1) + 1;
   }
 
   came({ seq, consumerSeq }: Pick<AckSubject, 'seq' | 'consumerSeq'>): void {
@@ -51,29 +51,33 @@ export class Strays {
 
   /**
    * The stream sequences among which they are, oldest first; none if nothing went elsewhere since the last look.
-   * Most are messages of others: the stream has those of all. `counts`: as the broker gave them after `askedAtMs`, if it did.
-   * `held`: so many are here, unconfirmed.
+   * Most are messages of others: the stream has those of all. `held`: so many are here, unconfirmed.
    */
-  among(counts: Counts | undefined, askedAtMs: number, held = 0): number[] {
+  among({ delivered, ack_floor: floor, num_ack_pending: pending }: Counts, held: number): number[] {
     const seqs: number[] = [];
-    if (counts !== undefined) {
-      const { delivered, ack_floor: floor } = counts;
-      const missed = delivered.consumer_seq - this.#came;
-      const afterSeq = Math.max(this.#beforeSeq, floor.stream_seq);
-      if (missed !== this.#missed && counts.num_ack_pending > held)
-        for (let seq = delivered.stream_seq; seq > afterSeq && seqs.length < NAMED_MAX; seq--)
-          if (!this.#since.has(seq)) seqs.unshift(seq);
-      this.#missed = missed;
-    }
-    this.#unanswered = counts === undefined ? this.#unanswered + 1 : 0;
-    const isLast = counts !== undefined || this.#unanswered >= UNANSWERED_MAX;
-    if (seqs.length > 0) this.#rounds++;
-    if (this.#rounds >= ROUNDS_MAX || (isLast && askedAtMs > (this.#untilMs ?? 0))) this.#end();
+    const missed = delivered.consumer_seq - this.#came;
+    const afterSeq = Math.max(this.#beforeSeq, floor.stream_seq);
+    if (missed !== this.#missed && pending > held)
+      for (let seq = delivered.stream_seq; seq > afterSeq && seqs.length < NAMED_MAX; seq--)
+        if (!this.#since.has(seq)) seqs.unshift(seq);
+    this.#missed = missed;
+    this.#hasNamed = seqs.length > 0;
     return seqs;
+  }
+
+  /** A look that began then is over. `isAnswered`: the counts came, and what was named was taken back. */
+  looked(beganMs: number, isAnswered: boolean): void {
+    if (this.#hasNamed && isAnswered) this.#roundsLeft--;
+    else if (this.#hasNamed) this.#missed = undefined;
+    this.#hasNamed = false;
+    this.#unanswered = isAnswered ? 0 : this.#unanswered + 1;
+    const isLast = isAnswered || this.#unanswered >= UNANSWERED_MAX;
+    if (this.#roundsLeft <= 0 || (isLast && beganMs > (this.#untilMs ?? 0))) this.#end();
   }
 
   #end(): void {
     this.#untilMs = undefined;
+    this.#roundsLeft = 0;
     for (const seq of this.#since) this.#beforeSeq = Math.max(this.#beforeSeq, seq);
     this.#since.clear();
   }

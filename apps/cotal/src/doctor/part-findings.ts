@@ -2,9 +2,9 @@ import { LODGERS } from '@plane3/deliveryd';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
-/** Parts that are judged by themselves; the faults of lodgers are none of delivery. */
 export const NO_MAJORITY =
   'on a cluster a stream answers only while most of its replicas run: start the brokers that are down';
+/** Parts that are judged by themselves; the faults of lodgers are none of delivery. */
 const OWN_FINDINGS = ['views', 'fan_out', ...LODGERS];
 /** Nothing tells when all that was lost has been done again. */
 const LOSS_TOLD_MS = 86_400_000;
@@ -68,11 +68,10 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
   const ofStreams = reader?.facts?.['trouble'];
   if (ofStreams === 'stream-unanswered')
     found.push(fault('stream-unanswered', reader?.reason ?? '', null, NO_MAJORITY));
-  // No new daemon mends those; a changed stream has a finding of its own.
-  const isNamed =
-    ofStreams === 'stream-unanswered' ||
-    (ofStreams !== undefined && streams?.some((s) => s.kind === 'mismatch'));
-  const own = isNamed ? [...OWN_FINDINGS, 'reader'] : OWN_FINDINGS;
+  else if (ofStreams !== undefined && !isCaused && !streams?.some((s) => s.kind === 'mismatch'))
+    found.push(fault('stream-changed', reader?.reason ?? '', 'cotal up'));
+  // No new daemon mends those.
+  const own = ofStreams === undefined ? OWN_FINDINGS : [...OWN_FINDINGS, 'reader'];
   if (!isCaused && status?.state !== 'starting')
     for (const [name, p] of Object.entries(parts))
       if (p.state !== 'serving' && !own.includes(name))
