@@ -9,6 +9,7 @@ import {
 import { type Link, type LinkEvent, type LinkOptions, openLink, Publisher } from '@plane3/link';
 import {
   done,
+  mentionedNames,
   type Outcome,
   Plane3Error,
   type Presence,
@@ -62,6 +63,7 @@ const isLink = (x: Link | LinkOptions): x is Link => 'nc' in x;
  */
 export class Member {
   readonly #o: MemberOptions;
+  readonly #mentionedAs: string;
   readonly #link: Link;
   readonly #caller: Caller;
   readonly #inbox: Inbox;
@@ -96,6 +98,7 @@ export class Member {
     const { prefix, streams, buckets } = names;
     const { lifecycle, role } = o;
     const name = o.name ?? lifecycle.actor;
+    this.#mentionedAs = name.toLowerCase();
     const mailbox = this.#mailbox;
     this.#losses = new Losses({
       tell: (notice) => {
@@ -375,8 +378,7 @@ export class Member {
       return;
     }
     if (this.#mailbox.hasLeft(verdict.channel)) return;
-    const name = (this.#o.name ?? this.#o.lifecycle.actor).toLowerCase();
-    const isMention = verdict.message.mentions?.some((m) => m.toLowerCase() === name);
+    const isMention = mentionedNames(verdict.message).includes(this.#mentionedAs);
     this.#mailbox.putLive(verdict, isMention);
     this.#receiver.wake();
   }

@@ -65,7 +65,7 @@ export class Receiver {
   readonly #held = new Held();
   readonly #backlog = new Backlog();
   /** What the host was given. */
-  readonly items: Items;
+  readonly #items: Items;
   readonly overtaking: Overtaking;
   readonly #slicer: Slicer;
   #turn: Promise<void> = Promise.resolve();
@@ -79,8 +79,8 @@ export class Receiver {
     this.#p = ports;
     const { link, inbox, confirms: batch } = ports;
     this.#acks = new Acknowledger({ link, inbox, batch });
-    this.items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
-    this.#slicer = new Slicer(ports.mailbox, this.items);
+    this.#items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
+    this.#slicer = new Slicer(ports.mailbox, this.#items);
     this.overtaking = new Overtaking({
       mailbox: ports.mailbox,
       isAttached: () => ports.attachment.mode !== 'none',
@@ -123,7 +123,7 @@ export class Receiver {
   }
 
   get forHandling(): HandlingPorts {
-    const { items } = this;
+    const items = this.#items;
     return {
       receive: (o) => this.receive(o, 'handling'),
       has: (item) => items.has(item),
@@ -195,7 +195,7 @@ export class Receiver {
       this.#p.mailbox.forget(seen);
       if (seen.stage === 'handling') seen.stage = 'back';
     }
-    this.items.left(channel, idle);
+    this.#items.left(channel, idle);
   }
 
   /**
@@ -355,7 +355,7 @@ export class Receiver {
     // It has skipped the question that a read without mail ends with.
     const asked = isAborted && taken.length === 0 && !slice ? both(looked, ABORTED) : looked;
     const notices = mailbox.takeNotices();
-    const items = taken.map((w) => this.items.of(w));
+    const items = taken.map((w) => this.#items.of(w));
     const more = mailbox.size + this.behind;
     if (peek) {
       const tokens = mailbox.putBack(taken, notices, isHandToken);

@@ -13,8 +13,8 @@ type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor' | 'num_ack_pending'>;
  * the pull, after its client has given up; what goes there would come again only after the ack wait (ADR 87). Pure.
  */
 export class Strays {
-  /** Until then such a pull may take a message; set until the durable was looked at afterwards. */
-  #untilMs: number | undefined;
+  /** Until then such a pull may take a message. */
+  #untilMs = 0;
   /** The highest stream sequence that came before, and those that came since. */
   #beforeSeq = 0;
   readonly #since = new Set<number>();
@@ -29,13 +29,14 @@ export class Strays {
   #roundsLeft = 0;
   #hasNamed = false;
 
+  /** Until the rounds are used up, or the durable was looked at behind the end of the pulls. */
   get arePossible(): boolean {
-    return this.#untilMs !== undefined;
+    return this.#roundsLeft > 0;
   }
 
   /** A pull has no answer, and may stand until then. */
   lost(untilMs: number): void {
-    this.#untilMs = Math.max(this.#untilMs ?? 0, untilMs);
+    this.#untilMs = Math.max(this.#untilMs, untilMs);
     this.#roundsLeft = Math.max(this.#roundsLeft, 1) + 1;
   }
 
@@ -72,11 +73,11 @@ export class Strays {
     this.#hasNamed = false;
     this.#unanswered = isAnswered ? 0 : this.#unanswered + 1;
     const isLast = isAnswered || this.#unanswered >= UNANSWERED_MAX;
-    if (this.#roundsLeft <= 0 || (isLast && beganMs > (this.#untilMs ?? 0))) this.#end();
+    if (this.#roundsLeft <= 0 || (isLast && beganMs > this.#untilMs)) this.#end();
   }
 
   #end(): void {
-    this.#untilMs = undefined;
+    this.#untilMs = 0;
     this.#roundsLeft = 0;
     for (const seq of this.#since) this.#beforeSeq = Math.max(this.#beforeSeq, seq);
     this.#since.clear();
