@@ -257,31 +257,42 @@ test('a copy that was taken back is given to no later pull by a follower that la
   await expect.poll(sentinels).toEqual([]);
 });
 
-test('ADR 78: no revocation succeeds beside a read of history that no broker can delete', async () => {
+test('ADR 88: a revocation ends reads of history that the cluster does not know, whichever broker holds them', async () => {
   const { link, lifecycle } = await cluster.present('hider');
+  const pal = await cluster.present('hiders_pal', { channel: 'pals' });
+  const poster = await cluster.present('hiders_poster');
+  const to = `${names.prefix}.hand.${lifecycleKey(pal.lifecycle)}`;
+  const leaked: string[] = [];
+  must(await pal.link.subscribe(to, (m) => void leaked.push(m.json<{ id: string }>().id)));
   const { chat } = names.streams;
   const [name, filter] = [historyDurable(lifecycle), `${names.prefix}.chat.*.*.team`];
-  const agents = new Agents(cluster.links);
-  const config = { name, filter_subject: filter, deliver_subject: 'anywhere', direct: true };
-  const call = `CONSUMER.CREATE.${chat}.${name}.${filter}`;
-  const body = { stream_name: chat, config: { ...config, inactive_threshold: 1e15 } };
-  await answered(() => new JetStreamApi(link).call(call, body));
+  const config = { name, filter_subject: filter, deliver_subject: to, deliver_policy: 'new' };
+  // Each is ended by way of a broker that the cluster picks: so many that the holder is picked too, and is not.
+  const bodies = [{}, ...Array.from({ length: 11 }, () => ({ sourcing: true }))];
+  for (const more of bodies) {
+    const hidden = { ...config, ...more, direct: true, inactive_threshold: 1e15 };
+    const call = `CONSUMER.CREATE.${chat}.${name}.${filter}`;
+    await answered(() => new JetStreamApi(link).call(call, { stream_name: chat, config: hidden }));
+  }
+  await poster.post('team', 'before', { id: 'before' });
+  await expect.poll(() => leaked.length, { message: 'the trick works' }).toBe(bodies.length);
   const version = vi.spyOn(Link.prototype, 'serverVersion', 'get').mockReturnValue('2.14.0');
   onTestFinished(() => version.mockRestore());
   expect(await answered(() => hiddenReads(cluster.links)), 'that one is not asked').toEqual([]);
   version.mockReturnValue('2.15.1');
-  const [held] = await answered(() => hiddenReads(cluster.links));
   // In whatever order the brokers answer, the one without a store among them.
   const looks = await Promise.all(Array.from({ length: 10 }, () => hiddenReads(cluster.links)));
   expect(looks.filter((o) => o.kind === 'done').length, JSON.stringify(looks)).toBeGreaterThan(7);
-  await expect
-    .poll(() => agents.revoke(lifecycle), ELECTED)
-    .toMatchObject({
-      reason: 'rejected',
-      detail: expect.stringContaining(`broker ${held?.broker}`),
-    });
-  await cluster.node(held?.broker).restart();
-  await answered(() => agents.revoke(lifecycle), { timeoutMs: ELECTED.timeout });
+
+  await answered(() => new Agents(cluster.links).revoke(lifecycle), { timeoutMs: ELECTED.timeout });
+  expect(await answered(() => hiddenReads(cluster.links))).toEqual([]);
+  const api = new JetStreamApi(await cluster.links.get('deprovisioner'), PATIENT);
+  const left: string[] = [];
+  must(await api.consumerList(chat, (c) => void left.push(c.name)));
+  expect(left.filter((n) => n.startsWith(name))).toEqual([]);
+  await poster.post('team', 'after', { id: 'after' });
+  await pal.link.nc.flush();
+  expect(leaked).not.toContain('after');
 }, 240_000);
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {

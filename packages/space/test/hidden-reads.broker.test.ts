@@ -23,6 +23,7 @@ import {
   type IssuedAgent,
 } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { noPostFilter } from '../src/grants/operator.ts';
 import { SpaceBroker } from './support/broker.ts';
 
 let broker: SpaceBroker;
@@ -94,6 +95,27 @@ test.each(
   expect(await value(hiddenReads(links))).not.toEqual([]);
   await value<unknown>(act(mallory));
   expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
+});
+
+test('the right to make a stand-in reads no post', async () => {
+  const { prefix, streams } = broker.names;
+  const [none, all] = [noPostFilter(broker.names), `${prefix}.chat.>`];
+  await leakOf(await add(['secret']), {}, 1);
+  const api = new JetStreamApi(await links.get('deprovisioner'));
+  const pendingOf = async (filters: object) => {
+    const call = `CONSUMER.CREATE.${streams.chat}.stand_in.${none}`;
+    const body = { stream_name: streams.chat, config: { name: 'stand_in', ...filters } };
+    const made = await api.call<{ num_pending: number }>(call, body);
+    return made.kind === 'done' ? made.value.num_pending : made.kind;
+  };
+  for (const wider of [
+    {},
+    { filter_subject: all },
+    { filter_subjects: [all] },
+    { filter_subject: none, filter_subjects: [all] },
+  ])
+    expect(await pendingOf(wider), JSON.stringify(wider)).toBe('refused');
+  expect(await pendingOf({ filter_subject: none })).toBe(0);
 });
 
 test.each(['set', 'revoke'] as const)(

@@ -65,7 +65,7 @@ export function streamFindings({
         'hidden-read',
         `the agent in the name ${hidden.name} has made a read of history that is meant to outlast its rights`,
         null,
-        `retire it; on a cluster then start broker ${hidden.broker} again`,
+        'retire it, which ends the read',
       ),
     );
   if (absent !== undefined)

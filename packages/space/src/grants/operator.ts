@@ -227,6 +227,9 @@ export const restorerLines = (
       ]),
 ];
 
+/** Has too few tokens for the subject of any post. */
+export const noPostFilter = ({ prefix }: SpaceNames): string => `${prefix}.chat.none`;
+
 export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLine[] {
   const { streams, buckets } = names;
   return [
@@ -244,6 +247,12 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
     pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
+    consumerCreate(
+      streams.chat,
+      '*',
+      noPostFilter(names),
+      'has a cluster end one that it does not know',
+    ),
     ...[buckets.presence, buckets.channels].map(bucketStream).flatMap(endsStrays),
   ];
 }

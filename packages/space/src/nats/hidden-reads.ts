@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiRefusal, JetStreamApi, type Link } from '@plane3/link';
 import {
   atLeast,
@@ -5,20 +6,26 @@ import {
   HISTORY_DURABLE_PREFIX,
   type Outcome,
   refused,
+  type SpaceNames,
   unknown,
 } from '@plane3/protocol';
 import * as z from 'zod';
+import { noPostFilter } from '../grants/operator.ts';
 import { isHeard } from './followers.ts';
 import type { AdminLinks } from './links.ts';
 
 /**
  * An agent can make its read of history as brokers make the consumer of a mirror (`direct`). No list shows such a one,
- * it may bear any suffix, and a cluster cannot delete it. Only `$SYS` is told of it (ADR 78).
+ * it may bear any suffix, and a cluster does not know it. Only `$SYS` is told of it (ADR 78, 88).
  */
 
 const ANSWERS_WITHIN_MS = 5_000;
 /** Each takes a question of its own, and an agent can make any number. */
 const ENDING_MS_MAX = 20_000;
+/** The broker that holds one learns of its end after the one that answers. */
+const LOOK_AGAIN_MS = 100;
+/** A stand-in of an act that was cut off ends by itself. */
+const STAND_IN_IDLE_NANOS = 30e9;
 /** Before it an agent can lock a consumer of a cluster so that our question stops `$SYS`, and every revocation with it. */
 const CLUSTER_ASKED_FROM = '2.15.1';
 
@@ -54,8 +61,8 @@ export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead
 }
 
 /**
- * Ends them all, whoever's they are: one hides the next, and no honest client makes any. Answers how many.
- * `rejected`: one stays until its broker is started again.
+ * Ends them all, whoever's they are: no honest client makes any, and on 2.14.0 one hides the next. Answers how many.
+ * `rejected`: the time is over and one is left, which a new start of its broker ends.
  */
 export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number, ApiRefusal>> {
   const where = await whereToAsk(links);
@@ -66,21 +73,40 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
   for (;;) {
     const found = await unlisted(links);
     if (found.kind !== 'done') return found;
-    // On one broker a name that is back was made again.
-    const open = found.value.filter((r) => where.value === 'one broker' || !tried.has(r.name));
-    const fresh = performance.now() < untilMs ? open : [];
-    if (fresh.length === 0) {
-      const stays = found.value.find(isOfAgent);
+    const open = where.value === 'cluster' ? found.value.filter(isOfAgent) : found.value;
+    if (open.length === 0 || performance.now() >= untilMs) {
+      const stays = open.find(isOfAgent);
       return stays === undefined ? done(tried.size) : refused('rejected', cannotEnd(stays));
     }
+    if (open.every(({ name }) => tried.has(name))) await sleep(LOOK_AGAIN_MS);
     const api = new JetStreamApi(await links.get('deprovisioner'));
-    for (const { name } of fresh) {
+    for (const { name } of open) {
       if (performance.now() >= untilMs) break;
-      const ended = await api.consumerDelete(links.names.streams.chat, name);
+      let ended = await api.consumerDelete(links.names.streams.chat, name);
+      if (where.value === 'cluster' && ended.kind === 'done' && !ended.value)
+        ended = await endByStandIn(api, links.names, name);
       if (ended.kind === 'unknown') return ended;
       tried.add(name);
     }
   }
+}
+
+/**
+ * A cluster deletes only what it has assigned, and then each broker ends whatever it holds under that name.
+ * The assignment stands also where the holder refuses it, so what the creation answers tells nothing.
+ */
+async function endByStandIn(
+  api: JetStreamApi,
+  names: SpaceNames,
+  name: string,
+): Promise<Outcome<boolean, ApiRefusal>> {
+  await api.consumerCreate(names.streams.chat, {
+    name,
+    filter_subject: noPostFilter(names),
+    num_replicas: 1,
+    inactive_threshold: STAND_IN_IDLE_NANOS,
+  });
+  return api.consumerDelete(names.streams.chat, name);
 }
 
 async function whereToAsk(
@@ -91,8 +117,8 @@ async function whereToAsk(
   const api = new JetStreamApi(await links.get('provisioner'));
   const info = await api.streamInfo(links.names.streams.chat);
   if (info.kind !== 'done') return info;
-  if (info.value.config.num_replicas === 1) return done('one broker');
-  return done(atLeast(link.serverVersion, CLUSTER_ASKED_FROM) ? 'cluster' : 'nowhere');
+  if (atLeast(link.serverVersion, CLUSTER_ASKED_FROM)) return done('cluster');
+  return done(info.value.config.num_replicas === 1 ? 'one broker' : 'nowhere');
 }
 
 /** A real mirror's is none, and is made again by that mirror. */
