@@ -17,7 +17,7 @@ import { type LocatedBroker, locateBroker, runningOf } from '@plane3/broker';
 import { ERRORS, type ErrorCode, Plane3Error } from '@plane3/protocol';
 import { makeFolders, readMeshRecord } from '@plane3/space';
 import type { Context } from './context.ts';
-import { daemonProcess } from './daemon-step.ts';
+import { followedDaemon } from './daemon-step.ts';
 import { lastWords } from './last-words.ts';
 import { requireKeys } from './made-before.ts';
 import { printable } from './output.ts';
@@ -83,7 +83,7 @@ function hindrances(ctx: Context, scope: Scope): string[] {
 
 async function noDaemon(ctx: Context): Promise<Supervision['no_daemon']> {
   if (readMeshRecord(ctx.root, ctx.space)?.mode === 'open') return null;
-  if ((await daemonProcess(ctx)).kind !== 'none') return null;
+  if ((await followedDaemon(ctx)).kind !== 'none') return null;
   // One that was killed left its record and no word.
   const said = existsSync(ctx.paths.deliveryPid) ? undefined : lastWords(ctx.paths.deliveryLog);
   return { code: said?.code ?? 'not-serving', reason: said?.text ?? 'killed, or not started yet' };

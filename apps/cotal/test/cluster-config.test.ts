@@ -3,12 +3,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TrustStore } from '@plane3/space';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { clusterConfig } from '../src/cluster-config.ts';
 import { openContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
 
-const root = mkdtempSync(path.join(tmpdir(), 'cluster-'));
+let root: string;
+beforeEach(() => {
+  root = mkdtempSync(path.join(tmpdir(), 'cluster-'));
+});
 afterEach(() => rmSync(root, { recursive: true }));
 
 it('a node that is made again is taken by the others', async () => {
@@ -30,4 +33,17 @@ it('a node that is made again is taken by the others', async () => {
   const { privateHead } = new TrustStore(root).open('main');
   const known = createHmac('sha256', privateHead).update('routes').digest('hex');
   expect(passwords[0]).not.toContain(known);
+});
+
+it.each([
+  ['abc', 3],
+  ['abcd', 3],
+  ['abcde', 5],
+  ['abcdefg', 5],
+])('for the nodes %s it suggests %i replicas', async (nodes, replicas) => {
+  const data = vi.fn();
+  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn: () => {} });
+  const ctx = openContext({ root, space: 'main' }, out);
+  await clusterConfig(ctx, path.join(root, 'nodes'), { node: [...nodes] });
+  expect(data.mock.lastCall?.[1]()).toContain(`--replicas ${replicas} `);
 });

@@ -516,3 +516,11 @@ test('the broker of another space of this root is named by that space', () => {
   expect(found?.what).toContain('space five');
   expect(found?.note).toContain('cotal down --root /srv/mesh --space five && cotal up');
 });
+
+test('a setting that no update takes away is not said to be repaired by a start', () => {
+  const differences = [{ field: 'sealed', want: false, have: true }] as const;
+  const streams = [{ ...stream, kind: 'mismatch', detail: '', differences }] as const;
+  expect(findingsOf({ ...WELL, streams })).toMatchObject([
+    { id: 'stream-changed', repair: null, note: expect.stringContaining('cotal restore') },
+  ]);
+});

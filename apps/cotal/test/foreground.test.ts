@@ -118,6 +118,9 @@ it('I45: the status of a service says that it goes on without a daemon, and why'
   await serviceStatus(ctx);
   expect(data.mock.lastCall?.[0]).toMatchObject({ no_daemon: { code: 'store-recreated' } });
   expect(data.mock.lastCall?.[1]()).toMatch(/supervised, without a daemon.*CHAT is new/s);
+  await daemonRuns('other', { isAside: true });
+  await serviceStatus(ctx);
+  expect(data.mock.lastCall?.[0]).toMatchObject({ no_daemon: { code: 'not-serving' } });
   await daemonRuns('next');
   await serviceStatus(ctx);
   expect(data.mock.lastCall?.[0]).toMatchObject({ no_daemon: null });

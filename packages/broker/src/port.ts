@@ -1,7 +1,9 @@
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { createConnection, createServer } from 'node:net';
 
-const PROBE_TIMEOUT_MS = 1_000;
+const GREETING_TIMEOUT_MS = 1_000;
+/** A closed port says so at once. A first packet that is lost is sent again after a second. */
+const CONNECT_TIMEOUT_MS = 2_500;
 /** `INFO {…}` of a broker is a few hundred bytes; more without a line end is none. */
 const GREETING_BYTES_MAX = 64 << 10;
 
@@ -31,7 +33,7 @@ export function isGreeted(host: string, port: number): Promise<boolean> {
       socket.destroy();
       ok(isBroker);
     };
-    const late = setTimeout(() => end(false), PROBE_TIMEOUT_MS);
+    const late = setTimeout(() => end(false), GREETING_TIMEOUT_MS);
     socket.setEncoding('utf8');
     socket.once('error', () => end(false));
     socket.once('close', () => end(false));
@@ -45,14 +47,16 @@ export function isGreeted(host: string, port: number): Promise<boolean> {
 /** Whether anybody accepts connections there; says nothing about who. */
 export function isReached(host: string, port: number): Promise<boolean> {
   return new Promise((ok) => {
-    const socket = createConnection({ host, port, timeout: PROBE_TIMEOUT_MS });
+    const socket = createConnection({ host, port });
     const end = (reached: boolean): void => {
+      clearTimeout(late);
       socket.destroy();
       ok(reached);
     };
+    // In a process that was kept waiting, timers run before it hears of a connection that is long there.
+    const late = setTimeout(() => setImmediate(end, false), CONNECT_TIMEOUT_MS);
     socket.once('connect', () => end(true));
     socket.once('error', () => end(false));
-    socket.once('timeout', () => end(false));
   });
 }
 

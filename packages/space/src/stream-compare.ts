@@ -42,6 +42,14 @@ export interface Difference {
   readonly have: unknown;
 }
 
+/** No update takes it away. */
+export const isForGood = ({ field, have }: Difference): boolean =>
+  field === 'persist_mode' ||
+  (have === true && ['sealed', 'deny_delete', 'deny_purge'].includes(field));
+/** The way out of such a difference. */
+export const MADE_ANEW =
+  'only a stream that is made anew loses that: cotal backup DIR, then cotal restore DIR --older';
+
 export interface Comparison {
   readonly differences: readonly Difference[];
   readonly lacks: readonly Capability[];

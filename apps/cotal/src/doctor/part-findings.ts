@@ -89,7 +89,12 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
     );
   else if (writer !== undefined && writer.state !== 'serving')
     found.push(
-      warning('timers', `timers are not armed: ${writer.reason ?? writer.state}`, 'cotal up'),
+      warning(
+        'timers',
+        `timers are not armed: ${writer.reason ?? writer.state}`,
+        'cotal up',
+        'it makes what is missing and puts settings right; it resumes no durable that somebody has paused',
+      ),
     );
   const letters = count('reader', 'dead_letters_kept');
   if (letters > 0)

@@ -1,3 +1,4 @@
+import { isForGood, MADE_ANEW } from '@plane3/space';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, RESTORE, warning } from './finding.ts';
 
@@ -48,13 +49,15 @@ export function streamFindings({
       const text = s.differences.map(
         (d) => `${d.field} is ${JSON.stringify(d.have)}, not ${JSON.stringify(d.want)}`,
       );
+      const isStuck = s.differences.some(isForGood);
       found.push(
         fault(
           age ? 'lease-never-ends' : 'stream-changed',
           age
             ? `rows of the lease bucket do not end in time: ${text.join('; ')}`
             : `${s.name}: ${text.join('; ')}`,
-          'cotal up',
+          isStuck ? null : 'cotal up',
+          isStuck ? MADE_ANEW : undefined,
         ),
       );
     }

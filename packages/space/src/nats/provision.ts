@@ -12,7 +12,8 @@ import {
 import {
   compareStream,
   configBeside,
-  type Difference,
+  isForGood,
+  MADE_ANEW,
   RESTORING,
   type StreamReport,
 } from '../stream-compare.ts';
@@ -212,12 +213,7 @@ export function requireWhole(reports: readonly StreamReport[]): void {
     detail: text.join('; '),
     context: { reports: wrong },
     ...(wrong.some((r) => r.differences.some(isForGood)) && {
-      help: 'only a stream that is made anew loses that: cotal backup DIR, then cotal restore DIR --older',
+      help: MADE_ANEW,
     }),
   });
 }
-
-/** No update takes it away. */
-const isForGood = ({ field, have }: Difference): boolean =>
-  field === 'persist_mode' ||
-  (have === true && ['sealed', 'deny_delete', 'deny_purge'].includes(field));
