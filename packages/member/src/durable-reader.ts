@@ -1,5 +1,5 @@
 import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
-import { done, type Outcome, parseAck } from '@plane3/protocol';
+import { ackSubject, done, type Outcome, parseAck } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
 import { type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
 import { Strays } from './strays.ts';
@@ -131,10 +131,9 @@ export class DurableReader {
     const { stream, durable, held, onStrays } = this.#p;
     const info = await this.#info();
     if (info === undefined) return false;
-    const { consumer_seq: sent } = info.delivered;
-    const ackOf = (seq: number): string => `$JS.ACK.${stream}.${durable}.1.${seq}.${sent}.0.0`;
+    const place = { stream, consumer: durable, consumerSeq: info.delivered.consumer_seq };
     const seqs = this.#strays.among(info, held());
-    return seqs.length === 0 || onStrays(seqs.map(ackOf));
+    return seqs.length === 0 || onStrays(seqs.map((seq) => ackSubject({ ...place, seq })));
   }
 
   async #ask(o: PullOptions): Promise<Asked> {

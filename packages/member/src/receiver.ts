@@ -5,12 +5,11 @@ import { headerOf, type Msg, within } from '@plane3/link';
 import { HEADER } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import { Arrivals } from './arrivals.ts';
-import { type Asked, ATTACH_DEADLINE_MS, WINDOW, WINDOW_BYTES } from './attachment.ts';
+import { type Asked, WINDOW, WINDOW_BYTES } from './attachment.ts';
 import { Backlog } from './backlog.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
-import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import type { HandlingPorts } from './handling.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
@@ -26,14 +25,13 @@ import {
   type ReceiveOptions,
 } from './model.ts';
 import { Overtaking } from './overtaking.ts';
+import { Read, type ReadPorts, Turns } from './read.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
 /** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
 const CATCH_UP_MAX_MS = 3_000;
 const CATCH_UP_PAUSES_MS = [10, 50, 200];
-/** Without presence a member does not learn that it is attached no more: a read that waits asks this often. */
-const UNSEEN_WAIT_MAX_MS = 2_000;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -68,7 +66,7 @@ export class Receiver {
   readonly #items: Items;
   readonly overtaking: Overtaking;
   readonly #slicer: Slicer;
-  #turn: Promise<void> = Promise.resolve();
+  readonly #forReads: ReadPorts;
   /** Those that wait or are under way, and when the last one ended. */
   readonly #reads = new Set<Promise<Received>>();
   #readAtMs = performance.now();
@@ -96,6 +94,15 @@ export class Receiver {
       onFrame: (m) => this.#arrived(m, judgeFrame),
       onDirect: (m) => this.#arrived(m, judgeDirectCopy),
     });
+    this.#forReads = {
+      ...ports,
+      looks: this.#looks,
+      backlog: this.#backlog,
+      held: this.#held,
+      overtaking: this.overtaking,
+      arrivals: this.#arrivals,
+      turns: new Turns(),
+    };
   }
 
   get held(): HeldFacts {
@@ -210,59 +217,17 @@ export class Receiver {
     const max = Math.min(Math.max(1, o.maxEntries ?? ENTRIES_DEFAULT), RECEIVE_ENTRIES_MAX);
     const waitMs = Math.min(Math.max(0, o.waitMs ?? 0), RECEIVE_WAIT_MAX_MS);
     const untilMs = performance.now() + (this.#slicer.isRepeat(o.continuation) ? 0 : waitMs);
-    const { mailbox, attachment } = this.#p;
-    const looks = this.#looks;
-    const wake = (): void => this.wake();
     const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
+    const read = new Read(this.#forReads, { max, untilMs, isAtOnce: waitMs === 0, isEnded });
+    const wake = (): void => this.wake();
     o.signal?.addEventListener('abort', wake);
-    let end = await this.#begin();
     try {
-      const isDue = this.#backlog.isDue(this.held.count, this.#held.postBytes, performance.now());
-      const wasSilent = attachment.isSilent;
-      let attachedNow = attachment.mode === 'none' || isDue;
-      let asked = await looks.look(max, { attach: attachedNow });
-      // A notice ends the wait, but says nothing of whether there is mail.
-      while (mailbox.size === 0 && !isEnded()) {
-        const isLast = !mailbox.empty || performance.now() >= untilMs;
-        const isSpared = !attachedNow && !isLast && attachment.mode !== 'none';
-        const freshMs = isSpared ? this.#backlog.freshMs(performance.now()) : 0;
-        // What the daemon may hand over now is there once it has answered.
-        const told = attachedNow || freshMs > 0 ? asked : await looks.askUnlessHeard(max);
-        attachedNow = false;
-        if (told === undefined) continue;
-        asked = told;
-        const leftMs = untilMs - performance.now();
-        if (freshMs === 0 && (!mailbox.empty || leftMs <= 0 || isEnded())) break;
-        end();
-        const standsMs = Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS);
-        await this.#wait(Math.max(1, standsMs), freshMs || standsMs);
-        end = await this.#begin();
-        if (mailbox.size > 0 && !looks.isDirect) await looks.look(max, { attach: false });
-      }
-      // The daemon may only be slow: a read that has nothing to give leaves it the time of one attach.
-      if (wasSilent && attachment.isSilent && waitMs === 0 && mailbox.empty && !isEnded()) {
-        void attachment.attach().then(wake);
-        await this.#wait(ATTACH_DEADLINE_MS);
-        asked = await looks.ask(max);
-      }
-      if (
-        !looks.isDirect &&
-        !isEnded() &&
-        this.#backlog.isOutrun(this.#held.posts, looks.postsWaiting)
-      )
-        await attachment.ask();
-      const ask = async (ms: number): Promise<boolean> => (await looks.ask(max, ms)).answered;
-      await this.overtaking.prevent(ask, isEnded);
-      const saysNoMail = asked.answered && mailbox.size === 0 && !isEnded();
-      if (saysNoMail) {
-        asked = await looks.proveNoMail(max, isEnded);
-        await this.overtaking.prevent(ask, isEnded); // an early copy may have ended that
-      }
-      if (this.#closed) return this.#afterClose();
-      if (mailbox.size === 0 && looks.unread > 0) asked = both(asked, NOT_AT_END);
-      return await this.#give(o, max, asked, by);
+      return await read.run(async (asked) => {
+        if (this.#closed) return this.#afterClose();
+        const isShort = this.#p.mailbox.size === 0 && this.#looks.unread > 0;
+        return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by);
+      });
     } finally {
-      end();
       o.signal?.removeEventListener('abort', wake);
     }
   }
@@ -287,22 +252,6 @@ export class Receiver {
   #afterClose(): Received {
     const reason = 'the member was closed';
     return { items: [], slice: undefined, notices: [], mail: 'unknown', reason, more: 0 };
-  }
-
-  /** One read looks at a time, and none while it only waits. Answers what ends its turn. */
-  async #begin(): Promise<() => void> {
-    const before = this.#turn;
-    let end = (): void => undefined;
-    this.#turn = new Promise((ok) => {
-      end = ok;
-    });
-    await before;
-    return end;
-  }
-
-  /** Until something arrives. Pulls stand for `standsMs`, also where the wait is shorter. */
-  #wait(standsMs: number, waitMs = standsMs): Promise<void> {
-    return this.#arrivals.wait(Math.min(this.#looks.stand(standsMs), waitMs));
   }
 
   #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): void {

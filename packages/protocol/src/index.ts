@@ -143,6 +143,7 @@ export { SeqMap, SeqSet } from './seq-map.ts';
 export { SharedReads } from './shared-reads.ts';
 export {
   type AckSubject,
+  ackSubject,
   anycastSubject,
   type ChatSubject,
   chatFilter,

@@ -247,6 +247,11 @@ export const parseAck = (reply: string): AckSubject | undefined =>
  */
 export const parseSentAck = (subject: string): AckSubject | undefined => ackOf(ACK.exec(subject));
 
+/** Of a message whose delivery nobody has seen: the broker goes by the stream sequence (ADR 87). */
+export const ackSubject = (
+  o: Pick<AckSubject, 'stream' | 'consumer' | 'seq' | 'consumerSeq'>,
+): string => `$JS.ACK.${o.stream}.${o.consumer}.1.${o.seq}.${o.consumerSeq}.0.0`;
+
 /** Names and numbers that the broker would not have made are refused. */
 function ackOf(parts: RegExpExecArray | null): AckSubject | undefined {
   if (parts === null) return undefined;

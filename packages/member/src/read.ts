@@ -1,0 +1,139 @@
+import type { Arrivals } from './arrivals.ts';
+import { type Asked, ATTACH_DEADLINE_MS, type Attachment } from './attachment.ts';
+import type { Backlog } from './backlog.ts';
+import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
+import type { Held } from './held.ts';
+import type { Looks } from './looks.ts';
+import type { Mailbox } from './mailbox.ts';
+import type { Overtaking } from './overtaking.ts';
+
+/** Without presence a member does not learn that it is attached no more: a read that waits asks this often. */
+const UNSEEN_WAIT_MAX_MS = 2_000;
+
+/** One read looks at a time, and none while it only waits. */
+export class Turns {
+  #last: Promise<void> = Promise.resolve();
+
+  /** Answers what ends the turn. */
+  async begin(): Promise<() => void> {
+    const before = this.#last;
+    let end = (): void => undefined;
+    this.#last = new Promise((ok) => {
+      end = ok;
+    });
+    await before;
+    return end;
+  }
+}
+
+/** What all reads of a member share. */
+export interface ReadPorts {
+  readonly mailbox: Mailbox;
+  readonly attachment: Attachment;
+  readonly looks: Looks;
+  readonly backlog: Backlog;
+  readonly held: Held;
+  readonly overtaking: Overtaking;
+  readonly arrivals: Arrivals;
+  readonly turns: Turns;
+  /** Whether the member shows its presence. */
+  readonly isSeen: boolean;
+}
+
+export interface ReadWish {
+  readonly max: number;
+  /** It waits for mail until then. */
+  readonly untilMs: number;
+  /** The host has asked for no wait. */
+  readonly isAtOnce: boolean;
+  /** It was aborted, or the member closed. */
+  readonly isEnded: () => boolean;
+}
+
+/** One read, up to where the mailbox has what it is to give, or "no mail" is proved. */
+export class Read {
+  readonly #p: ReadPorts;
+  readonly #wish: ReadWish;
+  #endTurn = (): void => undefined;
+
+  constructor(ports: ReadPorts, wish: ReadWish) {
+    this.#p = ports;
+    this.#wish = wish;
+  }
+
+  /** `give` runs within the read's turn, and is told whether all that was asked has answered. */
+  async run<T>(give: (asked: Asked) => Promise<T>): Promise<T> {
+    const { mailbox, attachment, looks, backlog, held, overtaking, turns } = this.#p;
+    const { max, isAtOnce, isEnded } = this.#wish;
+    this.#endTurn = await turns.begin();
+    try {
+      const wasSilent = attachment.isSilent;
+      let asked = await this.#untilMail();
+      if (wasSilent && attachment.isSilent && isAtOnce && mailbox.empty && !isEnded())
+        asked = await this.#afterOneAttach();
+      if (!looks.isDirect && !isEnded() && backlog.isOutrun(held.posts, looks.postsWaiting))
+        await attachment.ask();
+      const ask = async (ms: number): Promise<boolean> => (await looks.ask(max, ms)).answered;
+      await overtaking.prevent(ask, isEnded);
+      if (asked.answered && mailbox.size === 0 && !isEnded()) {
+        asked = await looks.proveNoMail(max, isEnded);
+        await overtaking.prevent(ask, isEnded); // an early copy may have ended that
+      }
+      return await give(asked);
+    } finally {
+      this.#endTurn();
+    }
+  }
+
+  /** Or until its time is over. A notice ends the wait too, but says nothing of whether there is mail. */
+  async #untilMail(): Promise<Asked> {
+    const { mailbox, attachment, looks, backlog, held } = this.#p;
+    const { max, isEnded } = this.#wish;
+    const isDue = backlog.isDue(held.facts.count, held.postBytes, performance.now());
+    let attachedNow = attachment.mode === 'none' || isDue;
+    let asked = await looks.look(max, { attach: attachedNow });
+    while (mailbox.size === 0 && !isEnded()) {
+      const sparedMs = attachedNow ? 0 : this.#sparedMs;
+      // What the daemon may hand over now is there once it has answered.
+      const told = attachedNow || sparedMs > 0 ? asked : await looks.askUnlessHeard(max);
+      attachedNow = false;
+      if (told === undefined) continue;
+      asked = told;
+      if (sparedMs === 0 && (this.#isLastRound || isEnded())) break;
+      await this.#waitOutOfTurn(sparedMs);
+      if (mailbox.size > 0 && !looks.isDirect) await looks.look(max, { attach: false });
+    }
+    return asked;
+  }
+
+  get #isLastRound(): boolean {
+    return !this.#p.mailbox.empty || performance.now() >= this.#wish.untilMs;
+  }
+
+  /** For how long it need not ask the daemon. The last round always asks. */
+  get #sparedMs(): number {
+    const { attachment, backlog } = this.#p;
+    return this.#isLastRound || attachment.mode === 'none' ? 0 : backlog.freshMs(performance.now());
+  }
+
+  async #waitOutOfTurn(sparedMs: number): Promise<void> {
+    const leftMs = this.#wish.untilMs - performance.now();
+    const standsMs = Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS);
+    this.#endTurn();
+    await this.#wait(Math.max(1, standsMs), sparedMs || standsMs);
+    this.#endTurn = await this.#p.turns.begin();
+  }
+
+  /** The daemon may only be slow: a read that has nothing to give leaves it the time of one attach. */
+  async #afterOneAttach(): Promise<Asked> {
+    const { attachment, arrivals, looks } = this.#p;
+    void attachment.attach().then(() => arrivals.wake());
+    await this.#wait(ATTACH_DEADLINE_MS);
+    return looks.ask(this.#wish.max);
+  }
+
+  /** Until something arrives. Pulls stand for `standsMs`, also where the wait is shorter. */
+  #wait(standsMs: number, waitMs = standsMs): Promise<void> {
+    return this.#p.arrivals.wait(Math.min(this.#p.looks.stand(standsMs), waitMs));
+  }
+}
