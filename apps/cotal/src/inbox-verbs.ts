@@ -161,6 +161,8 @@ function noticeFacts(n: Notice): Readonly<Record<string, unknown>> {
       return { why: n.why };
     case 'given-up':
       return { from: n.from, id: n.id, why: n.why };
+    case 'credential':
+      return { code: n.code };
   }
 }
 

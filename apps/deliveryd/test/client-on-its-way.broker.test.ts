@@ -1,5 +1,5 @@
-import { Link } from '@plane3/link';
-import type { Item, Member } from '@plane3/member';
+import { JetStreamApi, Link } from '@plane3/link';
+import type { Item, Member, Notice } from '@plane3/member';
 import { directDurable, handOverDurable, spaceNames } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import type { Relay } from '@plane3/testkit';
@@ -40,12 +40,23 @@ async function scene(handOver: 'direct' | 'dlv') {
 }
 
 /** A read that waits, once its pull stands at the broker. */
-async function waiting(member: Member, relay: Relay) {
+async function waiting(member: Member, relay: Relay, signal?: AbortSignal) {
   const stands = new Promise<void>((ok) => relay.onceSeen('toServer', '"expires":', ok));
-  const got = member.receive({ waitMs: SOON_MS });
+  const got = member.receive({ waitMs: SOON_MS, ...(signal && { signal }) });
   await stands;
   await member.list();
   return { got };
+}
+
+async function cutOff(member: Member, relay: Relay): Promise<void> {
+  relay.refuse(true);
+  relay.cut();
+  await expect.poll(() => member.state().connected).toBe(false);
+}
+
+async function letIn(member: Member, relay: Relay): Promise<void> {
+  relay.refuse(false);
+  await expect.poll(() => member.state().handOver.mode).not.toBe('none');
 }
 
 async function take(member: Member, count: number): Promise<string[]> {
@@ -88,9 +99,7 @@ describe('what the broker gives to a connection that is gone comes soon', () => 
   test.each(['dm', 'dlv'] as const)('what a pull on %s takes after the reconnect', async (of) => {
     const { agent, relay, member, mention, tell } = await scene('dlv');
     const { got } = await waiting(member, relay);
-    relay.refuse(true);
-    relay.cut();
-    await expect.poll(() => member.state().connected).toBe(false);
+    await cutOff(member, relay);
     await deadPull(agent, of);
     relay.refuse(false);
     await expect.poll(() => member.state().handOver.mode).toBe('dlv');
@@ -101,6 +110,21 @@ describe('what the broker gives to a connection that is gone comes soon', () => 
     await Promise.all(first.map((i) => i.confirm()));
     const texts = [...first.map((i) => i.text), ...(await take(member, 2 - first.length))];
     expect(texts.sort()).toEqual(['next', 'taken']);
+  });
+
+  test('a direct message that several lost pulls take, each from the one before', async () => {
+    const { agent, relay, member, tell } = await scene('direct');
+    for (let lost = 0; lost < 3; lost++) {
+      const ended = new AbortController();
+      const { got } = await waiting(member, relay, ended.signal);
+      await cutOff(member, relay);
+      ended.abort();
+      await got;
+      await letIn(member, relay);
+    }
+    for (let lost = 0; lost < 3; lost++) await deadPull(agent, 'dm');
+    await tell('taken');
+    expect((await member.receive()).items).toMatchObject([{ text: 'taken' }]);
   });
 
   test('a direct message that crosses the close', async () => {
@@ -204,4 +228,74 @@ test('a close does not wait for a broker that has proved silent', async () => {
   const sinceMs = performance.now();
   await member.close();
   expect(performance.now() - sinceMs).toBeLessThan(7_000); // its presence alone would take 5 s more
+});
+
+test('no call that fails at once keeps a host that repeats it from its timers, the reconnect among them', async () => {
+  const { agent, relay, member, tell } = await scene('direct');
+  await tell('held');
+  const [item] = (await member.receive({ waitMs: SOON_MS })).items;
+  const calls: Record<string, () => Promise<unknown> | undefined> = {
+    receive: () => member.receive(),
+    confirm: () => item?.confirm(),
+    post: () => member.post('team', 'x'),
+    direct: () => member.direct(agent.lifecycle, 'x'),
+    join: () => member.join('team'),
+    leave: () => member.leave('talk'),
+    history: () => member.history('team'),
+    list: () => member.list(),
+    receipt: () => member.receipt('team', 1),
+    health: () => member.health(),
+    backstop: () => member.backstop('team'),
+  };
+  const starving = async (): Promise<string[]> => {
+    const names: string[] = [];
+    for (const [name, call] of Object.entries(calls)) {
+      await call();
+      let hadTurn = false;
+      setImmediate(() => {
+        hadTurn = true;
+      });
+      for (let n = 0; n < 3; n++) await call();
+      if (!hadTurn) names.push(name);
+    }
+    return names;
+  };
+  await cutOff(member, relay);
+  expect(await starving()).toEqual([]);
+  await letIn(member, relay);
+  await member.close(); // its link is the host's, and stays
+  delete calls['confirm']; // which the close has made good
+  expect(await starving()).toEqual([]);
+});
+
+test('a direct message whose confirm met an outage is not left to the next process', async () => {
+  const { agent, relay, member, tell } = await scene('direct');
+  await tell('once');
+  const [item] = (await member.receive({ waitMs: SOON_MS })).items;
+  await cutOff(member, relay);
+  expect(await item?.confirm()).toMatchObject({ reason: 'offline' });
+  await letIn(member, relay);
+  const api = new JetStreamApi(await world.link(agent));
+  const info = () => api.consumerInfo(world.names.streams.dm, directDurable(agent.lifecycle));
+  await expect.poll(info, { timeout: SOON_MS }).toMatchObject({ value: { num_ack_pending: 0 } });
+});
+
+test('a credential that is taken no more is told as that, not as an outage', async () => {
+  const { agent, member } = await scene('direct');
+  const notices: Notice[] = [];
+  member.handle(() => {}, { onNotice: (n) => void notices.push(n) });
+  await world.agents.revoke(agent.lifecycle);
+  await expect.poll(() => notices).toMatchObject([{ code: 'credential-refused' }]);
+  const said = expect.stringContaining('credential');
+  expect(member.state().receiving).toMatchObject({ leg: 'connection', reason: said });
+  expect(await member.post('team', 'x')).toMatchObject({ detail: said });
+});
+
+test('a read takes numbers that were worked out: a fraction, or none at all', async () => {
+  const { member, tell } = await scene('direct');
+  for (const text of ['1', '2', '3']) await tell(text);
+  const none = { maxEntries: Number.NaN, maxBytes: Number.NaN, waitMs: Number.NaN };
+  expect((await member.receive({ maxEntries: 2.5, waitMs: SOON_MS })).items).toHaveLength(2);
+  expect((await member.receive(none)).items).toHaveLength(1);
+  expect(await member.receive(none)).toMatchObject({ items: [], mail: 'answered' });
 });

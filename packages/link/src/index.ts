@@ -52,4 +52,4 @@ export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
 export type { ViewRow } from './view-rows.ts';
 export type { ViewReason, ViewState } from './view-standing.ts';
-export { pause, racing, within } from './waits.ts';
+export { paced, pause, racing, vainPause, within } from './waits.ts';

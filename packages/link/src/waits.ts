@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 /** What `work` answers, or `undefined` when it takes longer than that. The work itself goes on. */
 export async function within<T>(ms: number, work: Promise<T> | undefined): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
@@ -9,6 +11,22 @@ export async function within<T>(ms: number, work: Promise<T> | undefined): Promi
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Long enough that a loop around a call that fails at once leaves the processor mostly idle. */
+const VAIN_PAUSE_MS = 2;
+
+/**
+ * For an answer that needed no broker and that its caller will ask for again. A loop around it would run on promises
+ * alone: no timer of the process would fire any more, not that of the reconnect either.
+ */
+export const vainPause = (): Promise<void> => sleep(VAIN_PAUSE_MS);
+
+/** The answer, after {@link vainPause} if `isVain` says so. */
+export async function paced<T>(answer: Promise<T>, isVain: (answer: T) => boolean): Promise<T> {
+  const got = await answer;
+  if (isVain(got)) await vainPause();
+  return got;
 }
 
 /** Ends early with the signal. */

@@ -82,12 +82,15 @@ export class DurableReader {
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
   async now(room: number): Promise<Asked> {
-    if (this.#strays.arePossible && this.#p.link.connected) {
-      const beganMs = performance.now();
-      this.#strays.looked(beganMs, await this.#fetchStrays());
-    }
     const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
-    return this.#ask({ batch: room, waitMs: 0, bytesMax });
+    // What is taken back may go to the next lost pull. The rounds are bounded.
+    for (;;) {
+      const mayStray = this.#strays.arePossible && this.#p.link.connected;
+      const beganMs = performance.now();
+      const tookBack = mayStray && this.#strays.looked(beganMs, await this.#fetchStrays());
+      const asked = await this.#ask({ batch: room, waitMs: 0, bytesMax });
+      if (!tookBack || this.#last.kind !== 'done' || this.#last.value > 0) return asked;
+    }
   }
 
   /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */

@@ -6,7 +6,7 @@ import {
   NO_RESPONDERS_KIND,
   watchConnection,
 } from '@plane3/endpoint/nats';
-import { type Link, type LinkEvent, type LinkOptions, openLink, Publisher } from '@plane3/link';
+import { type Link, type LinkOptions, openLink, Publisher, paced } from '@plane3/link';
 import {
   done,
   mentionedNames,
@@ -20,6 +20,7 @@ import {
 import type { Attachment } from './attachment.ts';
 import { Channels, requireChannel } from './channels.ts';
 import { judgeLive } from './copies.ts';
+import { watchCredential, whyAway } from './credential-watch.ts';
 import type { DirectReceiver } from './direct-hand-over.ts';
 import { type HandleOptions, type Handler, Handling } from './handling.ts';
 import { HistoryReader, type HistoryRefusal } from './history.ts';
@@ -40,6 +41,7 @@ import type {
   Received,
   ReceiveOptions,
 } from './model.ts';
+import type { Notice } from './notices.ts';
 import { Past } from './past.ts';
 import type { PostRefusal } from './post.ts';
 import { Posting } from './posting.ts';
@@ -100,12 +102,13 @@ export class Member {
     const name = o.name ?? lifecycle.actor;
     this.#mentionedAs = name.toLowerCase();
     const mailbox = this.#mailbox;
+    const tell = (notice: Notice): void => {
+      mailbox.notice(notice);
+      this.#receiver.wake();
+    };
     this.#losses = new Losses({
-      tell: (notice) => {
-        mailbox.notice(notice);
-        this.#receiver.wake();
-      },
-      hearList: () => this.#listing.latest().then(wasAnswered),
+      tell,
+      hearList: () => this.#paced(this.#listing.latest()).then(wasAnswered),
       acknowledge: (upTo) => caller.call('ack-gaps', { upTo }).then(wasAnswered),
     });
     this.#listing = new Listing(caller, (data, askedAtMs) => {
@@ -167,7 +170,7 @@ export class Member {
     this.#pulse = new Pulse(link, () => this.#channels.reports.length > 0);
     this.#offs = [
       watchConnection(link, { lost: () => this.#lost(), restored: () => this.#restored() }),
-      link.onEvent((e) => this.#noticed(e)),
+      watchCredential(link, { tell, onFailure: () => mailbox.counts.credentialFailed++ }),
     ];
   }
 
@@ -214,7 +217,7 @@ export class Member {
    * mailbox by then.
    */
   async join(channel: string, o: JoinOptions = {}): Promise<JoinReport> {
-    const report = await this.#channels.join(channel);
+    const report = await this.#paced(this.#channels.join(channel));
     this.#pulse.proved();
     const { history = 0 } = o;
     if (!report.live || history <= 0) return report;
@@ -229,7 +232,7 @@ export class Member {
    * lives; nothing of the channel surfaces here meanwhile.
    */
   leave(channel: string): Promise<LeaveOutcome> {
-    return this.#channels.leave(channel);
+    return this.#paced(this.#channels.leave(channel));
   }
 
   /** Stored by the broker whatever the daemon does; the receipt says which guarantee it got. */
@@ -238,7 +241,7 @@ export class Member {
     text: string,
     options: PostOptions = {},
   ): Promise<Outcome<Receipt, PostRefusal>> {
-    return this.#posting.post(channel, text, options);
+    return this.#paced(this.#posting.post(channel, text, options));
   }
 
   /**
@@ -250,7 +253,7 @@ export class Member {
     text: string,
     options: PostOptions = {},
   ): Promise<Outcome<DirectReceipt, PostRefusal>> {
-    return this.#posting.direct(to, text, options);
+    return this.#paced(this.#posting.direct(to, text, options));
   }
 
   /** What has arrived, bounded. Nothing is confirmed by reading it. */
@@ -280,23 +283,24 @@ export class Member {
     o: { readonly last?: number } = {},
   ): Promise<Outcome<History, HistoryRefusal>> {
     requireChannel(channel);
-    return this.#past.read(channel, o.last ?? HISTORY_DEFAULT);
+    return this.#paced(this.#past.read(channel, o.last ?? HISTORY_DEFAULT));
   }
 
   /** Memberships, gap notices and readable channels, as the daemon answers now. */
   list(): Promise<CallResult<ListData>> {
-    return this.#listing.ask();
+    return this.#paced(this.#listing.ask());
   }
 
   /** What became of the copies of a post of one's own, as the daemon counts them; for a day. */
   receipt(channel: string, seq: number): Promise<CallResult<ReceiptData>> {
     requireChannel(channel);
-    return askReceipt(this.#caller, { channel, seq });
+    return this.#paced(askReceipt(this.#caller, { channel, seq }));
   }
 
   /** Asks the daemon now; what it does not answer within a second is `unknown`. */
   async health(): Promise<Health> {
-    const answer = await this.#caller.call('health', {}, { deadlineMs: HEALTH_DEADLINE_MS });
+    const asked = this.#caller.call('health', {}, { deadlineMs: HEALTH_DEADLINE_MS });
+    const answer = await this.#paced(asked);
     const askedAt = Date.now();
     if (!answer.ok) {
       const detail = `${answer.code}: ${answer.message}`;
@@ -323,7 +327,7 @@ export class Member {
       connected: this.#link.connected,
       channels: this.#channels.reports,
       receiving: receivingState({
-        connected: this.#link.connected,
+        away: whyAway(this.#link),
         asked: receiver.asked,
         detached: handOver.mode === 'none' ? (handOver.reason ?? 'not attached') : undefined,
         held: receiver.held,
@@ -350,7 +354,10 @@ export class Member {
     return this.#beat.set(status);
   }
 
-  /** Gives back what was not confirmed, tells the daemon, goes offline. Memberships stay. */
+  /**
+   * Gives back what was not confirmed, tells the daemon, goes offline. Memberships stay.
+   * It waits for the handler's call, so a handler does not await it: its message would come again.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -383,10 +390,8 @@ export class Member {
     this.#receiver.wake();
   }
 
-  /** Everything here heals by itself: it is counted, and shown by `state`. */
-  #noticed(e: LinkEvent): void {
-    if (e.kind === 'credential-unavailable' || e.kind === 'credential-refused')
-      this.#mailbox.counts.credentialFailed++;
+  #paced<T>(answer: Promise<T>): Promise<T> {
+    return paced(answer, () => !this.#link.connected || this.#closing !== undefined);
   }
 
   #lost(): void {
@@ -398,7 +403,7 @@ export class Member {
   #restored(): void {
     this.#channels.restored(this.#pulse.restored());
     this.#attachment.restored();
-    this.#receiver.wake();
+    this.#receiver.restored();
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Outcome } from '@plane3/protocol';
+import type { ErrorCode, Outcome, Plane3Error } from '@plane3/protocol';
 
 /** What a member must be told, besides posts. `text`: for whoever reads it. */
 export type Notice = { readonly kind: 'notice'; readonly text: string } & (
@@ -29,6 +29,14 @@ export type Notice = { readonly kind: 'notice'; readonly text: string } & (
       readonly from: string;
       readonly id: string;
       readonly why: string;
+    }
+  | {
+      /** There is no connection because of the credential. It is tried again, as the source gives it then. */
+      readonly reason: 'credential';
+      readonly channel: undefined;
+      readonly code: ErrorCode;
+      /** The source has one with a new key, as after `cotal agent set`: only a member that is opened anew can use it. */
+      readonly isNewKey: boolean;
     }
   | LossNotice
 );
@@ -81,6 +89,13 @@ export const givenUp = (from: string, id: string, why: string): Notice => ({
   why,
   text: `a direct message of ${from} was given up: ${why}`,
 });
+
+export function credentialNotice({ code, message, context }: Plane3Error): Notice {
+  const isNewKey = context['otherUser'] === true;
+  const why = isNewKey ? 'the agent has a new key, so open it anew' : message;
+  const text = `nothing is sent or received: ${why}`;
+  return { kind: 'notice', reason: 'credential', channel: undefined, code, isNewKey, text };
+}
 
 export const lost = (loss: Omit<LossNotice, 'reason'>): Notice => ({
   kind: 'notice',

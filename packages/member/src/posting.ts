@@ -85,10 +85,9 @@ export class Posting {
 
   /** Under an id of the caller's an earlier try may be stored, also one of another process: that stays unknown. */
   #away({ id }: PostOptions): Refused<PostRefusal> | undefined {
-    const { awaySince } = this.#p.link;
-    return awaySince === undefined || id !== undefined
-      ? undefined
-      : refused('broker-unreachable', awaySince);
+    const { awaySince, credentialTrouble: trouble } = this.#p.link;
+    if (awaySince === undefined || id !== undefined) return undefined;
+    return refused('broker-unreachable', trouble ? `${awaySince}: ${trouble.message}` : awaySince);
   }
 
   /** `isOurs`: it is this message that the broker has, and not another one that had its id. */

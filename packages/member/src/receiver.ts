@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
-import { headerOf, type Msg, within } from '@plane3/link';
+import { headerOf, type Msg, vainPause, within } from '@plane3/link';
 import { HEADER } from '@plane3/protocol';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import { Arrivals } from './arrivals.ts';
@@ -29,6 +29,7 @@ import { Read, type ReadPorts, Turns } from './read.ts';
 import { Slicer } from './slicer.ts';
 
 const ENTRIES_DEFAULT = 64;
+const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 /** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
 const CATCH_UP_MAX_MS = 3_000;
 const CATCH_UP_PAUSES_MS = [10, 50, 200];
@@ -46,6 +47,10 @@ export interface ReceiverPorts extends LookedAt {
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
 }
+
+/** A host may work its numbers out, and the broker refuses a fraction. */
+const wholeWithin = (n: number | undefined, usual: number, min: number, max: number): number =>
+  n === undefined || Number.isNaN(n) ? usual : Math.min(Math.max(min, Math.floor(n)), max);
 
 export const rawOf = (m: Msg): RawCopy => ({
   subject: m.subject,
@@ -161,10 +166,15 @@ export class Receiver {
     this.#arrivals.wake();
   }
 
+  /** The connection is back. */
+  restored(): void {
+    this.#items.confirmAgain();
+    this.wake();
+  }
+
   /** `by`: who has what it answers. */
   receive(o: ReceiveOptions, by: 'surfaced' | 'handling' = 'surfaced'): Promise<Received> {
-    // Not at once: a host that reads in a loop would leave no turn to the rest of the close.
-    if (this.#closed) return nextTurn().then(() => this.#afterClose());
+    if (this.#closed) return vainPause().then(() => this.#afterClose());
     const read: Promise<Received> = this.#receive(o, by).finally(() => {
       this.#reads.delete(read);
       this.#readAtMs = performance.now();
@@ -179,6 +189,7 @@ export class Receiver {
     this.wake();
     this.#looks.close();
     await Promise.allSettled(this.#reads);
+    this.#items.confirmAgain();
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
@@ -214,8 +225,10 @@ export class Receiver {
   }
 
   async #receive(o: ReceiveOptions, by: 'surfaced' | 'handling'): Promise<Received> {
-    const max = Math.min(Math.max(1, o.maxEntries ?? ENTRIES_DEFAULT), RECEIVE_ENTRIES_MAX);
-    const waitMs = Math.min(Math.max(0, o.waitMs ?? 0), RECEIVE_WAIT_MAX_MS);
+    // Before it takes anything: what it has taken is given at once.
+    if (!this.#p.link.connected) await vainPause();
+    const max = wholeWithin(o.maxEntries, ENTRIES_DEFAULT, 1, RECEIVE_ENTRIES_MAX);
+    const waitMs = wholeWithin(o.waitMs, 0, 0, RECEIVE_WAIT_MAX_MS);
     const untilMs = performance.now() + (this.#slicer.isRepeat(o.continuation) ? 0 : waitMs);
     const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
     const read = new Read(this.#forReads, { max, untilMs, isAtOnce: waitMs === 0, isEnded });
@@ -292,7 +305,7 @@ export class Receiver {
     by: 'surfaced' | 'handling',
   ): Promise<Received> {
     const { mailbox } = this.#p;
-    const bytes = Math.max(RECEIVE_BYTES_MIN, o.maxBytes ?? Number.MAX_SAFE_INTEGER);
+    const bytes = wholeWithin(o.maxBytes, UNBOUNDED, RECEIVE_BYTES_MIN, UNBOUNDED);
     const peek = o.peek === true;
     const goesOn = this.#slicer.from(o.continuation, bytes, peek);
     const isAborted = o.signal?.aborted === true;

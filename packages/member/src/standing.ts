@@ -7,7 +7,8 @@ import type { BackstopState, Health, ReceivingState } from './model.ts';
 
 /** What a member says of itself, by what was answered and never by what is hoped. Pure. */
 export interface ReceivingFacts {
-  readonly connected: boolean;
+  /** Why there is no connection, where there is none. */
+  readonly away: string | undefined;
   readonly asked: Asked | undefined;
   /** Why the last attachment is gone, where it is. */
   readonly detached: string | undefined;
@@ -26,7 +27,7 @@ export function receivingState(f: ReceivingFacts): ReceivingState {
   const { held, asked } = f;
   const oldestAgeMs = held.oldestAtMs === undefined ? 0 : Math.round(f.nowMs - held.oldestAtMs);
   const known = { unconfirmed: held.count, oldestAgeMs };
-  if (!f.connected) return { ...known, state: 'stuck', leg: 'connection', reason: 'disconnected' };
+  if (f.away !== undefined) return { ...known, state: 'stuck', leg: 'connection', reason: f.away };
   if (held.count > 0 && oldestAgeMs > f.stuckAfterMs) {
     const what = f.unread > 0 ? 'waits to be read' : 'was read and is not confirmed';
     const reason = `the oldest of ${held.count} messages ${what} for ${oldestAgeMs} ms`;

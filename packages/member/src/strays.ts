@@ -66,14 +66,16 @@ export class Strays {
     return seqs;
   }
 
-  /** A look that began then is over. `isAnswered`: the counts came, and what was named was taken back. */
-  looked(beganMs: number, isAnswered: boolean): void {
-    if (this.#hasNamed && isAnswered) this.#roundsLeft--;
+  /** A look that began then is over. `isAnswered`: the counts came, and what was named was taken back. Answers whether that took a round. */
+  looked(beganMs: number, isAnswered: boolean): boolean {
+    const tookBack = this.#hasNamed && isAnswered;
+    if (tookBack) this.#roundsLeft--;
     else if (this.#hasNamed) this.#missed = undefined;
     this.#hasNamed = false;
     this.#unanswered = isAnswered ? 0 : this.#unanswered + 1;
     const isLast = isAnswered || this.#unanswered >= UNANSWERED_MAX;
     if (this.#roundsLeft <= 0 || (isLast && beganMs > this.#untilMs)) this.#end();
+    return tookBack;
   }
 
   #end(): void {

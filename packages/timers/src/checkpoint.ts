@@ -1,4 +1,4 @@
-import { Bucket, type Link, type PublishRefusal } from '@plane3/link';
+import { Bucket, type Link, type PublishRefusal, paced } from '@plane3/link';
 import {
   checkpointStatusKey,
   checkpointStatusSchema,
@@ -27,7 +27,8 @@ export class Checkpoints {
 
   /** `undefined`: there is none. */
   async read(timerId: string): Promise<Outcome<StoredCheckpoint | undefined, TimerRefusal>> {
-    const row = await this.#bucket.get(checkpointStatusKey(this.#endpoint, timerId));
+    const key = checkpointStatusKey(this.#endpoint, timerId);
+    const row = await paced(this.#bucket.get(key), (o) => o.kind !== 'done');
     if (row.kind === 'unknown') return row;
     if (row.kind === 'refused') return translated(row.reason, row.detail);
     if (row.value === undefined) return done(undefined);

@@ -62,6 +62,21 @@ async function arm(iid: string, timerId: string, generation: number, deadline: n
 }
 
 describe('what a run says of its timer', () => {
+  it('a call that is repeated without a connection leaves a turn to timers, such as that of the reconnect', async () => {
+    const away = await openLink({
+      name: 'away',
+      servers: [nats.url],
+      transport: { kind: 'plain' },
+    });
+    const o = { names, endpoint: 'flow', instanceId: uid(0), epoch: '1' };
+    const t = new EndpointTimers({ ...o, space: away, records: away });
+    await away.close();
+    const hadTurn = vi.fn();
+    setImmediate(hadTurn);
+    for (let n = 0; n < 3; n++) expect((await t.request('a0', Date.now())).kind).not.toBe('done');
+    expect(hadTurn).toHaveBeenCalled();
+  });
+
   it('request, extend and cancel write the checkpoint and ask for a look at it', async () => {
     const t = instance();
     const atMs = Date.now() + HOUR_MS;
