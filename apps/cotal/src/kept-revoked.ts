@@ -2,17 +2,21 @@ import type { Logger } from '@plane3/deliveryd';
 import { pause } from '@plane3/link';
 import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
-import { type AdminLinks, endForbiddenReads, missedRevocations } from '@plane3/space/nats';
+import {
+  type AdminLinks,
+  endForbiddenReads,
+  missedRevocations,
+  unheardBrokers,
+} from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
+import { ReadsDue } from './reads-due.ts';
 
 /** What `up` and the manager do so that a revoked key stays out, and what it has begun ends (ADR 75, 76). */
 
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
-/** A broker of a cluster that had missed a revocation mends that by itself, unseen. */
-const READS_LOOK_MS = 60_000;
 
 const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('space')).length > 0;
 
@@ -76,17 +80,20 @@ export async function keepRevoked(
   stop: AbortSignal,
 ): Promise<void> {
   const isOwn = mesh.record.broker === 'own';
-  let readsDueMs = 0;
-  let revokedBefore = '';
+  const due = new ReadsDue();
   const look = async (links: AdminLinks): Promise<void> => {
     const keys = isOwn ? 0 : await revokeAgain(links);
     if (keys > 0) {
-      readsDueMs = 0;
+      due.hurry();
       log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
     }
-    if (performance.now() < readsDueMs) return;
+    if (due.awaitsBroker || due.isDue(performance.now())) {
+      const away = await unheardBrokers(links);
+      if (away.kind === 'done') due.away(away.value);
+    }
+    if (!due.isDue(performance.now())) return;
     const reads = await endForbiddenReads(links);
-    if (reads.kind !== 'unknown' || isOwn) readsDueMs = performance.now() + READS_LOOK_MS;
+    if (reads.kind !== 'unknown' || isOwn) due.looked(performance.now());
     if (reads.kind === 'refused')
       log.error({ event: 'manager.read-stays', component: 'manager' }, reads.detail);
     else if (reads.kind === 'done' && reads.value > 0)
@@ -98,13 +105,11 @@ export async function keepRevoked(
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
-      const revoked = Object.keys(trust.revocations('space')).sort().join();
-      const isNew = revoked !== revokedBefore;
-      revokedBefore = revoked;
-      if (revoked !== '' && (!isOwn || performance.now() >= readsDueMs))
+      const revoked = Object.keys(trust.revocations('space'));
+      if (revoked.length > 0 && (!isOwn || due.isDue(performance.now())))
         await withAdmin(mesh, look, trust);
-      // At the next look, when its command is through: a call of that key may have landed behind it.
-      if (isNew) readsDueMs = 0;
+      // For the next look, when its command is through.
+      due.revoked(revoked);
     } catch {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
     }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
-import { JetStreamApi, Link, Publisher } from '@plane3/link';
+import { JetStreamApi, Link, type Msg, Publisher } from '@plane3/link';
 import { Member } from '@plane3/member';
 import {
   directDurable,
@@ -283,6 +283,22 @@ test('ADR 88: a revocation ends reads of history that the cluster does not know,
   // In whatever order the brokers answer, the one without a store among them.
   const looks = await Promise.all(Array.from({ length: 10 }, () => hiddenReads(cluster.links)));
   expect(looks.filter((o) => o.kind === 'done').length, JSON.stringify(looks)).toBeGreaterThan(7);
+  // For a moment a broker that starts, or wakes, takes itself for the leader.
+  const { nc } = await cluster.links.get('claims-pusher');
+  const requestMany = nc.requestMany.bind(nc);
+  const unheard = ['n0', 'n1'].map((peer) => ({ name: peer, active: 60e9, current: false }));
+  const early = [[], unheard].map((replicas) => {
+    const data = { stream_detail: [{ name: chat, cluster: { leader: 'late', replicas } }] };
+    return { json: () => ({ server: { name: 'late' }, data }) } as Msg;
+  });
+  const starting = vi.spyOn(nc, 'requestMany').mockImplementation(async (...asked) =>
+    (async function* () {
+      yield* early;
+      yield* await requestMany(...asked);
+    })(),
+  );
+  expect(await answered(() => hiddenReads(cluster.links))).toHaveLength(bodies.length);
+  starting.mockRestore();
 
   await answered(() => new Agents(cluster.links).revoke(lifecycle), { timeoutMs: ELECTED.timeout });
   expect(await answered(() => hiddenReads(cluster.links))).toEqual([]);

@@ -56,7 +56,7 @@ type StreamDetail = z.infer<typeof streamSchema>;
 export async function hiddenReads(links: AdminLinks): Promise<Outcome<HiddenRead[], ApiRefusal>> {
   const where = await whereToAsk(links);
   if (where.kind !== 'done') return where;
-  const all = where.value === 'nowhere' ? done([]) : await unlisted(links);
+  const all = where.value === 'nowhere' ? done([]) : await unlisted(links, where.value);
   return all.kind === 'done' ? done(all.value.filter(isOfAgent)) : all;
 }
 
@@ -71,7 +71,7 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
   const untilMs = performance.now() + ENDING_MS_MAX;
   const tried = new Set<string>();
   for (;;) {
-    const found = await unlisted(links);
+    const found = await unlisted(links, where.value);
     if (found.kind !== 'done') return found;
     const open = where.value === 'cluster' ? found.value.filter(isOfAgent) : found.value;
     if (open.length === 0 || performance.now() >= untilMs) {
@@ -109,16 +109,28 @@ async function endByStandIn(
   return api.consumerDelete(names.streams.chat, name);
 }
 
-async function whereToAsk(
-  links: AdminLinks,
-): Promise<Outcome<'one broker' | 'cluster' | 'nowhere', ApiRefusal>> {
+/** Those with a replica of the channel stream that its leader does not hear: they are not asked. */
+export async function unheardBrokers(links: AdminLinks): Promise<Outcome<string[], ApiRefusal>> {
+  if (!(await links.get('claims-pusher')).isClustered) return done([]);
+  const info = await channelStream(links);
+  if (info.kind !== 'done') return info;
+  const { replicas = [] } = info.value.cluster ?? {};
+  return done(replicas.filter((p) => !isHeard(p)).map((p) => p.name));
+}
+
+const channelStream = async (links: AdminLinks) =>
+  new JetStreamApi(await links.get('provisioner')).streamInfo(links.names.streams.chat);
+
+/** Where the channel stream lies. `nowhere`: on a cluster that must not be asked. */
+type Where = 'one broker' | 'cluster' | 'nowhere';
+
+async function whereToAsk(links: AdminLinks): Promise<Outcome<Where, ApiRefusal>> {
   const link = await links.get('claims-pusher');
   if (!link.isClustered) return done('one broker');
-  const api = new JetStreamApi(await links.get('provisioner'));
-  const info = await api.streamInfo(links.names.streams.chat);
+  const info = await channelStream(links);
   if (info.kind !== 'done') return info;
-  if (atLeast(link.serverVersion, CLUSTER_ASKED_FROM)) return done('cluster');
-  return done(info.value.config.num_replicas === 1 ? 'one broker' : 'nowhere');
+  if (info.value.config.num_replicas === 1) return done('one broker');
+  return done(atLeast(link.serverVersion, CLUSTER_ASKED_FROM) ? 'cluster' : 'nowhere');
 }
 
 /** A real mirror's is none, and is made again by that mirror. */
@@ -127,10 +139,12 @@ const isOfAgent = ({ name }: HiddenRead): boolean => name.startsWith(HISTORY_DUR
 const cannotEnd = ({ name, broker }: HiddenRead): string =>
   `the read of history ${name} goes on, whatever its rights: retire that agent, start broker ${broker} again, and repeat this`;
 
-async function unlisted(links: AdminLinks): Promise<Outcome<HiddenRead[], never>> {
+async function unlisted(links: AdminLinks, where: Where): Promise<Outcome<HiddenRead[], never>> {
   const link = await links.get('claims-pusher');
   const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey('space')}.JSZ`;
-  const held = await holdersOf(link, subject, links.names.streams.chat).catch(() => undefined);
+  const held = await holdersOf(link, subject, links.names.streams.chat, where).catch(
+    () => undefined,
+  );
   if (held === undefined)
     return unknown(
       'not every broker says which reads of history it holds; where that lasts, start them again',
@@ -152,6 +166,7 @@ async function holdersOf(
   link: Link,
   subject: string,
   stream: string,
+  where: Where,
 ): Promise<ReadonlyMap<string, StreamDetail> | undefined> {
   const asked = JSON.stringify({ streams: true, consumer: true, direct_consumer: true });
   const held = new Map<string, StreamDetail>();
@@ -163,9 +178,11 @@ async function holdersOf(
     if (detail === undefined) continue;
     held.set(server.name, detail);
     const { leader, replicas = [] } = detail.cluster ?? {};
-    // One that is cut off gets no posts to give out.
-    if (replicas.length === 0 || leader === server.name)
-      awaited = replicas.filter(isHeard).map((p) => p.name);
+    // One that is cut off gets no posts to give out, until it is back.
+    const heard = replicas.filter(isHeard).map((p) => p.name);
+    // One that has just started takes itself for the leader, of no replicas; one that wakes, of some that it does not hear.
+    const leads = leader === server.name && heard.length > 0 && 2 * heard.length >= replicas.length;
+    if (leads || where === 'one broker') awaited = heard;
     if (awaited?.every((name) => held.has(name))) return held;
   }
   return undefined;

@@ -10,7 +10,7 @@ export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts'
 export { missedRevocations, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
 export { isHeard } from './followers.ts';
 export { endForbiddenReads, endListedReads } from './forbidden-reads.ts';
-export { type HiddenRead, hiddenReads } from './hidden-reads.ts';
+export { type HiddenRead, hiddenReads, unheardBrokers } from './hidden-reads.ts';
 export { putRows, readLaterRows, savedRow } from './later-rows.ts';
 export { AdminLinks, type AdminOptions, type PlainProfile } from './links.ts';
 export {

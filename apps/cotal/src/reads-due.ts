@@ -1,0 +1,39 @@
+/** A broker of a cluster that had missed a revocation mends that by itself, unseen. */
+const READS_LOOK_MS = 60_000;
+
+/** When the manager looks for reads of history that no rights cover (ADR 76, 88). Pure. */
+export class ReadsDue {
+  #dueMs = 0;
+  #revoked = '';
+  #away: readonly string[] = [];
+
+  isDue(nowMs: number): boolean {
+    return nowMs >= this.#dueMs;
+  }
+
+  /** A broker could not be asked at the last look, and gives out what it holds as soon as it is back. */
+  get awaitsBroker(): boolean {
+    return this.#away.length > 0;
+  }
+
+  hurry(): void {
+    this.#dueMs = 0;
+  }
+
+  looked(nowMs: number): void {
+    this.#dueMs = nowMs + READS_LOOK_MS;
+  }
+
+  /** All keys that are revoked. A call of one that is new among them may have landed behind its command. */
+  revoked(keys: readonly string[]): void {
+    const revoked = [...keys].sort().join();
+    if (revoked !== this.#revoked) this.hurry();
+    this.#revoked = revoked;
+  }
+
+  /** The brokers that cannot be asked now. */
+  away(brokers: readonly string[]): void {
+    if (this.#away.some((b) => !brokers.includes(b))) this.hurry();
+    this.#away = brokers;
+  }
+}
