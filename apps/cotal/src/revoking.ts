@@ -6,7 +6,7 @@ import {
   samePrincipal,
 } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
-import { type AdminLinks, Agents } from '@plane3/space/nats';
+import { type AdminLinks, Agents, unheardBrokers } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
@@ -39,6 +39,15 @@ const systemKeyOf = (trust: Trust): string => trust.signer('system').getPublicKe
 const isRotatedSince = ({ root, space }: MeshContext, then: Trust): boolean =>
   systemKeyOf(new TrustStore(root).open(space)) !== systemKeyOf(then);
 
+/** The act is done, and its new key is not given out yet: nothing here fails it. */
+async function warnOfUnheard({ out }: MeshContext, links: AdminLinks): Promise<void> {
+  const unheard = await unheardBrokers(links).catch(() => undefined);
+  if (unheard?.kind !== 'done' || unheard.value.length === 0) return;
+  out.warn(
+    `no answer of ${unheard.value.join(', ')}: a read of history there may give out posts for some seconds when it is back`,
+  );
+}
+
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */
 export async function revoking<T>(
   mesh: MeshContext,
@@ -48,7 +57,9 @@ export async function revoking<T>(
   const once = () =>
     withAdmin(mesh, async (links) => {
       signedBy = links.trust;
-      return proved(await act(revokerOf(mesh, links)));
+      const result = proved(await act(revokerOf(mesh, links)));
+      await warnOfUnheard(mesh, links);
+      return result;
     });
   try {
     return await once().catch((e: unknown) => {

@@ -97,25 +97,12 @@ test.each(
   expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
 });
 
-test('the right to make a stand-in reads no post', async () => {
-  const { prefix, streams } = broker.names;
-  const [none, all] = [noPostFilter(broker.names), `${prefix}.chat.>`];
-  await leakOf(await add(['secret']), {}, 1);
+test('who ends reads can make none: to make one is also to redirect what another has unconfirmed', async () => {
   const api = new JetStreamApi(await links.get('deprovisioner'));
-  const pendingOf = async (filters: object) => {
-    const call = `CONSUMER.CREATE.${streams.chat}.stand_in.${none}`;
-    const body = { stream_name: streams.chat, config: { name: 'stand_in', ...filters } };
-    const made = await api.call<{ num_pending: number }>(call, body);
-    return made.kind === 'done' ? made.value.num_pending : made.kind;
-  };
-  for (const wider of [
-    {},
-    { filter_subject: all },
-    { filter_subjects: [all] },
-    { filter_subject: none, filter_subjects: [all] },
-  ])
-    expect(await pendingOf(wider), JSON.stringify(wider)).toBe('refused');
-  expect(await pendingOf({ filter_subject: none })).toBe(0);
+  const config = { name: 'stand_in', filter_subject: noPostFilter(broker.names) };
+  expect(await api.consumerCreate(broker.names.streams.chat, config)).toMatchObject({
+    reason: 'permission-denied',
+  });
 });
 
 test.each(['set', 'revoke'] as const)(

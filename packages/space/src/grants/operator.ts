@@ -109,6 +109,9 @@ const makesStreams = (names: SpaceNames, account: 'space' | 'vault'): GrantLine[
     streamInfo(s, 'reads it back'),
   ]);
 
+/** Has too few tokens for the subject of any post. */
+export const noPostFilter = ({ prefix }: SpaceNames): string => `${prefix}.chat.none`;
+
 export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[] {
   const { prefix: P, streams, buckets } = names;
   return [
@@ -123,6 +126,7 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
     consumerCreate(streams.task, '*', `${P}.svc.*.*.*`, 'makes the durable of a role'),
     consumerInfo(streams.task, '*', 'reads it back'),
     ...[streams.dm, streams.task].map(consumerRewind),
+    consumerCreate(streams.chat, '*', noPostFilter(names), 'makes the stand-in of a hidden read'),
   ];
 }
 
@@ -227,9 +231,6 @@ export const restorerLines = (
       ]),
 ];
 
-/** Has too few tokens for the subject of any post. */
-export const noPostFilter = ({ prefix }: SpaceNames): string => `${prefix}.chat.none`;
-
 export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLine[] {
   const { streams, buckets } = names;
   return [
@@ -247,12 +248,6 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
     pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
-    consumerCreate(
-      streams.chat,
-      '*',
-      noPostFilter(names),
-      'has a cluster end one that it does not know',
-    ),
     ...[buckets.presence, buckets.channels].map(bucketStream).flatMap(endsStrays),
   ];
 }

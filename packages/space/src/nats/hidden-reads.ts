@@ -6,7 +6,6 @@ import {
   HISTORY_DURABLE_PREFIX,
   type Outcome,
   refused,
-  type SpaceNames,
   unknown,
 } from '@plane3/protocol';
 import * as z from 'zod';
@@ -84,7 +83,7 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
       if (performance.now() >= untilMs) break;
       let ended = await api.consumerDelete(links.names.streams.chat, name);
       if (where.value === 'cluster' && ended.kind === 'done' && !ended.value)
-        ended = await endByStandIn(api, links.names, name);
+        ended = await endByStandIn(links, api, name);
       if (ended.kind === 'unknown') return ended;
       tried.add(name);
     }
@@ -96,11 +95,12 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
  * The assignment stands also where the holder refuses it, so what the creation answers tells nothing.
  */
 async function endByStandIn(
+  links: AdminLinks,
   api: JetStreamApi,
-  names: SpaceNames,
   name: string,
 ): Promise<Outcome<boolean, ApiRefusal>> {
-  await api.consumerCreate(names.streams.chat, {
+  const { names } = links;
+  await new JetStreamApi(await links.get('provisioner')).consumerCreate(names.streams.chat, {
     name,
     filter_subject: noPostFilter(names),
     num_replicas: 1,
