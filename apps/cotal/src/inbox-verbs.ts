@@ -65,11 +65,16 @@ export async function drain(
   const follow = f.follow === true;
   const max = f.max ?? (follow ? Number.POSITIVE_INFINITY : INBOX_MAX_DEFAULT);
   const peek = f.peek === true;
+  const untilMs = performance.now() + (f.waitMs ?? 0);
   let shown = 0;
   let last: Received | undefined;
   let told: string | undefined;
   while (shown < max && !signal.aborted) {
-    const waitMs = follow ? FOLLOW_WAIT_MS : shown === 0 ? (f.waitMs ?? 0) : 0;
+    const waitMs = follow
+      ? FOLLOW_WAIT_MS
+      : shown === 0
+        ? Math.max(0, untilMs - performance.now())
+        : 0;
     const maxEntries = Math.min(64, max - shown);
     last = await member.receive({ maxEntries, waitMs, peek, signal });
     for (const notice of last.notices) await showNotice(mesh, notice, peek);
@@ -85,7 +90,8 @@ export async function drain(
     if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
-    if (!follow && (last.items.length === 0 || peek)) break;
+    const goesOn = last.items.length > 0 || last.notices.some(mayHeal);
+    if (!follow && (!goesOn || peek)) break;
   }
   if (follow) return 0;
   const more = last?.more ?? 0;
@@ -97,6 +103,9 @@ export async function drain(
   if (more === 0 && shown === 0) mesh.out.note('no mail');
   return 0;
 }
+
+/** It has ended a wait early, and a renewed credential would be taken up. */
+const mayHeal = (n: Notice): boolean => n.reason === 'credential' && !n.isNewKey;
 
 const unknownText = (why: string): string => `unknown whether there is more: ${why}`;
 

@@ -63,6 +63,20 @@ test('where nobody can tell whether there is more, what is known to wait is told
   expect([end, told]).toEqual([3, ['5 more wait', expect.stringContaining('unknown')]]);
 });
 
+test.each([
+  { isNewKey: false, end: 0 },
+  { isNewKey: true, end: 3 },
+])('a wait outlasts a credential that may be renewed: %o', async ({ isNewKey, end }) => {
+  const notices = [{ reason: 'credential', isNewKey }];
+  const receive = vi
+    .fn(async (_o: object) => ({ items: [], notices: [] as object[], mail: 'answered', more: 0 }))
+    .mockResolvedValueOnce({ items: [], notices, mail: 'unknown', more: 0 });
+  const out = { line: async () => true, note: () => {}, warn: () => {} };
+  const mesh = { out } as unknown as MeshContext;
+  const { signal } = new AbortController();
+  expect(await drain(mesh, { receive } as unknown as Member, { waitMs: 60_000 }, signal)).toBe(end);
+});
+
 test('who stops following is not told of a doubt that comes of just that', async () => {
   const stop = new AbortController();
   const note = vi.fn();

@@ -246,6 +246,7 @@ test('no call that fails at once keeps a host that repeats it from its timers, t
     receipt: () => member.receipt('team', 1),
     health: () => member.health(),
     backstop: () => member.backstop('team'),
+    setStatus: () => member.setStatus('idle'),
   };
   const starving = async (): Promise<string[]> => {
     const names: string[] = [];
@@ -264,11 +265,11 @@ test('no call that fails at once keeps a host that repeats it from its timers, t
   expect(await starving()).toEqual([]);
   await letIn(member, relay);
   await member.close(); // its link is the host's, and stays
-  delete calls['confirm']; // which the close has made good
   expect(await starving()).toEqual([]);
 });
 
-test('a direct message whose confirm met an outage is not left to the next process', async () => {
+// The broker goes by the sequence alone, and one that has lost its end gives that to another message.
+test('a confirm that met an outage is not sent behind the back of the host', async () => {
   const { agent, relay, member, tell } = await scene('direct');
   await tell('once');
   const [item] = (await member.receive({ waitMs: SOON_MS })).items;
@@ -277,7 +278,30 @@ test('a direct message whose confirm met an outage is not left to the next proce
   await letIn(member, relay);
   const api = new JetStreamApi(await world.link(agent));
   const info = () => api.consumerInfo(world.names.streams.dm, directDurable(agent.lifecycle));
-  await expect.poll(info, { timeout: SOON_MS }).toMatchObject({ value: { num_ack_pending: 0 } });
+  await member.close();
+  expect(await info()).toMatchObject({ value: { num_ack_pending: 1 } });
+});
+
+test('a credential that is taken again is not told as refused afterwards', async () => {
+  const agent = await world.agent(`mia${agents++}`, { read });
+  const relay = await world.relay();
+  let { creds } = agent.minted;
+  const member = await world.member(agent, {
+    link: {
+      name: 't',
+      servers: [relay.url],
+      transport: { kind: 'plain' },
+      credentials: () => new TextEncoder().encode(creds),
+    },
+  });
+  onTestFinished(() => member.close());
+  const told = async () => (await member.receive({ peek: true })).notices.map((n) => n.reason);
+  creds = '';
+  relay.cut();
+  await expect.poll(told, { timeout: SOON_MS }).toEqual(['credential']);
+  creds = agent.minted.creds;
+  await expect.poll(() => member.state().connected, { timeout: SOON_MS }).toBe(true);
+  expect(await told()).toEqual([]);
 });
 
 test('a credential that is taken no more is told as that, not as an outage', async () => {

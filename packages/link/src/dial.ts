@@ -165,10 +165,14 @@ export class Dialler {
     return undefined;
   }
 
-  /** The broker said no; true the first time since it last said yes. */
-  refused(detail: string): boolean {
-    this.trouble = new Plane3Error('credential-refused', { detail });
-    return this.#failures++ === 0;
+  /** The broker said no; true where that is news. */
+  refused(error: Error): boolean {
+    const isFirst = this.#failures++ === 0;
+    // That ends a connection, and says nothing of the credential that the next dial will read.
+    if (error instanceof UserAuthenticationExpiredError) return isFirst;
+    const isNews = this.trouble?.code !== 'credential-refused';
+    this.trouble = new Plane3Error('credential-refused', { detail: error.message });
+    return isNews;
   }
 
   accepted(): void {

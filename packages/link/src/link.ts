@@ -316,8 +316,7 @@ export class Link {
       const shown = { ...denial, subject: shownSubject(subject, this.privateHead) };
       this.#emit('permission-denied', { denial: shown });
     } else if (isRefusal(error)) {
-      if (this.#dialler.refused(error.message))
-        this.#emit('credential-refused', { detail: error.message });
+      if (this.#dialler.refused(error)) this.#emit('credential-refused', { detail: error.message });
     }
   }
 

@@ -152,6 +152,22 @@ test('a credential that is refused on a reconnect is retried with back-off', asy
   expect(l.credentialTrouble).toBeUndefined();
 });
 
+test('a credential that expires beside its renewed one is not blamed for an outage', async () => {
+  const m = await mesh();
+  const relay = await relayTo(m.nats.url);
+  const first = await m.mint({ expiresInS: 4 });
+  let current = first.creds;
+  const { link: l, kinds } = await watched(relay.url, { credentials: () => current });
+  current = (await m.mint({ seed: first.seed })).creds;
+  relay.refuse(true);
+  await eventually(() => kinds().includes('credential-refused') && !l.connected);
+  expect(l.credentialTrouble).toBeUndefined();
+  current = (await m.mint({ seed: first.seed, foreign: true })).creds;
+  relay.refuse(false);
+  await eventually(() => kinds().filter((k) => k === 'credential-refused').length === 2);
+  expect(l.credentialTrouble).toMatchObject({ code: 'credential-refused' });
+});
+
 test('S66 a connection outlives its first credential by dialling anew with the next one', async () => {
   const m = await mesh();
   const first = await m.mint({ expiresInS: 6 });

@@ -14,8 +14,6 @@ type Confirmed = Outcome<void, ConfirmRefusal>;
 
 /** A direct message comes again each minute: after so many refusals it has had as long as one whose handler fails. */
 const REFUSALS_MAX = 4;
-/** As many as the broker gives out unconfirmed. */
-const UNSENT_MAX = 1_000;
 
 const isVain = (o: Confirmed): boolean => o.kind !== 'done';
 
@@ -31,8 +29,6 @@ export class Items {
   readonly #given = new WeakMap<Item, Waiting>();
   /** Direct messages that nobody here takes, oldest first, without their content. */
   readonly #stuck = new Map<Seen, { readonly notice: Notice; readonly reason: string }>();
-  /** Of direct messages whose confirm has failed. Unlike posts, which the daemon soon hands over again, they would be the next process'. */
-  readonly #unsent = new Set<string>();
   readonly #refusals = new WeakMap<Seen, number>();
 
   constructor(ports: ItemsPorts) {
@@ -47,7 +43,7 @@ export class Items {
       redelivered: w.redelivered,
       confirm: () => {
         this.#p.mailbox.confirming(w);
-        confirming ??= this.#confirm(w).finally(() => {
+        confirming ??= this.#confirm(w.seen).finally(() => {
           if (w.seen.tokens.length > 0) confirming = undefined;
         });
         return paced(confirming, isVain);
@@ -57,11 +53,6 @@ export class Items {
     this.#given.set(item, w);
     this.#stuck.delete(w.seen);
     return item;
-  }
-
-  /** Sends the confirms of direct messages that have met an outage. */
-  confirmAgain(): void {
-    for (const token of [...this.#unsent]) void this.#confirmDirect(token);
   }
 
   /** Whether the handler still has it: not once it was answered for, or its channel was left. */
@@ -151,32 +142,24 @@ export class Items {
     if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason);
   }
 
-  /** What could not be acknowledged stays with the post: a second confirm tries it again. */
-  async #confirm({ seen, kind }: Waiting): Promise<Confirmed> {
+  /**
+   * What could not be acknowledged stays with the post: a second confirm tries it again. We never do
+   * that unasked: the broker goes by the sequence, which is another message's once it has lost its end.
+   */
+  async #confirm(seen: Seen): Promise<Confirmed> {
     this.#answered(seen);
     let worst: Confirmed =
       seen.stage === 'back' && seen.tokens.length === 0
         ? unknown('it was given back, and comes again')
         : done(undefined);
     const asks = confirmSeen(seen).map(async (token) => {
-      const answer = await (kind === 'direct'
-        ? this.#confirmDirect(token)
-        : this.#p.acks.confirm(token));
+      const answer = await this.#p.acks.confirm(token);
       if (answer.kind === 'done') return;
       worst = answer;
       seen.tokens.push(token);
     });
     await Promise.all(asks);
     return worst;
-  }
-
-  async #confirmDirect(token: string): Promise<Confirmed> {
-    this.#unsent.delete(token);
-    const answer = await this.#p.acks.confirm(token);
-    const mayGoLater =
-      answer.kind === 'unknown' || (answer.kind === 'refused' && answer.reason === 'offline');
-    if (mayGoLater && this.#unsent.size < UNSENT_MAX) this.#unsent.add(token);
-    return answer;
   }
 
   #answered(seen: Seen): void {

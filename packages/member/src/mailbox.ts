@@ -226,6 +226,12 @@ export class Mailbox {
     if (oldest >= 0) this.#notices.splice(oldest, 1);
   }
 
+  /** Those that nobody has read, and that hold no more. */
+  dropNotices(reason: Notice['reason']): void {
+    const kept = this.#notices.filter((n) => n.reason !== reason);
+    this.#notices.splice(0, this.#notices.length, ...kept);
+  }
+
   /** The connection was away: posts of a live channel may be missing. */
   gap(channel: string, awayMs: number): void {
     this.#gaps.set(channel, (this.#gaps.get(channel) ?? 0) + awayMs);

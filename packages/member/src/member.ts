@@ -351,7 +351,7 @@ export class Member {
 
   /** What others see of it; `offline` is set by `close`. */
   setStatus(status: Exclude<Presence['status'], 'offline'>): Promise<void> {
-    return this.#beat.set(status);
+    return this.#paced(this.#beat.set(status));
   }
 
   /**
@@ -403,7 +403,8 @@ export class Member {
   #restored(): void {
     this.#channels.restored(this.#pulse.restored());
     this.#attachment.restored();
-    this.#receiver.restored();
+    this.#mailbox.dropNotices('credential');
+    this.#receiver.wake();
   }
 }
 

@@ -166,12 +166,6 @@ export class Receiver {
     this.#arrivals.wake();
   }
 
-  /** The connection is back. */
-  restored(): void {
-    this.#items.confirmAgain();
-    this.wake();
-  }
-
   /** `by`: who has what it answers. */
   receive(o: ReceiveOptions, by: 'surfaced' | 'handling' = 'surfaced'): Promise<Received> {
     if (this.#closed) return vainPause().then(() => this.#afterClose());
@@ -189,7 +183,6 @@ export class Receiver {
     this.wake();
     this.#looks.close();
     await Promise.allSettled(this.#reads);
-    this.#items.confirmAgain();
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
