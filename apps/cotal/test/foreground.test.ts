@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ownIdentity, writePidRecord } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { type Context, type MeshContext, openContext } from '../src/context.ts';
 import { ensureDaemon } from '../src/daemon-step.ts';
 import { claim, inForeground, keepUp } from '../src/foreground.ts';
@@ -22,6 +22,9 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
+// The files of a worker share what is loaded: one before may have the real spawn in it, one after must not get ours.
+vi.hoisted(() => vi.resetModules());
+afterAll(() => void vi.resetModules());
 const child = vi.hoisted(() => ({ pid: 1, exitCode: null, signalCode: null, kill: vi.fn() }));
 vi.mock('../src/spawn.ts', () => ({ spawnSelf: () => child, requireOwnMesh: () => {} }));
 
