@@ -13,6 +13,8 @@ import {
 import type { Mode } from './taker.ts';
 import { must, NAMES, type World } from './world.ts';
 
+/** The daemon answers `unavailable` when a request's time is over, as on a busy machine; an agent then asks again. */
+const TRIES_MAX = 5;
 const { prefix, streams } = NAMES;
 const PULL_MS = 5_000;
 const PULL_MAX = 512;
@@ -98,10 +100,14 @@ export class Crowd {
   }
 
   async #ask(command: 'join' | 'attach' | 'detach', args: object): Promise<void> {
-    const answers = this.#all.map(({ caller }) =>
-      caller.call(command, args as never, { deadlineMs: 20_000 }),
-    );
-    for (const a of await Promise.all(answers)) if (!a.ok) throw new Error(JSON.stringify(a));
+    const ask = async ({ caller }: One): Promise<void> => {
+      for (let tries = 1; ; tries++) {
+        const a = await caller.call(command, args as never, { deadlineMs: 20_000 });
+        if (a.ok) return;
+        if (a.code !== 'unavailable' || tries === TRIES_MAX) throw new Error(JSON.stringify(a));
+      }
+    };
+    await Promise.all(this.#all.map(ask));
   }
 
   #hear(subject: string, take: (m: Msg) => void): void {
