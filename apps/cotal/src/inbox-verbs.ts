@@ -70,11 +70,9 @@ export async function drain(
   let last: Received | undefined;
   let told: string | undefined;
   while (shown < max && !signal.aborted) {
-    const waitMs = follow
-      ? FOLLOW_WAIT_MS
-      : shown === 0
-        ? Math.max(0, untilMs - performance.now())
-        : 0;
+    // One look waits for its first message only.
+    const leftMs = shown === 0 ? Math.max(0, untilMs - performance.now()) : 0;
+    const waitMs = follow ? FOLLOW_WAIT_MS : leftMs;
     const maxEntries = Math.min(64, max - shown);
     last = await member.receive({ maxEntries, waitMs, peek, signal });
     for (const notice of last.notices) await showNotice(mesh, notice, peek);
