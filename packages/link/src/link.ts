@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   type Msg,
   type MsgHdrs,
@@ -44,6 +45,7 @@ export class Link {
   readonly #subscriptions = new Set<LinkSubscription>();
   readonly #strays = new StrayDeliveries();
   #generation = 1;
+  #brokerRun: string;
   #connected = true;
   #maxPayload = 0;
   #serverVersion = '';
@@ -81,6 +83,7 @@ export class Link {
     this.privateHead = o.privateHead;
     this.#payloadBytesMax = o.payloadBytesMax;
     this.#dialler = dialler;
+    this.#brokerRun = brokerRunOf(nc);
     if (o.onEvent !== undefined) this.#events.add(o.onEvent);
     dialler.onUnavailable = (e) => this.#emit('credential-unavailable', { detail: e.message });
     dialler.onTlsFailed = (detail) => this.#emit('transport-refused', { detail });
@@ -95,6 +98,10 @@ export class Link {
    */
   get generation(): number {
     return this.#generation;
+  }
+  /** The id of the broker that it spoke to last, which is another one after each start. */
+  get brokerRun(): string {
+    return this.#brokerRun;
   }
   /** `since <time of the loss>` while the broker is away, for the detail of a refusal. */
   get awaySince(): string | undefined {
@@ -292,6 +299,7 @@ export class Link {
     } else if (status.type === 'reconnect' && !this.#connected && !this.#dialler.closing) {
       this.#connected = true;
       this.#generation++;
+      this.#brokerRun = brokerRunOf(this.nc);
       this.#dialler.accepted();
       if (!isGreetedUnproved(this.nc)) this.#readServerInfo();
       // Until then what the last broker said holds. A loss in between brings another try.
@@ -381,3 +389,6 @@ async function endWithin(
 }
 
 export const openLink = (options: LinkOptions): Promise<Link> => Link.open(options);
+
+/** The client forgets it with each dial. One that cannot be had is like no other. */
+const brokerRunOf = (nc: NatsConnection): string => nc.info?.server_id ?? randomUUID();

@@ -1,7 +1,9 @@
 import type { Inbox } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
-import { done, isPlane3Error, type Outcome } from '@plane3/protocol';
+import { done, isPlane3Error, type Outcome, unknown } from '@plane3/protocol';
+import type { Asked } from './attachment.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
+import { ackSubjectOf, DirectTokens } from './direct-tokens.ts';
 import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
@@ -17,17 +19,36 @@ const HAND = 'hand:';
 export const handToken = (token: string): string => `${HAND}${token}`;
 export const isHandToken = (token: string): boolean => token.startsWith(HAND);
 
+type Answered = Outcome<void, ConfirmRefusal>;
+
+interface AcknowledgerPorts {
+  readonly link: Link;
+  readonly inbox: Inbox;
+  readonly batch: ConfirmBatch;
+  /** Takes the next direct message, if there is one. */
+  readonly pullDirect: () => Promise<Asked>;
+}
+
 /** Answers for copies: to the durable that they came from, or by their tokens. */
 export class Acknowledger {
   readonly #link: Link;
   readonly #inbox: Inbox;
   readonly #batch: ConfirmBatch;
+  readonly #pullDirect: AcknowledgerPorts['pullDirect'];
+  readonly #direct = new DirectTokens();
+  readonly #detours = new Set<Promise<Answered>>();
   #asking = 0;
 
-  constructor(o: { readonly link: Link; readonly inbox: Inbox; readonly batch: ConfirmBatch }) {
+  constructor(o: AcknowledgerPorts) {
     this.#link = o.link;
     this.#inbox = o.inbox;
     this.#batch = o.batch;
+    this.#pullDirect = o.pullDirect;
+  }
+
+  /** Of a direct message that has just come with this acknowledgement subject. */
+  directToken(subject: string): string {
+    return this.#direct.of(subject, this.#link.brokerRun);
   }
 
   /** Whether the broker has yet to answer for a copy of a durable. */
@@ -36,21 +57,48 @@ export class Acknowledger {
   }
 
   /** Answered by the broker, so that a consumer that goes right afterwards has counted it. */
-  async confirm(token: string): Promise<Outcome<void, ConfirmRefusal>> {
+  async confirm(token: string): Promise<Answered> {
     if (isHandToken(token)) return this.#batch.confirm(token.slice(HAND.length));
-    return this.#ask(token, ACK);
+    return this.#end(token, ACK);
   }
 
   /** The member cannot take it; the daemon charges the entry with it and hands it over again later. */
-  refuse(token: string, why: string): Promise<Outcome<void, ConfirmRefusal>> {
+  refuse(token: string, why: string): Promise<Answered> {
     const reason = why.slice(0, REASON_MAX);
     if (isHandToken(token)) return this.#batch.refuse(token.slice(HAND.length), reason);
-    return this.#ask(token, new TextEncoder().encode(`+TERM ${reason}`));
+    return this.#end(token, new TextEncoder().encode(`+TERM ${reason}`));
   }
 
-  async #ask(token: string, body: Uint8Array): Promise<Outcome<void, ConfirmRefusal>> {
+  /** With a word after which the broker gives that sequence out no more. */
+  #end(token: string, word: Uint8Array): Promise<Answered> {
+    if (!this.#direct.isInDoubt(token, this.#link.brokerRun)) return this.#ask(token, word);
+    const detour = this.#detour(token).finally(() => this.#detours.delete(detour));
+    this.#detours.add(detour);
+    return detour;
+  }
+
+  /**
+   * Has whatever bears that sequence come again. If it is the message that was answered for, it is known by
+   * its content and answered with its new token; any other is only repeated (ADR 89).
+   */
+  async #detour(token: string): Promise<Answered> {
+    const back = await this.#ask(token, NAK);
+    if (back.kind !== 'done') return back;
+    const { answered, reason = 'no answer' } = await this.#pullDirect();
+    if (!answered) return unknown(reason);
+    return (await this.#link.flush()).kind === 'done' ? back : unknown('not flushed');
+  }
+
+  /** Until the answers that need a pull have had it. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#detours);
+  }
+
+  async #ask(token: string, body: Uint8Array): Promise<Answered> {
     this.#asking++;
-    const answer = await this.#inbox.ask(token, body, ACK_TIMEOUT_MS).finally(() => this.#asking--);
+    const answer = await this.#inbox
+      .ask(ackSubjectOf(token), body, ACK_TIMEOUT_MS)
+      .finally(() => this.#asking--);
     if (answer.kind === 'done') return done(undefined);
     if (answer.kind === 'unknown') return answer;
     return {
@@ -89,7 +137,7 @@ export class Acknowledger {
   #send(tokens: readonly string[], what: Uint8Array): void {
     for (const t of tokens) {
       try {
-        this.#link.publish(t, what);
+        this.#link.publish(ackSubjectOf(t), what);
       } catch (error) {
         if (!isPlane3Error(error)) throw error;
         return;

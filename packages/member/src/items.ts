@@ -142,10 +142,7 @@ export class Items {
     if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason);
   }
 
-  /**
-   * What could not be acknowledged stays with the post: a second confirm tries it again. We never do
-   * that unasked: the broker goes by the sequence, which is another message's once it has lost its end.
-   */
+  /** What could not be acknowledged stays with the post: a second confirm tries it again. */
   async #confirm(seen: Seen): Promise<Confirmed> {
     this.#answered(seen);
     let worst: Confirmed =

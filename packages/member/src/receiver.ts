@@ -81,7 +81,12 @@ export class Receiver {
   constructor(ports: ReceiverPorts) {
     this.#p = ports;
     const { link, inbox, confirms: batch } = ports;
-    this.#acks = new Acknowledger({ link, inbox, batch });
+    this.#acks = new Acknowledger({
+      link,
+      inbox,
+      batch,
+      pullDirect: () => this.#looks.forDirect(),
+    });
     this.#items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.#items);
     this.overtaking = new Overtaking({
@@ -182,7 +187,7 @@ export class Receiver {
     this.#closed = true;
     this.wake();
     this.#looks.close();
-    await Promise.allSettled(this.#reads);
+    await Promise.allSettled([...this.#reads, this.#acks.settled()]);
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
@@ -267,7 +272,7 @@ export class Receiver {
     if (verdict.kind === 'terminate' || (verdict.kind === 'post' && !this.#isSigned(verdict, m))) {
       mailbox.counts.framesTerminated++;
       this.#acks.terminate(ack);
-    } else this.#keep(verdict, ack);
+    } else this.#keep(verdict, verdict.kind === 'post' ? ack : this.#acks.directToken(ack));
   }
 
   /** Without a key its subject has to vouch for a frame (ADR 57). */

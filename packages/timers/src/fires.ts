@@ -58,7 +58,8 @@ export interface FireLoopParts {
  */
 export class FireLoop {
   readonly #p: FireLoopParts;
-  readonly #underWay = new Set<number>();
+  /** By sequence. A broker that has lost its end gives that to another fire (ADR 89). */
+  readonly #underWay = new Map<number, AckSubject>();
   /** How often the handler failed, by fire: what was handed over in an outage is no failure of its. */
   readonly #failures = new Map<number, number>();
   readonly #counts = {
@@ -153,18 +154,18 @@ export class FireLoop {
 
   #take(m: Msg, from: AckSubject): void {
     // Still being handled: the broker lost patience, or its news that it is worked on.
-    if (this.#underWay.has(from.seq)) return;
-    this.#underWay.add(from.seq);
-    const progress = setInterval(() => this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
+    if (this.#underWay.get(from.seq)?.storedNs === from.storedNs) return;
+    this.#underWay.set(from.seq, from);
+    const hasItsPlace = (): boolean => this.#underWay.get(from.seq) === from;
+    const progress = setInterval(() => hasItsPlace() && this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
     void this.#handle(m, from.seq)
       .catch(() => nak(RETRY_MS))
       .then((answer) => {
+        clearInterval(progress);
+        if (!hasItsPlace()) return;
+        this.#underWay.delete(from.seq);
         if (answer === ACK) this.#failures.delete(from.seq);
         this.#answer(m, answer);
-      })
-      .finally(() => {
-        clearInterval(progress);
-        this.#underWay.delete(from.seq);
         this.#wake();
       });
   }

@@ -1,0 +1,110 @@
+import { JetStreamApi } from '@plane3/link';
+import type { Item, Member, MemberOptions } from '@plane3/member';
+import { directDurable } from '@plane3/protocol';
+import { eventually } from '@plane3/testkit';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { NAMES, World } from './world.ts';
+
+// The broker takes an acknowledgement by its sequence alone, and one that has lost its end gives that again.
+
+let world: World;
+let teller: Member;
+let agents = 0;
+beforeAll(async () => {
+  world = await World.start({ leaseTtlMs: 120_000 });
+  await world.daemon({ ackWaitMs: 60_000 });
+  teller = await world.member(await world.agent('teller'), { presence: false });
+});
+afterAll(() => world.stop());
+
+async function scene() {
+  const agent = await world.agent(`mia${agents++}`);
+  const relay = await world.relay();
+  const open = async (o: Partial<MemberOptions> = {}): Promise<Member> => {
+    const member = await world.member(agent, { through: relay, ...o });
+    onTestFinished(() => member.close());
+    return member;
+  };
+  const api = new JetStreamApi(await world.link(agent));
+  const unconfirmed = (): Promise<number> =>
+    eventually(async () => {
+      const info = await api.consumerInfo(NAMES.streams.dm, directDurable(agent.lifecycle));
+      if (info.kind !== 'done') throw new Error('no answer');
+      return info.value.num_ack_pending + info.value.num_pending;
+    });
+  const tell = (text: string) =>
+    eventually(async () => (await teller.direct(agent.lifecycle, text)).kind === 'done');
+  return { agent, relay, open, tell, unconfirmed };
+}
+
+const next = (member: Member): Promise<Item> =>
+  eventually(async () => (await member.receive({ waitMs: 1_000, maxEntries: 1 })).items[0]);
+const confirmed = (item: Item) => eventually(async () => (await item.confirm()).kind === 'done');
+
+test.each(['this process', 'another process'])(
+  'the late confirm of a lost direct message is not that of the one in its place, which %s has',
+  async (who) => {
+    const { open, tell, unconfirmed } = await scene();
+    const member = await open();
+    const cutPower = world.synced(NAMES.streams.dm);
+    await tell('lost');
+    const lost = await next(member);
+    await cutPower();
+    await tell('new');
+    const other = await next(who === 'this process' ? member : await open());
+    expect(other).toMatchObject({ text: 'new', seq: lost.seq });
+
+    await confirmed(lost);
+    expect(await unconfirmed()).toBe(1);
+    await confirmed(other);
+    expect(await unconfirmed()).toBe(0);
+  },
+);
+
+test('all the direct messages that have outlived their broker are confirmed, also by a host that closes at once', async () => {
+  const { open, tell, unconfirmed } = await scene();
+  const member = await open();
+  const out = 1_000; // all that the broker gives out, and more than it lets pulls wait
+  for (let n = 0; n < out; n += 50)
+    await Promise.all(Array.from({ length: 50 }, (_, i) => tell(`${n + i}`)));
+  const first = await next(member);
+  const others: Item[] = [];
+  while (others.length < out - 1) others.push(...(await member.receive({ waitMs: 1_000 })).items);
+  await world.nats.kill('SIGTERM');
+  await world.restartBroker();
+  await confirmed(first);
+  expect(await unconfirmed()).toBe(out - 1);
+  const confirms = Promise.all(others.map((item) => item.confirm()));
+  await member.close();
+  expect((await confirms).filter((o) => o.kind !== 'done')).toEqual([]);
+  expect(await unconfirmed()).toBe(0);
+});
+
+test('a connection that comes back to the same broker has nothing handed over again', async () => {
+  const { relay, open, tell, unconfirmed } = await scene();
+  const member = await open();
+  await tell('once');
+  const item = await next(member);
+  relay.refuse(true);
+  relay.cut();
+  await expect.poll(() => member.state().connected).toBe(false);
+  relay.refuse(false);
+  await confirmed(item);
+  expect([await unconfirmed(), member.state().counts.acknowledgedAgain]).toEqual([0, 0]);
+});
+
+test('the late confirm of a post is not that of the copy in its place on the durable', async () => {
+  const { agent, open } = await scene();
+  await world.joinAs(agent, 'team');
+  const member = await open({ handOver: 'dlv' });
+  await member.receive();
+  const cutPower = world.synced(NAMES.streams.dlv);
+  await teller.post('team', 'first');
+  const first = await next(member);
+  await cutPower();
+  await eventually(async () => (await teller.post('team', 'second')).kind === 'done');
+  expect((await next(member)).text).toBe('second');
+  await confirmed(first);
+  await member.close();
+  expect((await next(await open({ handOver: 'dlv' }))).text).toBe('second');
+});
