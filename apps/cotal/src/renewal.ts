@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fingerprintOf, type Logger, logLink, RenewalLease, storeProof } from '@plane3/deliveryd';
-import { Bucket, type Link } from '@plane3/link';
+import { Bucket, isOfOtherUser, type Link } from '@plane3/link';
 import { isPlane3Error, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type StandingCredential, TrustStore, writeSecretFile } from '@plane3/space';
 import { type MeshContext, openStanding } from './context.ts';
@@ -174,7 +174,7 @@ export class Renewal {
     if (this.#link !== undefined && renewed.includes('manager-vault')) await this.#link.redial();
     // A link is of one key for good, and a file that was lost is issued anew for another.
     // Any other trouble passes, and a new link would have to wait for the lease of the old one.
-    if (this.#link?.credentialTrouble?.context['otherUser'] === true && !this.#closed) {
+    if (isOfOtherUser(this.#link?.credentialTrouble) && !this.#closed) {
       await this.#endLink();
       this.#link = undefined;
     }

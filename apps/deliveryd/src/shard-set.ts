@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { racing } from '@plane3/link';
+import { isOfOtherUser, racing } from '@plane3/link';
 import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
@@ -239,7 +239,7 @@ export class ShardSet {
       );
     const trouble = connections.credentialTrouble();
     // A connection is of one user for good, and a new process takes the new file at once.
-    if (trouble?.context['otherUser'] === true) this.#end(trouble);
+    if (trouble !== undefined && isOfOtherUser(trouble)) this.#end(trouble);
     else if (seen.kind === 'gone')
       this.#end(
         trouble ??

@@ -265,8 +265,8 @@ test('no call that fails at once keeps a host that repeats it from its timers, t
   expect(await starving()).toEqual([]);
   await letIn(member, relay);
   await member.close(); // its link is the host's, and stays
-  // These then wait out their deadlines.
-  for (const name of ['confirm', 'list', 'receipt', 'health', 'backstop']) delete calls[name];
+  expect(await member.list()).toMatchObject({ code: 'cancelled', outcome: 'not-executed' });
+  expect(await item?.confirm()).toMatchObject({ reason: 'offline' });
   expect(await starving()).toEqual([]);
 });
 

@@ -262,3 +262,7 @@ const systemCode = (e: unknown): string | undefined => {
   const code = (e as { code?: unknown } | undefined)?.code;
   return typeof code === 'string' ? code : undefined;
 };
+
+/** Of a link's `credentialTrouble`: the credential that there is now has another key, so only a new link can use it. */
+export const isOfOtherUser = (trouble: Plane3Error | undefined): boolean =>
+  trouble?.context['otherUser'] === true;

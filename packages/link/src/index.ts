@@ -22,6 +22,7 @@ export {
 export type { ConsumerPage } from './consumer-page.ts';
 export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
+export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
 export { type HeaderList, SharedHeaders } from './header-block.ts';
 export { headerOf } from './header-of.ts';

@@ -1,3 +1,4 @@
+import { isOfOtherUser } from '@plane3/link';
 import type { ErrorCode, Outcome, Plane3Error } from '@plane3/protocol';
 
 /** What a member must be told, besides posts. `text`: for whoever reads it. */
@@ -90,8 +91,9 @@ export const givenUp = (from: string, id: string, why: string): Notice => ({
   text: `a direct message of ${from} was given up: ${why}`,
 });
 
-export function credentialNotice({ code, message, context }: Plane3Error): Notice {
-  const isNewKey = context['otherUser'] === true;
+export function credentialNotice(trouble: Plane3Error): Notice {
+  const { code, message } = trouble;
+  const isNewKey = isOfOtherUser(trouble);
   const why = isNewKey ? 'the agent has a new key, so open it anew' : message;
   const text = `nothing is sent or received: ${why}`;
   return { kind: 'notice', reason: 'credential', channel: undefined, code, isNewKey, text };

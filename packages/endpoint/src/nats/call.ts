@@ -38,6 +38,7 @@ const NONCE_BYTES = 18;
 /** How long a new instance or epoch has to prove itself by `health`. */
 const PIN_CHECK_MS = 1_000;
 const CALL_DEADLINE_MS = 5_000;
+const CLOSED = 'the caller was closed';
 
 export type CallResult<T = unknown> =
   | { readonly ok: true; readonly data: T; readonly instanceId: string; readonly epoch: string }
@@ -110,6 +111,7 @@ export class Caller {
   #pinned: Bind | undefined;
   readonly #pinChecks = new Map<string, Promise<Bind | undefined>>();
   #offlineSinceMs: number | undefined;
+  #closed = false;
 
   private constructor(options: CallerOptions, inbox: Inbox) {
     this.#o = options;
@@ -163,15 +165,16 @@ export class Caller {
     const check = command.checkInput(args ?? null);
     if (!check.ok)
       return Promise.resolve(fail('contract-invalid', `args: ${check.why}`, 'not-executed'));
+    if (this.#closed) return Promise.resolve(fail('cancelled', CLOSED, 'not-executed'));
     const deadlineMs = options.deadlineMs ?? CALL_DEADLINE_MS;
     return new Promise((resolve) => this.#send(command, args, { ...options, deadlineMs }, resolve));
   }
 
   close(): void {
+    this.#closed = true;
     this.#rail?.unsubscribe();
     this.#inbox.close();
-    for (const open of [...this.#open.values()])
-      open.end(fail('cancelled', 'the caller was closed', 'unknown'));
+    for (const open of [...this.#open.values()]) open.end(fail('cancelled', CLOSED, 'unknown'));
   }
 
   #send(

@@ -9,7 +9,7 @@ export type InboxEvent =
   /** Nobody subscribes to the subject: it was not executed. */
   | { readonly kind: 'no-responders' }
   | { readonly kind: 'denied'; readonly subject: string }
-  /** Not published: there is no connection. */
+  /** Not published: there is no connection, or nobody here who would hear the answer. */
   | { readonly kind: 'offline' }
   /** The connection went after it was published: nobody can say. */
   | { readonly kind: 'lost' };
@@ -33,6 +33,7 @@ export class Inbox {
   readonly #head: string;
   readonly #slots = new Map<string, Slot>();
   #count = 0;
+  #closed = false;
   #stop: () => void = () => undefined;
 
   private constructor(link: Link) {
@@ -60,7 +61,7 @@ export class Inbox {
   publish(subject: string, body: Uint8Array, listener: (event: InboxEvent) => void): () => void {
     const key = String(this.#count++);
     const close = () => void this.#slots.delete(key);
-    if (this.#slots.size >= OPEN_MAX || !this.#link.connected) {
+    if (this.#slots.size >= OPEN_MAX || this.#closed || !this.#link.connected) {
       listener({ kind: 'offline' });
       return close;
     }
@@ -100,6 +101,7 @@ export class Inbox {
   }
 
   close(): void {
+    this.#closed = true;
     this.#stop();
     this.#lost();
   }
