@@ -41,6 +41,18 @@ const next = (member: Member): Promise<Item> =>
   eventually(async () => (await member.receive({ waitMs: 1_000, maxEntries: 1 })).items[0]);
 const confirmed = (item: Item) => eventually(async () => (await item.confirm()).kind === 'done');
 
+async function restart(): Promise<void> {
+  await world.nats.kill('SIGTERM');
+  await world.restartBroker();
+}
+
+/** Sorted; none is confirmed. */
+async function texts(member: Member, count: number): Promise<string[]> {
+  const got: string[] = [];
+  while (got.length < count) got.push((await next(member)).text);
+  return got.sort();
+}
+
 test.each(['this process', 'another process'])(
   'the late confirm of a lost direct message is not that of the one in its place, which %s has',
   async (who) => {
@@ -70,14 +82,59 @@ test('all the direct messages that have outlived their broker are confirmed, als
   const first = await next(member);
   const others: Item[] = [];
   while (others.length < out - 1) others.push(...(await member.receive({ waitMs: 1_000 })).items);
-  await world.nats.kill('SIGTERM');
-  await world.restartBroker();
+  await restart();
   await confirmed(first);
   expect(await unconfirmed()).toBe(out - 1);
+  const closed = member.close();
   const confirms = Promise.all(others.map((item) => item.confirm()));
-  await member.close();
+  await closed;
   expect((await confirms).filter((o) => o.kind !== 'done')).toEqual([]);
   expect(await unconfirmed()).toBe(0);
+});
+
+test('a late confirm finds its message behind other repeats, and leaves those and new ones to whoever reads', async () => {
+  const { open, tell, unconfirmed } = await scene();
+  const [member, other] = [await open(), await open()];
+  for (const text of ['held', 'a', 'b', 'c']) await tell(text);
+  const held = await next(member);
+  await restart();
+  await texts(other, 3);
+  await other.close(); // gives them back
+  await tell('new');
+  await confirmed(held);
+  expect(await unconfirmed()).toBe(4);
+  expect(await texts(await open(), 4)).toEqual(['a', 'b', 'c', 'new']);
+});
+
+test('a confirm whose answer was lost takes no new message from another process when it is repeated', async () => {
+  const { relay, open, tell, unconfirmed } = await scene();
+  const member = await open();
+  await tell('held');
+  const held = await next(member);
+  relay.drop('toClient');
+  const lost = held.confirm();
+  await expect.poll(unconfirmed).toBe(0);
+  relay.pass('toClient');
+  await restart();
+  expect((await lost).kind).toBe('unknown');
+  await tell('new');
+  await confirmed(held);
+  expect(await texts(await open(), 1)).toEqual(['new']);
+});
+
+test('a late confirm does not wait for room among the direct messages that nobody has read', async () => {
+  const { open, tell, unconfirmed } = await scene();
+  const member = await open();
+  await tell('held');
+  const held = await next(member);
+  for (const letter of 'abcd') await tell(letter.repeat(900_000));
+  await eventually(async () => {
+    await member.receive({ maxBytes: 4_096 });
+    return member.state().waiting.direct > 2;
+  });
+  await restart();
+  await confirmed(held);
+  expect(await unconfirmed()).toBe(4);
 });
 
 test('a connection that comes back to the same broker has nothing handed over again', async () => {
@@ -90,7 +147,8 @@ test('a connection that comes back to the same broker has nothing handed over ag
   await expect.poll(() => member.state().connected).toBe(false);
   relay.refuse(false);
   await confirmed(item);
-  expect([await unconfirmed(), member.state().counts.acknowledgedAgain]).toEqual([0, 0]);
+  expect(await unconfirmed()).toBe(0);
+  expect(relay.captured('toServer')).not.toContain('-NAK');
 });
 
 test('the late confirm of a post is not that of the copy in its place on the durable', async () => {

@@ -261,29 +261,34 @@ test('I28 a daemon that doubts its lease arms nothing and shows no memberships, 
   await expect.poll(feedSeq).toBeGreaterThan(shown);
 });
 
-test('a handler that outlasts a power cut does not answer for the fire that has the sequence of its own', async () => {
-  await world.daemon(SETTINGS);
-  const h = await host();
-  const heard: string[] = [];
-  let end = (): void => {};
-  const ended = new Promise<void>((ok) => {
-    end = ok;
-  });
-  const onExpired = async ({ timerId }: { timerId: string }): Promise<void> => {
-    const nth = heard.push(timerId);
-    if (nth === 1) await ended;
-    if (nth === 2) throw new Error('not now');
-  };
-  must(await h.timers.onExpired(onExpired));
-  const cutPower = world.synced(streams.timers);
-  must(await h.timers.request('lost', Date.now()));
-  await eventually(() => heard.length === 1);
-  const lost = await lastOf(h.subject('lost', 'fire'));
-  await cutPower();
-  await eventually(async () => must(await h.timers.request('new', Date.now())));
-  const fire = await eventually(() => lastOf(h.subject('new', 'fire')));
-  expect(fire.seq).toBe(lost?.seq);
-  await eventually(() => heard.length > 1);
-  end();
-  await expect.poll(() => heard).toEqual(['lost', 'new', 'new']);
-});
+test.each(['its own', 'another'])(
+  'a handler that outlasts a power cut does not answer for the fire in its place, which %s loop has',
+  async (loop) => {
+    await world.daemon(SETTINGS);
+    const h = await host();
+    const heard: string[] = [];
+    let end = (): void => {};
+    const ended = new Promise<void>((ok) => {
+      end = ok;
+    });
+    const onExpired = async ({ timerId }: { timerId: string }): Promise<void> => {
+      const nth = heard.push(timerId);
+      if (nth === 1) await ended;
+      if (nth === 2) throw new Error('not now');
+    };
+    must(await h.timers.onExpired(onExpired));
+    const cutPower = world.synced(streams.timers);
+    must(await h.timers.request('lost', Date.now()));
+    await eventually(() => heard.length === 1);
+    const lost = await lastOf(h.subject('lost', 'fire'));
+    await cutPower();
+    if (loop === 'another')
+      await eventually(async () => must(await h.timers.onExpired(onExpired)) ?? true);
+    await eventually(async () => must(await h.timers.request('new', Date.now())));
+    const fire = await eventually(() => lastOf(h.subject('new', 'fire')));
+    expect(fire.seq).toBe(lost?.seq);
+    await eventually(() => heard.length > 1);
+    end();
+    await expect.poll(() => heard).toEqual(['lost', 'new', 'new']);
+  },
+);

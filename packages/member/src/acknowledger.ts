@@ -1,10 +1,9 @@
 import type { Inbox } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
-import { done, isPlane3Error, type Outcome, unknown } from '@plane3/protocol';
-import type { Asked } from './attachment.ts';
+import { done, isPlane3Error } from '@plane3/protocol';
 import type { ConfirmBatch } from './confirm-batch.ts';
+import { type Answered, type DetourPorts, Detours } from './detours.ts';
 import { ackSubjectOf, DirectTokens } from './direct-tokens.ts';
-import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
 /** Of the reason for a refusal; the daemon keeps no more either. */
@@ -19,14 +18,11 @@ const HAND = 'hand:';
 export const handToken = (token: string): string => `${HAND}${token}`;
 export const isHandToken = (token: string): boolean => token.startsWith(HAND);
 
-type Answered = Outcome<void, ConfirmRefusal>;
-
 interface AcknowledgerPorts {
   readonly link: Link;
   readonly inbox: Inbox;
   readonly batch: ConfirmBatch;
-  /** Takes the next direct message, if there is one. */
-  readonly pullDirect: () => Promise<Asked>;
+  readonly pullAside: DetourPorts['pull'];
 }
 
 /** Answers for copies: to the durable that they came from, or by their tokens. */
@@ -34,16 +30,19 @@ export class Acknowledger {
   readonly #link: Link;
   readonly #inbox: Inbox;
   readonly #batch: ConfirmBatch;
-  readonly #pullDirect: AcknowledgerPorts['pullDirect'];
   readonly #direct = new DirectTokens();
-  readonly #detours = new Set<Promise<Answered>>();
+  readonly #detours: Detours;
   #asking = 0;
 
   constructor(o: AcknowledgerPorts) {
     this.#link = o.link;
     this.#inbox = o.inbox;
     this.#batch = o.batch;
-    this.#pullDirect = o.pullDirect;
+    this.#detours = new Detours({
+      say: (subject, word) => this.#ask(subject, word),
+      giveBack: (subject) => this.#ask(subject, NAK),
+      pull: o.pullAside,
+    });
   }
 
   /** Of a direct message that has just come with this acknowledgement subject. */
@@ -71,33 +70,23 @@ export class Acknowledger {
 
   /** With a word after which the broker gives that sequence out no more. */
   #end(token: string, word: Uint8Array): Promise<Answered> {
-    if (!this.#direct.isInDoubt(token, this.#link.brokerRun)) return this.#ask(token, word);
-    const detour = this.#detour(token).finally(() => this.#detours.delete(detour));
-    this.#detours.add(detour);
-    return detour;
+    const subject = ackSubjectOf(token);
+    if (this.#direct.isInDoubt(token, this.#link.brokerRun))
+      return this.#detours.take(subject, word);
+    const answer = this.#ask(subject, word);
+    this.#detours.overtaken(subject, answer);
+    return answer;
   }
 
-  /**
-   * Has whatever bears that sequence come again. If it is the message that was answered for, it is known by
-   * its content and answered with its new token; any other is only repeated (ADR 89).
-   */
-  async #detour(token: string): Promise<Answered> {
-    const back = await this.#ask(token, NAK);
-    if (back.kind !== 'done') return back;
-    const { answered, reason = 'no answer' } = await this.#pullDirect();
-    if (!answered) return unknown(reason);
-    return (await this.#link.flush()).kind === 'done' ? back : unknown('not flushed');
+  /** Until the answers that need pulls have had them. */
+  settled(): Promise<void> {
+    return this.#detours.settled();
   }
 
-  /** Until the answers that need a pull have had it. */
-  async settled(): Promise<void> {
-    await Promise.all(this.#detours);
-  }
-
-  async #ask(token: string, body: Uint8Array): Promise<Answered> {
+  async #ask(subject: string, body: Uint8Array): Promise<Answered> {
     this.#asking++;
     const answer = await this.#inbox
-      .ask(ackSubjectOf(token), body, ACK_TIMEOUT_MS)
+      .ask(subject, body, ACK_TIMEOUT_MS)
       .finally(() => this.#asking--);
     if (answer.kind === 'done') return done(undefined);
     if (answer.kind === 'unknown') return answer;
@@ -118,7 +107,7 @@ export class Acknowledger {
 
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
-    const answers = await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
+    const answers = await Promise.all(tokens.map((token) => this.#ask(ackSubjectOf(token), NAK)));
     return answers.every((o) => o.kind === 'done');
   }
 

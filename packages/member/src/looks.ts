@@ -25,7 +25,6 @@ export const NOT_AT_END: Asked = {
   reason: 'more waits behind what was no new message',
 };
 const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
-const NO_ROOM: Asked = { answered: false, reason: 'direct messages wait to be read first' };
 export const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 export const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
@@ -174,12 +173,9 @@ export class Looks {
     return this.#onlyDirect || !attached.answered ? attached : this.#handOver.now(max);
   }
 
-  /** One direct message, and what is to come again comes first: also once it is closed. */
-  async forDirect(): Promise<Asked> {
-    if (this.#p.mailbox.bytes('direct') >= PULL_BYTES_MAX) return NO_ROOM;
-    const asked = await this.#direct.now(1);
-    this.#p.arrivals.wake();
-    return asked;
+  /** Direct messages that nobody is to see here: also once it is closed. */
+  aside(count: number, onSubject: (subject: string) => void): Promise<Asked> {
+    return this.#direct.aside(count, (m) => onSubject(m.reply ?? ''));
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */

@@ -33,6 +33,8 @@ const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 /** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
 const CATCH_UP_MAX_MS = 3_000;
 const CATCH_UP_PAUSES_MS = [10, 50, 200];
+/** And so long for confirms that take a detour. */
+const DETOURS_MAX_MS = 5_000;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -85,7 +87,7 @@ export class Receiver {
       link,
       inbox,
       batch,
-      pullDirect: () => this.#looks.forDirect(),
+      pullAside: (count, onSubject) => this.#looks.aside(count, onSubject),
     });
     this.#items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.#items);
@@ -187,9 +189,10 @@ export class Receiver {
     this.#closed = true;
     this.wake();
     this.#looks.close();
-    await Promise.allSettled([...this.#reads, this.#acks.settled()]);
+    await Promise.allSettled(this.#reads);
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
+    if (isHeard) await within(DETOURS_MAX_MS, this.#acks.settled());
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
     const closed = this.#acks.close();
     return isHeard && closed;

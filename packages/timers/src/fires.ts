@@ -59,7 +59,7 @@ export interface FireLoopParts {
 export class FireLoop {
   readonly #p: FireLoopParts;
   /** By sequence. A broker that has lost its end gives that to another fire (ADR 89). */
-  readonly #underWay = new Map<number, AckSubject>();
+  readonly #underWay = new Map<number, { readonly storedNs: string; brokerRun: string }>();
   /** How often the handler failed, by fire: what was handed over in an outage is no failure of its. */
   readonly #failures = new Map<number, number>();
   readonly #counts = {
@@ -152,20 +152,27 @@ export class FireLoop {
     }
   }
 
-  #take(m: Msg, from: AckSubject): void {
+  #take(m: Msg, { seq, storedNs }: AckSubject): void {
+    const { space } = this.#p;
+    const known = this.#underWay.get(seq);
     // Still being handled: the broker lost patience, or its news that it is worked on.
-    if (this.#underWay.get(from.seq)?.storedNs === from.storedNs) return;
-    this.#underWay.set(from.seq, from);
-    const hasItsPlace = (): boolean => this.#underWay.get(from.seq) === from;
+    if (known?.storedNs === storedNs) {
+      known.brokerRun = space.brokerRun;
+      return;
+    }
+    const fire = { storedNs, brokerRun: space.brokerRun };
+    this.#underWay.set(seq, fire);
+    const hasItsPlace = (): boolean => this.#underWay.get(seq) === fire;
     const progress = setInterval(() => hasItsPlace() && this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
-    void this.#handle(m, from.seq)
+    void this.#handle(m, seq)
       .catch(() => nak(RETRY_MS))
       .then((answer) => {
         clearInterval(progress);
         if (!hasItsPlace()) return;
-        this.#underWay.delete(from.seq);
-        if (answer === ACK) this.#failures.delete(from.seq);
-        this.#answer(m, answer);
+        this.#underWay.delete(seq);
+        if (answer === ACK) this.#failures.delete(seq);
+        // Else another loop may have another fire in its place: whichever it is comes again.
+        this.#answer(m, fire.brokerRun === space.brokerRun ? answer : nak(0));
         this.#wake();
       });
   }
