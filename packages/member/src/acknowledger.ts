@@ -1,9 +1,9 @@
 import type { Inbox } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
-import { done, isPlane3Error } from '@plane3/protocol';
+import { done, isPlane3Error, type Outcome } from '@plane3/protocol';
 import type { ConfirmBatch } from './confirm-batch.ts';
-import { type Answered, type DetourPorts, Detours } from './detours.ts';
 import { ackSubjectOf, DirectTokens } from './direct-tokens.ts';
+import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
 /** Of the reason for a refusal; the daemon keeps no more either. */
@@ -18,36 +18,28 @@ const HAND = 'hand:';
 export const handToken = (token: string): string => `${HAND}${token}`;
 export const isHandToken = (token: string): boolean => token.startsWith(HAND);
 
-interface AcknowledgerPorts {
-  readonly link: Link;
-  readonly inbox: Inbox;
-  readonly batch: ConfirmBatch;
-  readonly pullAside: DetourPorts['pull'];
-}
-
 /** Answers for copies: to the durable that they came from, or by their tokens. */
 export class Acknowledger {
   readonly #link: Link;
   readonly #inbox: Inbox;
   readonly #batch: ConfirmBatch;
   readonly #direct = new DirectTokens();
-  readonly #detours: Detours;
   #asking = 0;
 
-  constructor(o: AcknowledgerPorts) {
+  constructor(o: { readonly link: Link; readonly inbox: Inbox; readonly batch: ConfirmBatch }) {
     this.#link = o.link;
     this.#inbox = o.inbox;
     this.#batch = o.batch;
-    this.#detours = new Detours({
-      say: (subject, word) => this.#ask(subject, word),
-      giveBack: (subject) => this.#ask(subject, NAK),
-      pull: o.pullAside,
-    });
   }
 
   /** Of a direct message that has just come with this acknowledgement subject. */
   directToken(subject: string): string {
     return this.#direct.of(subject, this.#link.brokerRun);
+  }
+
+  /** Tokens of direct messages that are answered for when they come again. */
+  get due(): readonly string[] {
+    return this.#direct.due;
   }
 
   /** Whether the broker has yet to answer for a copy of a durable. */
@@ -56,37 +48,27 @@ export class Acknowledger {
   }
 
   /** Answered by the broker, so that a consumer that goes right afterwards has counted it. */
-  async confirm(token: string): Promise<Answered> {
+  async confirm(token: string): Promise<Outcome<void, ConfirmRefusal>> {
     if (isHandToken(token)) return this.#batch.confirm(token.slice(HAND.length));
     return this.#end(token, ACK);
   }
 
   /** The member cannot take it; the daemon charges the entry with it and hands it over again later. */
-  refuse(token: string, why: string): Promise<Answered> {
+  refuse(token: string, why: string): Promise<Outcome<void, ConfirmRefusal>> {
     const reason = why.slice(0, REASON_MAX);
     if (isHandToken(token)) return this.#batch.refuse(token.slice(HAND.length), reason);
     return this.#end(token, new TextEncoder().encode(`+TERM ${reason}`));
   }
 
-  /** With a word after which the broker gives that sequence out no more. */
-  #end(token: string, word: Uint8Array): Promise<Answered> {
-    const subject = ackSubjectOf(token);
-    if (this.#direct.isInDoubt(token, this.#link.brokerRun))
-      return this.#detours.take(subject, word);
-    const answer = this.#ask(subject, word);
-    this.#detours.overtaken(subject, answer);
-    return answer;
+  /** After that word the broker gives the sequence out no more. In doubt, whatever bears it comes again instead (ADR 89). */
+  #end(token: string, word: Uint8Array): Promise<Outcome<void, ConfirmRefusal>> {
+    return this.#ask(token, this.#direct.mayEnd(token, this.#link.brokerRun) ? word : NAK);
   }
 
-  /** Until the answers that need pulls have had them. */
-  settled(): Promise<void> {
-    return this.#detours.settled();
-  }
-
-  async #ask(subject: string, body: Uint8Array): Promise<Answered> {
+  async #ask(token: string, body: Uint8Array): Promise<Outcome<void, ConfirmRefusal>> {
     this.#asking++;
     const answer = await this.#inbox
-      .ask(subject, body, ACK_TIMEOUT_MS)
+      .ask(ackSubjectOf(token), body, ACK_TIMEOUT_MS)
       .finally(() => this.#asking--);
     if (answer.kind === 'done') return done(undefined);
     if (answer.kind === 'unknown') return answer;
@@ -107,7 +89,7 @@ export class Acknowledger {
 
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
-    const answers = await Promise.all(tokens.map((token) => this.#ask(ackSubjectOf(token), NAK)));
+    const answers = await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
     return answers.every((o) => o.kind === 'done');
   }
 

@@ -2,9 +2,21 @@ import { parseAck } from '@plane3/protocol';
 
 /** In front of the acknowledgement subject, which has no blank. */
 const STAMP = /^dm:(\d+) /;
+/** As many as the broker gives out. Some never come again: the oldest are forgotten. */
+const DUE_MAX = 1_000;
 
 /** Where a copy of either durable is answered for. */
 export const ackSubjectOf = (token: string): string => token.replace(STAMP, '');
+
+/** The same in each token of one direct message, and in that of no other. */
+function placeOf(token: string): string {
+  const ack = STAMP.test(token) ? parseAck(ackSubjectOf(token)) : undefined;
+  return ack === undefined ? token : `${ack.seq} ${ack.storedNs}`;
+}
+
+/** Of a direct message that has come again only the last token: an earlier one may have it come once more. */
+export const lastTokens = (tokens: readonly string[]): readonly string[] =>
+  tokens.length < 2 ? tokens : [...new Map(tokens.map((t) => [placeOf(t), t])).values()];
 
 /**
  * Tokens of direct messages. The broker takes an acknowledgement by its sequence alone, and gives that to another message
@@ -14,20 +26,35 @@ export class DirectTokens {
   #epoch = 0;
   #brokerRun: string | undefined;
   #newest = { seq: 0, storedNs: 0n };
+  readonly #due = new Map<string, string>();
+
+  /** Tokens in doubt of messages that the host has answered for, and that have not come again. */
+  get due(): readonly string[] {
+    return [...this.#due.values()];
+  }
 
   /** Of a message that has just come from that run of a broker, with this acknowledgement subject. */
   of(subject: string, brokerRun: string): string {
     this.#speaksTo(brokerRun);
     const ack = parseAck(subject);
     if (ack !== undefined) this.#came(ack.seq, BigInt(ack.storedNs));
-    return `dm:${this.#epoch} ${subject}`;
+    const token = `dm:${this.#epoch} ${subject}`;
+    if (this.#due.size > 0) this.#due.delete(placeOf(token));
+    return token;
   }
 
-  /** Whether its sequence may be another message's by now. Never of a post's token: the daemon checks those. */
-  isInDoubt(token: string, brokerRun: string): boolean {
+  /**
+   * The host has answered for it. `false`: its sequence may be another message's by now, and it is {@link due}.
+   * Never of a post's token: the daemon checks those.
+   */
+  mayEnd(token: string, brokerRun: string): boolean {
     this.#speaksTo(brokerRun);
     const epoch = STAMP.exec(token)?.[1];
-    return epoch !== undefined && Number(epoch) !== this.#epoch;
+    if (epoch === undefined || Number(epoch) === this.#epoch) return true;
+    this.#due.set(placeOf(token), token);
+    const [oldest] = this.#due.keys();
+    if (oldest !== undefined && this.#due.size > DUE_MAX) this.#due.delete(oldest);
+    return false;
   }
 
   #speaksTo(brokerRun: string): void {
@@ -35,7 +62,7 @@ export class DirectTokens {
     this.#brokerRun = brokerRun;
   }
 
-  /** Behind a leaf node the connection outlives the broker that stores. Then only the messages tell. */
+  /** On a cluster, and in a restore, the broker that is spoken to may outlive the stream's end. Then only the messages tell. */
   #came(seq: number, storedNs: bigint): void {
     const newest = this.#newest;
     const isGivenAgain =

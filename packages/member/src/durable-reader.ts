@@ -22,8 +22,6 @@ const INFO_TIMEOUT_MS = 1_000;
 /** A pull that was slow to reach the broker ends so much later. */
 const PULL_LATE_MS = 2_000;
 
-type Pulled = Outcome<number, PullRefusal>;
-
 export interface DurableReaderPorts {
   readonly link: Link;
   readonly stream: string;
@@ -45,7 +43,7 @@ export class DurableReader {
   readonly #pulls: PullConsumer;
   readonly #strays = new Strays();
   #standing: Pull | undefined;
-  #last: Pulled = done(0);
+  #last: Outcome<number, PullRefusal> = done(0);
   #behind = 0;
   /** To come again. The count that a message bears leaves those out; they come before all new ones. */
   #repeats = 0;
@@ -75,21 +73,30 @@ export class DurableReader {
     this.#repeats++;
   }
 
+  /** Why the last pull failed. */
+  get reason(): string | undefined {
+    const o = this.#last;
+    if (o.kind === 'done') return undefined;
+    return `${this.#p.what}: ${o.kind === 'refused' ? `${o.reason}: ${o.detail}` : o.cause}`;
+  }
+
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
   async now(room: number): Promise<Asked> {
+    const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
     // What is taken back may go to the next lost pull. The rounds are bounded.
     for (;;) {
       const mayStray = this.#strays.arePossible && this.#p.link.connected;
       const beganMs = performance.now();
       const tookBack = mayStray && this.#strays.looked(beganMs, await this.#fetchStrays());
-      const asked = await this.#ask(this.#atOnce(room));
+      const asked = await this.#ask({ batch: room, waitMs: 0, bytesMax });
       if (!tookBack || this.#last.kind !== 'done' || this.#last.value > 0) return asked;
     }
   }
 
-  /** As one pull of {@link now}, but what comes goes to `onCopy`, who answers for it or gives it back. */
-  async aside(count: number, onCopy: (m: Msg) => void): Promise<Asked> {
-    return this.#askedOf(await this.#take(this.#atOnce(count), onCopy));
+  /** As {@link now}; answers whether it has brought repeats alone. */
+  async repeats(room: number): Promise<boolean> {
+    this.#isRepeating = false;
+    return (await this.now(room)).answered && this.#isRepeating;
   }
 
   /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */
@@ -138,34 +145,19 @@ export class DurableReader {
     return seqs.length === 0 || onStrays(seqs.map((seq) => ackSubject({ ...place, seq })));
   }
 
-  #atOnce(batch: number): PullOptions {
-    const bytesMax = Math.max(PULL_BYTES_MAX, this.#p.link.maxPayload + HEAD_BYTES_MAX);
-    return { batch, waitMs: 0, bytesMax };
-  }
-
-  #askedOf(o: Pulled): Asked {
-    if (o.kind === 'done') return { answered: true, reason: undefined };
-    const why = o.kind === 'refused' ? `${o.reason}: ${o.detail}` : o.cause;
-    return { answered: false, reason: `${this.#p.what}: ${why}` };
-  }
-
   async #ask(o: PullOptions): Promise<Asked> {
-    const outcome = await this.#take(o, this.#p.onCopy);
+    let outcome = await this.#pull(o).answer;
+    // The broker's own may be of any size, and would keep back all behind it (ADR 80).
+    if (outcome.kind === 'refused' && outcome.reason === 'too-large')
+      outcome = await this.#pull({ batch: 1, waitMs: 0 }).answer;
     this.#last = outcome;
-    const asked = this.#askedOf(outcome);
-    if (outcome.kind !== 'done') return asked;
-    if (outcome.value === 0) {
+    const asked = { answered: this.#last.kind === 'done', reason: this.reason };
+    if (this.#last.kind !== 'done') return asked;
+    if (this.#last.value === 0) {
       this.#behind = 0;
       this.#repeats = 0;
     } else if (this.#isRepeating) this.#repeats = (await this.elsewhere()) ?? this.#repeats;
     return asked;
-  }
-
-  async #take(o: PullOptions, onCopy: (m: Msg) => void): Promise<Pulled> {
-    const outcome = await this.#pull(o, onCopy).answer;
-    // The broker's own may be of any size, and would keep back all behind it (ADR 80).
-    const isTooLarge = outcome.kind === 'refused' && outcome.reason === 'too-large';
-    return isTooLarge ? this.#pull({ batch: 1, waitMs: 0 }, onCopy).answer : outcome;
   }
 
   async #info(): Promise<ConsumerInfo | undefined> {
@@ -175,7 +167,7 @@ export class DurableReader {
     return info.kind === 'done' ? info.value : undefined;
   }
 
-  #pull(o: PullOptions, onCopy = this.#p.onCopy): Pull {
+  #pull(o: PullOptions): Pull {
     const endsAtMs = performance.now() + o.waitMs + PULL_LATE_MS;
     const pull = this.#pulls.pull(o, (m) => {
       const ack = parseAck(m.reply ?? '');
@@ -183,7 +175,7 @@ export class DurableReader {
       this.#behind = ack?.waiting ?? 0;
       this.#isRepeating = (ack?.deliveries ?? 1) > 1;
       this.#repeats = this.#isRepeating ? Math.max(0, this.#repeats - 1) : 0;
-      onCopy(m);
+      this.#p.onCopy(m);
     });
     void pull.answer.then(({ kind }) => kind === 'unknown' && this.#strays.lost(endsAtMs));
     return pull;

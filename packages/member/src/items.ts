@@ -2,6 +2,7 @@ import { paced } from '@plane3/link';
 import { done, type Outcome, unknown } from '@plane3/protocol';
 import type { Acknowledger } from './acknowledger.ts';
 import { confirmSeen, giveUpSeen, refuseSeen, type Seen } from './dedup.ts';
+import { lastTokens } from './direct-tokens.ts';
 import type { Held } from './held.ts';
 import type { Waiting } from './lanes.ts';
 import type { Mailbox } from './mailbox.ts';
@@ -108,7 +109,8 @@ export class Items {
 
   #giveUp(seen: Seen, reason: string): void {
     this.#p.held.drop(seen);
-    for (const token of giveUpSeen(seen, reason)) void this.#p.acks.refuse(token, reason);
+    for (const token of lastTokens(giveUpSeen(seen, reason)))
+      void this.#p.acks.refuse(token, reason);
   }
 
   /** Direct messages have no dead letters: they wait for the next process, but not so many that the broker gives out no others. */
@@ -149,7 +151,7 @@ export class Items {
       seen.stage === 'back' && seen.tokens.length === 0
         ? unknown('it was given back, and comes again')
         : done(undefined);
-    const asks = confirmSeen(seen).map(async (token) => {
+    const asks = lastTokens(confirmSeen(seen)).map(async (token) => {
       const answer = await this.#p.acks.confirm(token);
       if (answer.kind === 'done') return;
       worst = answer;

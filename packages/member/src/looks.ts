@@ -173,9 +173,9 @@ export class Looks {
     return this.#onlyDirect || !attached.answered ? attached : this.#handOver.now(max);
   }
 
-  /** Direct messages that nobody is to see here: also once it is closed. */
-  aside(count: number, onSubject: (subject: string) => void): Promise<Asked> {
-    return this.#direct.aside(count, (m) => onSubject(m.reply ?? ''));
+  /** So many direct messages at most, also once it is closed. Whether more may be there that come again. */
+  forRepeats(max: number): Promise<boolean> {
+    return this.#direct.repeats(max);
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */

@@ -36,7 +36,8 @@ export interface Item extends Shown {
   /**
    * The host has surfaced it. Acknowledges the durable copy, now or when it comes. `unknown`: the
    * acknowledgement may not have arrived, or the copy was given back by a peek or by `close`; it then
-   * comes again, and this process acknowledges it unseen.
+   * comes again, and this process acknowledges it unseen. A direct message that was held across a restart
+   * or change of the broker is acknowledged by the next read, or by `close` (ADR 89).
    */
   confirm(): Promise<Outcome<void, ConfirmRefusal>>;
   /**

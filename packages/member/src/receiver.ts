@@ -33,8 +33,8 @@ const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 /** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
 const CATCH_UP_MAX_MS = 3_000;
 const CATCH_UP_PAUSES_MS = [10, 50, 200];
-/** And so long for confirms that take a detour. */
-const DETOURS_MAX_MS = 5_000;
+/** Pulls of a close for direct messages that are due, each twice as large as the last. */
+const DUE_PULLS_MAX = 12;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -83,12 +83,7 @@ export class Receiver {
   constructor(ports: ReceiverPorts) {
     this.#p = ports;
     const { link, inbox, confirms: batch } = ports;
-    this.#acks = new Acknowledger({
-      link,
-      inbox,
-      batch,
-      pullAside: (count, onSubject) => this.#looks.aside(count, onSubject),
-    });
+    this.#acks = new Acknowledger({ link, inbox, batch });
     this.#items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
     this.#slicer = new Slicer(ports.mailbox, this.#items);
     this.overtaking = new Overtaking({
@@ -192,7 +187,7 @@ export class Receiver {
     await Promise.allSettled(this.#reads);
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
-    if (isHeard) await within(DETOURS_MAX_MS, this.#acks.settled());
+    if (isHeard) await this.#fetchDue();
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
     const closed = this.#acks.close();
     return isHeard && closed;
@@ -260,6 +255,16 @@ export class Receiver {
       else if (vain === CATCH_UP_PAUSES_MS.length) return;
       else await sleep(CATCH_UP_PAUSES_MS[vain++]);
     }
+  }
+
+  /** Direct messages that were confirmed in doubt and not read since: else the next process gets them (ADR 89). */
+  async #fetchDue(): Promise<void> {
+    const acks = this.#acks;
+    const untilMs = performance.now() + CATCH_UP_MAX_MS;
+    // Once more: a lost pull may have taken them.
+    let goesOn = await acks.putBack(acks.due);
+    for (let n = 0; goesOn && acks.due.length > 0 && n < DUE_PULLS_MAX; n++)
+      goesOn = (await within(untilMs - performance.now(), this.#looks.forRepeats(2 ** n))) === true;
   }
 
   /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ackSubjectOf, DirectTokens } from '../src/direct-tokens.ts';
+import { ackSubjectOf, DirectTokens, lastTokens } from '../src/direct-tokens.ts';
 
 const subject = (seq: number, stored: number): string =>
   `$JS.ACK.DM_main.dm_x.1.${seq}.1.${1_797_503_120_973_075_000n + BigInt(stored)}.0`;
@@ -16,13 +16,24 @@ test.each([
   const held = tokens.of(subject(5, 50), 'A');
   const came = tokens.of(subject(seq, stored), 'A');
   tokens.of(subject(seq + 1, stored + 10), 'A');
-  expect([held, came].map((t) => tokens.isInDoubt(t, 'A'))).toEqual([isInDoubt, false]);
+  expect([held, came].map((t) => !tokens.mayEnd(t, 'A'))).toEqual([isInDoubt, false]);
 });
 
 test('another run of a broker puts the tokens of direct messages in doubt, for good', () => {
   const tokens = new DirectTokens();
   const held = tokens.of(subject(5, 50), 'A');
-  expect(['B', 'A'].map((run) => tokens.isInDoubt(held, run))).toEqual([true, true]);
+  expect(['B', 'A'].map((run) => tokens.mayEnd(held, run))).toEqual([false, false]);
   expect(ackSubjectOf(held)).toBe(subject(5, 50));
-  expect(tokens.isInDoubt(subject(5, 50), 'C')).toBe(false);
+  expect(tokens.mayEnd(subject(5, 50), 'C')).toBe(true);
+});
+
+test('what was answered in doubt is due until that very message comes again', () => {
+  const tokens = new DirectTokens();
+  const held = tokens.of(subject(5, 50), 'A');
+  tokens.mayEnd(held, 'B');
+  const other = tokens.of(subject(5, 51), 'B');
+  expect(tokens.due).toEqual([held]);
+  const again = tokens.of(subject(5, 50), 'C');
+  expect(tokens.due).toEqual([]);
+  expect(lastTokens([held, other, again])).toEqual([again, other]);
 });

@@ -163,16 +163,17 @@ export class FireLoop {
     const fire = { storedNs, brokerRun: space.brokerRun };
     this.#underWay.set(seq, fire);
     const hasItsPlace = (): boolean => this.#underWay.get(seq) === fire;
-    const progress = setInterval(() => hasItsPlace() && this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
+    // Else another loop may have another fire in its place.
+    const isCertain = (): boolean => hasItsPlace() && fire.brokerRun === space.brokerRun;
+    const progress = setInterval(() => isCertain() && this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
     void this.#handle(m, seq)
       .catch(() => nak(RETRY_MS))
       .then((answer) => {
         clearInterval(progress);
         if (!hasItsPlace()) return;
+        this.#answer(m, isCertain() ? answer : nak(0));
         this.#underWay.delete(seq);
         if (answer === ACK) this.#failures.delete(seq);
-        // Else another loop may have another fire in its place: whichever it is comes again.
-        this.#answer(m, fire.brokerRun === space.brokerRun ? answer : nak(0));
         this.#wake();
       });
   }
