@@ -24,6 +24,7 @@ import {
 } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { noPostFilter } from '../src/grants/operator.ts';
+import { endHiddenReads } from '../src/nats/hidden-reads.ts';
 import { SpaceBroker } from './support/broker.ts';
 
 let broker: SpaceBroker;
@@ -95,6 +96,16 @@ test.each(
   expect(await value(hiddenReads(links))).not.toEqual([]);
   await value<unknown>(act(mallory));
   expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
+});
+
+test('a read whose deletion nobody answers shields no other, and is tried again', async () => {
+  const left = await leakOf(await add(['secret']), { direct: true, sourcing: true }, 3);
+  // As on a cluster, where its agent keeps making it anew and it has no leader yet.
+  const deletion = vi.spyOn(JetStreamApi.prototype, 'consumerDelete');
+  onTestFinished(() => deletion.mockRestore());
+  deletion.mockResolvedValueOnce(unknown('timeout'));
+  await value(endHiddenReads(links));
+  expect(await left()).toBe(0);
 });
 
 test('who ends reads can make none: to make one is also to redirect what another has unconfirmed', async () => {

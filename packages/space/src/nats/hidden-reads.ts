@@ -69,6 +69,9 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
   if (where.value === 'nowhere') return done(0);
   const untilMs = performance.now() + ENDING_MS_MAX;
   const tried = new Set<string>();
+  // Also where the stream has one replica.
+  const { isClustered, serverVersion } = await links.get('claims-pusher');
+  const takesStandIns = isClustered && atLeast(serverVersion, CLUSTER_ASKED_FROM);
   for (;;) {
     const found = await unlisted(links, where.value);
     if (found.kind !== 'done') return found;
@@ -79,13 +82,13 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
     }
     if (open.every(({ name }) => tried.has(name))) await sleep(LOOK_AGAIN_MS);
     const api = new JetStreamApi(await links.get('deprovisioner'));
-    for (const { name } of open) {
+    for (const read of open) {
       if (performance.now() >= untilMs) break;
-      let ended = await api.consumerDelete(links.names.streams.chat, name);
-      if (where.value === 'cluster' && ended.kind === 'done' && !ended.value)
-        ended = await endByStandIn(links, api, name);
-      if (ended.kind === 'unknown') return ended;
-      tried.add(name);
+      // No answer proves no outage: an agent can keep its own from having a leader. The next look tells.
+      const ended = await api.consumerDelete(links.names.streams.chat, read.name);
+      if (takesStandIns && isOfAgent(read) && ended.kind === 'done' && !ended.value)
+        await endByStandIn(links, api, read.name);
+      tried.add(read.name);
     }
   }
 }
@@ -94,11 +97,7 @@ export async function endHiddenReads(links: AdminLinks): Promise<Outcome<number,
  * A cluster deletes only what it has assigned, and then each broker ends whatever it holds under that name.
  * The assignment stands also where the holder refuses it, so what the creation answers tells nothing.
  */
-async function endByStandIn(
-  links: AdminLinks,
-  api: JetStreamApi,
-  name: string,
-): Promise<Outcome<boolean, ApiRefusal>> {
+async function endByStandIn(links: AdminLinks, api: JetStreamApi, name: string): Promise<void> {
   const { names } = links;
   await new JetStreamApi(await links.get('provisioner')).consumerCreate(names.streams.chat, {
     name,
@@ -106,7 +105,7 @@ async function endByStandIn(
     num_replicas: 1,
     inactive_threshold: STAND_IN_IDLE_NANOS,
   });
-  return api.consumerDelete(names.streams.chat, name);
+  await api.consumerDelete(names.streams.chat, name);
 }
 
 /** Those with a replica of the channel stream that its leader does not hear: they are not asked. */
@@ -178,7 +177,7 @@ async function holdersOf(
     if (detail === undefined) continue;
     held.set(server.name, detail);
     const { leader, replicas = [] } = detail.cluster ?? {};
-    // One that is cut off gets no posts to give out, until it is back.
+    // One that is not heard would not be heard by us either. It may still get posts, and give them out (ADR 88).
     const heard = replicas.filter(isHeard).map((p) => p.name);
     // One that has just started takes itself for the leader, of no replicas; one that wakes, of some that it does not hear.
     const leads = leader === server.name && heard.length > 0 && 2 * heard.length >= replicas.length;
