@@ -107,6 +107,28 @@ test('a close finds what was confirmed late behind other repeats, and gives thos
   expect(await texts(await open(), 4)).toEqual(['a', 'b', 'c', 'new']);
 });
 
+test('a read gets through what was confirmed late to a repeat that is owed, and a close takes nothing behind it', async () => {
+  const { open, tell } = await scene();
+  const [member, other] = [await open(), await open()];
+  const held: Item[] = [];
+  for (let n = 0; n < 22; n++) held.push(await tell(`${n}`).then(() => next(member)));
+  await tell('owed');
+  await next(other);
+  await restart();
+  for (const item of held.splice(2)) await confirmed(item);
+  await other.close();
+  expect((await member.receive({ maxEntries: 1 })).items).toMatchObject([{ text: 'owed' }]);
+
+  for (const item of held) await confirmed(item);
+  await tell('new');
+  await member.close();
+  const { items } = await (await open()).receive();
+  expect(items.map((i) => [i.text, i.redelivered])).toEqual([
+    ['owed', true],
+    ['new', false],
+  ]);
+});
+
 test('a confirm whose answer was lost takes no new message from another process when it is repeated', async () => {
   const { relay, open, tell, unconfirmed } = await scene();
   const member = await open();

@@ -186,7 +186,9 @@ export class Looks {
     const isFull = room <= 0 || mailbox.bytes('direct') >= PULL_BYTES_MAX;
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
-    return this.#direct.now(room);
+    // Those that the host has answered for take no room.
+    const repeats = this.#direct.waiting - this.#direct.behind;
+    return this.#direct.now(room + Math.min(repeats, this.#p.acks.due.length));
   }
 
   /** An empty durable proves nothing where copies were removed behind the daemon's back, or it has more to give. */
@@ -238,7 +240,7 @@ export class Looks {
 
   /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */
   get unread(): number {
-    return this.#direct.behind + (this.isDirect ? 0 : this.#handOver.behind);
+    return this.#direct.waiting + (this.isDirect ? 0 : this.#handOver.behind);
   }
 
   get isDirect(): boolean {

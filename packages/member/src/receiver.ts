@@ -33,8 +33,8 @@ const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 /** A close waits so long at most for the durable copies of what is confirmed, and so long for each next one. */
 const CATCH_UP_MAX_MS = 3_000;
 const CATCH_UP_PAUSES_MS = [10, 50, 200];
-/** Pulls of a close for direct messages that are due, each twice as large as the last. */
-const DUE_PULLS_MAX = 12;
+/** Of other direct messages that a close takes, and gives back, on its way to those that are due. */
+const PASSED_BYTES_MAX = 16 << 20;
 /**
  * Of direct copies that wait here. Each process of a member gets them all, and the confirms of another
  * keep them coming. One that is dropped and still owed comes again.
@@ -261,10 +261,14 @@ export class Receiver {
   async #fetchDue(): Promise<void> {
     const acks = this.#acks;
     const untilMs = performance.now() + CATCH_UP_MAX_MS;
+    const isWorthIt = (): boolean =>
+      acks.due.length > 0 &&
+      performance.now() < untilMs &&
+      this.#p.mailbox.bytes('direct') < PASSED_BYTES_MAX;
     // Once more: a lost pull may have taken them.
     let goesOn = await acks.putBack(acks.due);
-    for (let n = 0; goesOn && acks.due.length > 0 && n < DUE_PULLS_MAX; n++)
-      goesOn = (await within(untilMs - performance.now(), this.#looks.forRepeats(2 ** n))) === true;
+    // No pull is left behind: what it brought would stay away for the ack wait.
+    while (goesOn && isWorthIt()) goesOn = await this.#looks.forRepeats(acks.due.length);
   }
 
   /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */
