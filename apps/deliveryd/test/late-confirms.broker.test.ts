@@ -3,7 +3,7 @@ import type { Item, Member, MemberOptions } from '@plane3/member';
 import { directDurable } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { NAMES, World } from './world.ts';
+import { must, NAMES, World } from './world.ts';
 
 // The broker takes an acknowledgement by its sequence alone, and one that has lost its end gives that again.
 
@@ -28,9 +28,8 @@ async function scene() {
   const api = new JetStreamApi(await world.link(agent));
   const unconfirmed = (): Promise<number> =>
     eventually(async () => {
-      const info = await api.consumerInfo(NAMES.streams.dm, directDurable(agent.lifecycle));
-      if (info.kind !== 'done') throw new Error('no answer');
-      return info.value.num_ack_pending + info.value.num_pending;
+      const info = must(await api.consumerInfo(NAMES.streams.dm, directDurable(agent.lifecycle)));
+      return info.num_ack_pending + info.num_pending;
     });
   const tell = (text: string) =>
     eventually(async () => (await teller.direct(agent.lifecycle, text)).kind === 'done');
@@ -40,11 +39,6 @@ async function scene() {
 const next = (member: Member): Promise<Item> =>
   eventually(async () => (await member.receive({ waitMs: 1_000, maxEntries: 1 })).items[0]);
 const confirmed = (item: Item) => eventually(async () => (await item.confirm()).kind === 'done');
-
-async function restart(): Promise<void> {
-  await world.nats.kill('SIGTERM');
-  await world.restartBroker();
-}
 
 /** Sorted; none is confirmed. */
 async function texts(member: Member, count: number): Promise<string[]> {
@@ -81,7 +75,7 @@ test('direct messages that have outlived their broker are confirmed by the next 
   const first = await next(member);
   const others: Item[] = [];
   while (others.length < out - 1) others.push(...(await member.receive({ waitMs: 1_000 })).items);
-  await restart();
+  await world.restartBroker('orderly');
   await confirmed(first);
   expect((await member.receive()).items).toEqual([]);
   await expect.poll(unconfirmed).toBe(out - 1);
@@ -97,7 +91,7 @@ test('a close finds what was confirmed late behind other repeats, and gives thos
   const [member, other] = [await open(), await open()];
   for (const text of ['held', 'a', 'b', 'c']) await tell(text);
   const held = await next(member);
-  await restart();
+  await world.restartBroker('orderly');
   await texts(other, 3);
   await other.close(); // gives them back
   await tell('new');
@@ -114,7 +108,7 @@ test('a read gets through what was confirmed late to a repeat that is owed, and 
   for (let n = 0; n < 22; n++) held.push(await tell(`${n}`).then(() => next(member)));
   await tell('owed');
   await next(other);
-  await restart();
+  await world.restartBroker('orderly');
   for (const item of held.splice(2)) await confirmed(item);
   await other.close();
   expect((await member.receive({ maxEntries: 1 })).items).toMatchObject([{ text: 'owed' }]);
@@ -138,7 +132,7 @@ test('a confirm whose answer was lost takes no new message from another process 
   const lost = held.confirm();
   await expect.poll(unconfirmed).toBe(0);
   relay.pass('toClient');
-  await restart();
+  await world.restartBroker('orderly');
   expect((await lost).kind).toBe('unknown');
   await tell('new');
   await confirmed(held);
@@ -155,7 +149,7 @@ test('a late confirm does not wait for room among the direct messages that nobod
     await member.receive({ maxBytes: 4_096 });
     return member.state().waiting.direct > 2;
   });
-  await restart();
+  await world.restartBroker('orderly');
   await confirmed(held);
   await member.close();
   expect(await unconfirmed()).toBe(4);

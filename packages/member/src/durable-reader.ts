@@ -59,6 +59,11 @@ export class DurableReader {
     return this.#behind;
   }
 
+  /** Those that come again, by the last count. */
+  get repeats(): number {
+    return this.#repeats;
+  }
+
   /** With those that come again. */
   get waiting(): number {
     return this.#behind + this.#repeats;
@@ -94,7 +99,7 @@ export class DurableReader {
   }
 
   /** As {@link now}; answers whether it has brought repeats alone. */
-  async repeats(room: number): Promise<boolean> {
+  async takeRepeats(room: number): Promise<boolean> {
     this.#isRepeating = false;
     return (await this.now(room)).answered && this.#isRepeating;
   }

@@ -175,7 +175,7 @@ export class Looks {
 
   /** So many direct messages at most, also once it is closed. Whether more may be there that come again. */
   forRepeats(max: number): Promise<boolean> {
-    return this.#direct.repeats(max);
+    return this.#direct.takeRepeats(max);
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */
@@ -187,8 +187,7 @@ export class Looks {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     // Those that the host has answered for take no room.
-    const repeats = this.#direct.waiting - this.#direct.behind;
-    return this.#direct.now(room + Math.min(repeats, this.#p.acks.due.length));
+    return this.#direct.now(room + Math.min(this.#direct.repeats, this.#p.acks.due.length));
   }
 
   /** An empty durable proves nothing where copies were removed behind the daemon's back, or it has more to give. */
