@@ -248,6 +248,10 @@ export const MUTANTS = [
     ['a sender may be forged', 'message.from.id !== principalId(from)', 'false'],
     ['a post of another channel passes', 'message.channel !== at.channel', 'false'],
   ]),
+  ...of('member', 'direct-tokens.ts', [
+    ['a late confirm is taken at its word', 'Number(epoch) === this.#epoch', 'true'],
+    ['another run of the broker raises no doubt', 'brokerRun !== this.#brokerRun', 'false'],
+  ]),
   ...of('member', 'join-machine.ts', [
     [
       'a membership before the live subscription',

@@ -21,6 +21,8 @@ export const HARD_CASES = [
   'member retired',
   'confirmed a durable copy',
   'confirmed a live copy',
+  'confirmed a direct message',
+  'direct messages lost their end',
   'timer asked for',
   'timer asked for again',
   'timer moved',

@@ -37,9 +37,12 @@ export class Broker {
   readonly #accounts = new Map<string, Account>();
   readonly #connections = new Set<Connection>();
   #clients = 0;
+  /** Each run of a broker has an id of its own. */
+  #startedMs: number;
 
   constructor(o: BrokerOptions) {
     this.#o = o;
+    this.#startedMs = o.clock.wallMs();
   }
 
   /** Made at the first use. */
@@ -59,7 +62,7 @@ export class Broker {
   /** A client has connected; what comes from it is for `receive`, its end for `end`. */
   accept(socket: ClientSocket): Connection {
     const greeting = {
-      server_id: SERVER.id,
+      server_id: `${SERVER.id}${this.#startedMs}`,
       server_name: SERVER.name,
       version: VERSION,
       proto: 1,
@@ -92,6 +95,7 @@ export class Broker {
 
   /** The process ends and starts again on its store; `forgets` as in JetStream's. */
   restart(forgets: () => boolean = () => false): void {
+    this.#startedMs = this.#o.clock.wallMs();
     for (const c of [...this.#connections]) c.close();
     for (const a of this.#accounts.values()) a.jetstream.restart(forgets);
   }

@@ -192,6 +192,11 @@ export class Consumer {
     this.#pending.clear();
   }
 
+  /** Its stream has lost all behind that sequence, and it has lost as much. */
+  goBack(last: number): void {
+    this.reset({ ...this.#floor, stream: Math.min(this.#floor.stream, last) });
+  }
+
   /** An acknowledgement of that sequence. */
   awaits(seq: number): boolean {
     return this.#pending.has(seq);

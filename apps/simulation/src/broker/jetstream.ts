@@ -33,6 +33,7 @@ export interface StreamWatch {
   refused(stream: string, m: Message, error: ApiError): void;
   removed(stream: string, m: Stored): void;
   handedOut(stream: string, consumer: string, m: Stored): void;
+  acknowledged(stream: string, m: Stored): void;
 }
 
 export interface Kept {
@@ -240,9 +241,13 @@ export class JetStream {
     for (const kept of this.streams.values())
       if (kept.stream.config.no_ack === true && kept.stream.takes(t))
         this.#store(kept, { ...m, reply: '' });
-    const consumer = this.streams.get(t[2] as string)?.consumers.get(t[3] as string);
+    const [name, seq] = [t[2] as string, Number(t[5])];
+    const kept = this.streams.get(name);
+    const consumer = kept?.consumers.get(t[3] as string);
     if (consumer === undefined || t.length !== 9) return false;
-    consumer.acknowledge(Number(t[5]), Number(t[6]), m.body.toString());
+    const awaited = consumer.awaits(seq) ? kept?.stream.shelf.get(seq) : undefined;
+    consumer.acknowledge(seq, Number(t[6]), m.body.toString());
+    if (awaited !== undefined && !consumer.awaits(seq)) this.#watch?.acknowledged(name, awaited);
     this.reply(m.reply, '');
     return true;
   }

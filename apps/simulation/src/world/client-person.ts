@@ -5,7 +5,11 @@ import { Process } from '../host/process.ts';
 import type { Inhabitant } from './person.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, BROKER_URL, DURABLE, SPACE } from './stage.ts';
+import { broken } from './violation.ts';
 import type { World } from './world.ts';
+
+/** A host may take so long over a direct message, while it reads on: longer than a broker is away. */
+const DIRECT_HELD_MS_MAX = 10_000;
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
@@ -133,8 +137,11 @@ export class ClientPerson implements Inhabitant {
   }
 
   async #receive(member: Member): Promise<void> {
+    const confirmed = new Set<string>();
     while (this.#client === member) {
-      const { items: all, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      const { items: read, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      for (const item of read) if (item.kind === 'direct') void this.#workOn(item, confirmed);
+      const all = read.filter((item) => item.kind !== 'direct');
       const refused = all.filter((item) => item.kind === 'durable' && this.#refuses(item.seq ?? 0));
       const items = all.filter((item) => !refused.includes(item));
       // Before anything is waited for: what the client has given out, no leave takes back.
@@ -153,6 +160,17 @@ export class ClientPerson implements Inhabitant {
       for (const item of items) await this.#confirm(item);
       for (const item of refused) await item.refuse('not this one');
     }
+  }
+
+  /** `confirmed`: texts of the direct messages that this process is done with. */
+  async #workOn(item: Item, confirmed: Set<string>): Promise<void> {
+    const { ledger } = this.#world;
+    if (confirmed.has(item.text))
+      this.#world.broke(broken('nothing confirmed comes again', `"${item.text}"`));
+    if (this.#chance.often(0.7)) await sleep(this.#chance.next() * DIRECT_HELD_MS_MAX);
+    ledger.direct.confirming(item.text);
+    confirmed.add(item.text);
+    if ((await item.confirm()).kind === 'done') ledger.saw('confirmed a direct message');
   }
 
   async #confirm(item: Item): Promise<void> {

@@ -65,7 +65,7 @@ function holdReplica(world: World, chance: Chance, stream: string, longestMs: nu
 }
 
 /** The broker's process ends; another one reads its store. */
-function killBroker(world: World, chance: Chance, lose: () => void = () => {}): void {
+export function killBroker(world: World, chance: Chance, lose: () => void = () => {}): void {
   const { network, broker } = world;
   if (network.brokerIsDown) return;
   network.brokerIsDown = true;

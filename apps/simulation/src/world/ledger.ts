@@ -13,6 +13,7 @@ import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
 import type { Process } from '../host/process.ts';
 import { CopyLedger } from './copy-ledger.ts';
+import { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
@@ -56,6 +57,7 @@ export class Ledger {
   readonly posts = new Map<number, Post>();
   readonly sometimes = new Map<string, number>();
   readonly timers: TimerLedger;
+  readonly direct = new DirectLedger();
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
   readonly losses: LossLedger;
@@ -225,6 +227,7 @@ export class Ledger {
   stored(stream: string, m: Stored, account: string): void {
     const { streams, buckets, prefix } = this.#names;
     if (stream === streams.chat) this.#posted(m);
+    else if (stream === streams.dm) this.direct.stored(m);
     else if (stream === bucketStream(buckets.lease) && account === this.#vault && m.body.length > 0)
       this.leases.stored(m.subject);
     else if (stream === streams.timers) this.#judge(this.timers.stored(m));
@@ -307,6 +310,10 @@ export class Ledger {
     if (id === undefined || owner === undefined) return;
     if (consumer === handOverDurable(owner)) this.released(id);
     else this.#judge(broken('nothing of another member', `${id} through ${consumer}`));
+  }
+
+  acknowledged(stream: string, m: Stored): void {
+    if (stream === this.#names.streams.dm) this.#judge(this.direct.acknowledged(m));
   }
 
   acted(by: Process, subject: string, atMs: number): void {

@@ -52,6 +52,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
     const open = [
       ['every request is answered', workload.unsettled()],
       ['what is owed arrives', ledger.missing()],
+      ['every direct message arrives', ledger.direct.missing()],
       ['what is confirmed goes', world.leftovers(workload.people.map((p) => p.member))],
       ['the retired have no letters', ledger.lettersOfRetired()],
       ['every timer fires', ledger.timers.missing()],

@@ -15,6 +15,7 @@ import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { changeClasses } from './classes.ts';
 import { ClientPerson } from './client-person.ts';
+import { sendDirectly } from './direct-messages.ts';
 import { Operator } from './operator.ts';
 import { type Inhabitant, Person } from './person.ts';
 import { BAD } from './post.ts';
@@ -66,6 +67,10 @@ export class Workload {
     for (const { member } of this.people) this.#world.ledger.owedMentions(member);
     for (const actor of [...stage.posters, actors[0] as Actor])
       this.#run(`${actor.lifecycle.actor}'s posts`, (c) => this.#post(actor, actors, c));
+    if (withClient !== undefined && this.people.at(-1) instanceof ClientPerson) {
+      const o = { from: stage.posters[0] as Actor, to: withClient, isOver: () => this.#isOver };
+      this.#run('direct messages', (c) => sendDirectly(this.#world, c, o));
+    }
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));
     if (this.#chance.often(0.3)) this.#run('retirement', (c) => this.#retire(c));
     if (this.#chance.often(0.4)) this.#run('timers', (c) => askForTimers(this.#world, c));

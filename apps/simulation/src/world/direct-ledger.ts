@@ -1,0 +1,41 @@
+import type { Stored } from '../broker/shelf.ts';
+import { broken, type Violation } from './violation.ts';
+
+const textOf = (m: Stored): string =>
+  (JSON.parse(m.body.toString()) as { parts: [{ text: string }] }).parts[0].text;
+
+/**
+ * Direct messages, each with a text of its own. No daemon stands between them and their member, so
+ * these laws are our client's alone to keep (ADR 89).
+ */
+export class DirectLedger {
+  /** Texts by sequence, of those that the broker has and was not told to be done with. */
+  readonly #open = new Map<number, string>();
+  readonly #confirmed = new Set<string>();
+
+  stored(m: Stored): void {
+    this.#open.set(m.seq, textOf(m));
+  }
+
+  /** A power loss took all behind that sequence. Nobody promises those. */
+  wentBack(last: number): void {
+    for (const seq of this.#open.keys()) if (seq > last) this.#open.delete(seq);
+  }
+
+  /** The host is about to confirm it. */
+  confirming(text: string): void {
+    this.#confirmed.add(text);
+  }
+
+  /** The broker gives it out no more. */
+  acknowledged(m: Stored): Violation | undefined {
+    this.#open.delete(m.seq);
+    const text = textOf(m);
+    if (this.#confirmed.has(text)) return undefined;
+    return broken('no direct message goes unconfirmed', `"${text}" at ${m.seq}`);
+  }
+
+  missing(): string[] {
+    return [...this.#open].map(([seq, text]) => `"${text}" at ${seq}`);
+  }
+}
