@@ -93,9 +93,7 @@ export async function keepRevoked(
     }
     if (!due.isDue(performance.now())) return;
     const reads = await endForbiddenReads(links);
-    // Of thousands one look ends a part, and the others give out posts meanwhile.
-    const areLeft = reads.kind === 'refused' && reads.reason === 'rejected';
-    if (!areLeft && (reads.kind !== 'unknown' || isOwn)) due.looked(performance.now());
+    if (reads.kind !== 'unknown' || isOwn) due.looked(performance.now(), reads);
     if (reads.kind === 'refused')
       log.error({ event: 'manager.read-stays', component: 'manager' }, reads.detail);
     else if (reads.kind === 'done' && reads.value > 0)

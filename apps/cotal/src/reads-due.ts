@@ -1,3 +1,5 @@
+import type { Outcome } from '@plane3/protocol';
+
 /** A broker of a cluster that had missed a revocation mends that by itself, unseen. */
 const READS_LOOK_MS = 60_000;
 
@@ -20,7 +22,9 @@ export class ReadsDue {
     this.#dueMs = 0;
   }
 
-  looked(nowMs: number): void {
+  /** No rest while reads are left: of thousands one look ends a part, and the others give out posts meanwhile. */
+  looked(nowMs: number, reads: Outcome<number>): void {
+    if (reads.kind === 'refused' && reads.reason === 'rejected') return;
     this.#dueMs = nowMs + READS_LOOK_MS;
   }
 

@@ -1,10 +1,11 @@
 import { runningOf } from '@plane3/broker';
 import { LODGERS } from '@plane3/deliveryd';
 import type { StatusData, StatusPart } from '@plane3/endpoint';
+import { accountStorage, JetStreamApi } from '@plane3/link';
 import { ERRORS, isPlane3Error } from '@plane3/protocol';
 import type { MeshRecord } from '@plane3/space';
 import { type BrokerPart, brokerPart } from './broker-look.ts';
-import { isMadeHere, type MeshContext } from './context.ts';
+import { isMadeHere, type MeshContext, openStanding } from './context.ts';
 import { credentialState, STANDING } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
@@ -15,6 +16,7 @@ import { lastReport } from './renewal.ts';
 import { type Seat, seatText } from './seat.ts';
 import { type Supervision, supervision } from './service.ts';
 import { type ShardReport, shardReport } from './shards.ts';
+import { fullnessText, isFull, roomsOf, type StoreRoom } from './store-room.ts';
 import { table } from './table.ts';
 import { unconfirmedLines, undelivered, undeliveredLines } from './undelivered.ts';
 import { type WaitingMember, waitingMembers } from './waiting.ts';
@@ -32,8 +34,9 @@ export async function status(mesh: MeshContext): Promise<number> {
   const agent = soleAgent(mesh);
   if (agent !== undefined) return peerStatus(mesh, agent);
   const asOf = Date.now();
-  const [broker, manager, process, answer, files, backstop, supervised] = await Promise.all([
+  const [alive, full, manager, process, answer, files, backstop, supervised] = await Promise.all([
     brokerPart(mesh),
+    fullAccount(mesh),
     managerPart(mesh),
     daemonProcess(mesh),
     daemonAnswer(mesh),
@@ -41,6 +44,10 @@ export async function status(mesh: MeshContext): Promise<number> {
     waitingMembers(mesh),
     supervision(mesh),
   ]);
+  const broker: BrokerPart =
+    alive.state === 'serving' && full !== undefined
+      ? { ...alive, state: 'degraded', since: null, reason: `${fullnessText(full)}: cotal doctor` }
+      : alive;
   const daemon = daemonPart(mesh, process, answer, broker.state);
   const credentials = withInForce(files, answer.data?.parts['credentials']);
   const states = [broker.state, ...answer.shards.map((s) => s.state)];
@@ -92,6 +99,19 @@ export const overall = (states: readonly string[]): Light => {
   if (states.every((s) => s === 'serving')) return 'serving';
   return states.every((s) => s === 'serving' || s === 'unknown') ? 'unknown' : 'degraded';
 };
+
+/** In a full one the broker refuses posts, of which no daemon hears. Who cannot ask is told so by the other parts. */
+async function fullAccount(mesh: MeshContext): Promise<StoreRoom | undefined> {
+  if (mesh.record.mode === 'open') return undefined;
+  try {
+    const { link } = await openStanding(mesh, 'operator');
+    const agents = await accountStorage(new JetStreamApi(link)).finally(() => link.close());
+    return agents.kind === 'done' ? roomsOf(mesh, agents.value, undefined).find(isFull) : undefined;
+  } catch (e) {
+    if (!isPlane3Error(e)) throw e;
+    return undefined;
+  }
+}
 
 interface Answer {
   readonly data: StatusData | undefined;

@@ -13,6 +13,9 @@ const MORE_SHARE = 0.25;
 /** Of what is free when it begins a copy leaves so much to others. */
 const LEFT_SHARE = 0.1;
 
+/** From there on a room counts as full: a post of usual size may not fit. */
+const FULL_SHARE = 0.98;
+
 /** Somewhere that can run full. */
 export interface StoreRoom {
   readonly name: string;
@@ -23,6 +26,14 @@ export interface StoreRoom {
   /** Whose writes fail beyond it; none where only the daemon heeds it. */
   readonly accounts?: readonly ('space' | 'vault')[];
 }
+
+export const shareOf = ({ usedBytes, maxBytes }: StoreRoom): number =>
+  maxBytes > 0 ? usedBytes / maxBytes : 0;
+
+export const isFull = (room: StoreRoom): boolean => shareOf(room) >= FULL_SHARE;
+
+export const fullnessText = (room: StoreRoom): string =>
+  `${room.name} is ${Math.floor(shareOf(room) * 100)} % full (${Math.round((room.maxBytes - room.usedBytes) / 2 ** 20)} MiB left)`;
 
 /**
  * How much the broker may store. By itself it takes three quarters of what is *free* when it starts:

@@ -1,9 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { JetStreamApi, Link } from '@plane3/link';
+import { JetStreamApi, Link, Publisher } from '@plane3/link';
 import { chatFilter, spaceNames } from '@plane3/protocol';
-import { readMeshRecord } from '@plane3/space';
+import { readMeshRecord, spacePaths } from '@plane3/space';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { Finding } from '../src/doctor/finding.ts';
 import { Mesh } from './cli.ts';
@@ -81,4 +81,26 @@ test('doctor names an agent whose history feeds itself, and its eviction is the 
     .toEqual([expect.stringContaining('local.eve')]);
   await mesh.ok('evict', 'local.eve', '--revoke');
   expect(await found('replay')).toEqual([]);
+});
+
+// Last: the mesh is of no use afterwards.
+test('status does not say serving where an agent has filled the account, so that nobody can post', async () => {
+  await mesh.ok('up');
+  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'hog', '--write', 'heap');
+  await mesh.ok('down');
+  const { trustFile } = spacePaths(mesh.root, 'main');
+  const trust = JSON.parse(readFileSync(trustFile, 'utf8'));
+  writeFileSync(trustFile, JSON.stringify({ ...trust, quota: { diskBytesMax: 64 << 20 } }));
+  await mesh.ok('up');
+  expect(await mesh.ok('status')).toMatchObject({ state: 'serving' });
+  const publisher = new Publisher(await linkOf(creds));
+  onTestFinished(() => publisher.close());
+  const subject = `${spaceNames('main').prefix}.chat.local.hog.heap`;
+  while ((await publisher.publish(subject, new Uint8Array(256 << 10), [])).kind === 'done');
+  const status = await mesh.run('status', '--json');
+  expect([status.code, status.json()]).toMatchObject([
+    3,
+    { broker: { state: 'degraded', reason: expect.stringContaining('account of the agents') } },
+  ]);
+  expect(await found('no-room')).toContainEqual(expect.stringContaining('account of the agents'));
 });

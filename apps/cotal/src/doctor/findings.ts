@@ -2,7 +2,7 @@ import { ERRORS, type ErrorCode } from '@plane3/protocol';
 import type { CredentialState } from '../credentials.ts';
 import { quoted } from '../hints.ts';
 import { ago } from '../output.ts';
-import type { StoreRoom } from '../store-room.ts';
+import { fullnessText, isFull, shareOf } from '../store-room.ts';
 import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts';
@@ -12,7 +12,6 @@ import { streamFindings } from './stream-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
-const FULL_SHARE = 0.98;
 const NEARLY_FULL_SHARE = 0.9;
 /** The broker ends a row within its tick; more than this over the time to live is no delay. */
 const EXPIRY_SLACK_MS = 5_000;
@@ -40,7 +39,7 @@ export function findingsOf(f: Facts): Finding[] {
   const rooms = roomFindings(f);
   const restore = restoreFindings(f);
   // Where nothing can be stored neither a lease nor a durable can be had.
-  const isFull = f.rooms.some((r) => r.isOfContent !== true && shareOf(r) >= FULL_SHARE);
+  const hasNoRoom = f.rooms.some((r) => r.isOfContent !== true && isFull(r));
   const found = [
     ...certificateFindings(f),
     ...broker,
@@ -48,13 +47,13 @@ export function findingsOf(f: Facts): Finding[] {
     ...replayFindings(f),
     ...rooms,
     ...restore,
-    ...streamFindings(isFull ? { ...f, durables: [] } : f),
+    ...streamFindings(hasNoRoom ? { ...f, durables: [] } : f),
     ...observerFindings(f),
     ...credentialFindings(f),
     ...keyFindings(f),
     ...revocationFindings(f),
     // Without a broker nobody can hold a lease: one cause, one finding.
-    ...(isFull || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
+    ...(hasNoRoom || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
     ...shardFindings(f),
     ...supervisionFindings(f),
@@ -319,18 +318,13 @@ function credentialFindings(f: Facts): Finding[] {
   return found;
 }
 
-const shareOf = ({ usedBytes, maxBytes }: StoreRoom): number =>
-  maxBytes > 0 ? usedBytes / maxBytes : 0;
-
 function roomFindings({ rooms }: Facts): Finding[] {
   return rooms.flatMap((room) => {
-    const { name, usedBytes, maxBytes } = room;
-    const share = shareOf(room);
-    if (share < NEARLY_FULL_SHARE) return [];
-    const what = `${name} is ${Math.floor(share * 100)} % full (${Math.round((maxBytes - usedBytes) / 2 ** 20)} MiB left)`;
+    if (shareOf(room) < NEARLY_FULL_SHARE) return [];
+    const what = fullnessText(room);
     const note =
       'make room on the disk, then: cotal down && cotal up; who has most waiting: cotal pending';
-    return share >= FULL_SHARE
+    return isFull(room)
       ? [fault('no-room', what, null, note)]
       : [warning('little-room', what, null, note)];
   });
