@@ -1,5 +1,5 @@
 import { JetStreamApi, Link } from '@plane3/link';
-import type { Item, Member, Notice } from '@plane3/member';
+import { type Item, Member, type Notice } from '@plane3/member';
 import { directDurable, handOverDurable, spaceNames } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import type { Relay } from '@plane3/testkit';
@@ -282,6 +282,23 @@ test('a confirm that met an outage is not sent behind the back of the host', asy
   const info = () => api.consumerInfo(world.names.streams.dm, directDurable(agent.lifecycle));
   await member.close();
   expect(await info()).toMatchObject({ value: { num_ack_pending: 1 } });
+});
+
+test("a member that is closed while a host's link stalls gives back what comes late", async () => {
+  const agent = await world.agent(`mia${agents++}`, { read });
+  const relay = await world.relay();
+  const link = await world.link(agent, relay);
+  const open = () =>
+    Member.open({ space: 'main', lifecycle: agent.lifecycle, link, presence: false });
+  const member = await open();
+  await teller.direct(agent.lifecycle, 'on its way');
+  relay.hold('toClient');
+  await member.receive();
+  await member.close();
+  relay.release();
+  const next = await open();
+  onTestFinished(() => next.close());
+  expect((await next.receive({ waitMs: SOON_MS })).items).toHaveLength(1);
 });
 
 test('a credential that is taken again is not told as refused afterwards', async () => {

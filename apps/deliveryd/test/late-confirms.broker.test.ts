@@ -33,12 +33,27 @@ async function scene() {
     });
   const tell = (text: string) =>
     eventually(async () => (await teller.direct(agent.lifecycle, text)).kind === 'done');
-  return { agent, relay, open, tell, unconfirmed };
+  /** In no certain order. */
+  const tellMany = async (count: number): Promise<void> => {
+    for (let n = 0; n < count; n += 50)
+      await Promise.all(Array.from({ length: 50 }, (_, i) => tell(`${n + i}`)));
+  };
+  return { agent, relay, open, tell, tellMany, unconfirmed };
 }
 
 const next = (member: Member): Promise<Item> =>
   eventually(async () => (await member.receive({ waitMs: 1_000, maxEntries: 1 })).items[0]);
 const confirmed = (item: Item) => eventually(async () => (await item.confirm()).kind === 'done');
+
+/** None is confirmed. */
+async function take(member: Member, count: number): Promise<Item[]> {
+  const items: Item[] = [];
+  while (items.length < count) {
+    const maxEntries = count - items.length;
+    items.push(...(await member.receive({ waitMs: 1_000, maxEntries })).items);
+  }
+  return items;
+}
 
 /** Sorted; none is confirmed. */
 async function texts(member: Member, count: number): Promise<string[]> {
@@ -67,14 +82,12 @@ test.each(['this process', 'another process'])(
 );
 
 test('direct messages that have outlived their broker are confirmed by the next read, or by the close', async () => {
-  const { open, tell, unconfirmed } = await scene();
+  const { open, tellMany, unconfirmed } = await scene();
   const member = await open();
   const out = 300;
-  for (let n = 0; n < out; n += 50)
-    await Promise.all(Array.from({ length: 50 }, (_, i) => tell(`${n + i}`)));
+  await tellMany(out);
   const first = await next(member);
-  const others: Item[] = [];
-  while (others.length < out - 1) others.push(...(await member.receive({ waitMs: 1_000 })).items);
+  const others = await take(member, out - 1);
   await world.restartBroker('orderly');
   await confirmed(first);
   expect((await member.receive()).items).toEqual([]);
@@ -99,6 +112,75 @@ test('a close finds what was confirmed late behind other repeats, and gives thos
   await member.close();
   expect(await unconfirmed()).toBe(4);
   expect(await texts(await open(), 4)).toEqual(['a', 'b', 'c', 'new']);
+});
+
+test('a close gets through hundreds of other repeats in a few pulls', async () => {
+  const { relay, open, tell, tellMany, unconfirmed } = await scene();
+  const [member, other] = [await open(), await open()];
+  await tell('held');
+  const held = await next(member);
+  await tellMany(300);
+  await take(other, 300);
+  await world.restartBroker('orderly');
+  await eventually(async () => (await other.receive()).mail === 'answered');
+  await other.close();
+  await confirmed(held);
+  const from = relay.captured('toServer').length;
+  await member.close();
+  expect(await unconfirmed()).toBe(300);
+  expect(relay.captured('toServer', from).split('.MSG.NEXT.').length).toBeLessThan(20);
+});
+
+test('messages that were lost, and are held still, hide no repeat that is owed', async () => {
+  const { open, tell, tellMany } = await scene();
+  const [member, other] = [await open(), await open()];
+  for (let n = 0; n < 7; n++) await tell(`${n}`);
+  const held = await take(member, 7);
+  await tell('owed');
+  await next(other);
+  await world.restartBroker('orderly'); // so the disk has who holds what
+  const cutPower = world.synced(NAMES.streams.dm);
+  await tellMany(50);
+  await take(member, 50);
+  await cutPower();
+  for (const item of held) await confirmed(item);
+  await eventually(() => other.state().connected);
+  await other.close();
+  const read = await eventually(async () => {
+    const r = await member.receive({ maxEntries: 1 });
+    return r.items.length > 0 || r.mail === 'answered' ? r : undefined;
+  });
+  expect(read.items).toMatchObject([{ text: 'owed' }]);
+});
+
+test.each(['close', 'peek'])(
+  'what a %s has given back comes at once, though the broker was restarted since',
+  async (how) => {
+    const { open, tell } = await scene();
+    const member = await open();
+    await tell('back');
+    expect((await member.receive({ waitMs: 5_000, peek: how === 'peek' })).items).toHaveLength(1);
+    await member.close();
+    await world.restartBroker('orderly');
+    // The ack wait is a minute.
+    expect((await (await open()).receive({ waitMs: 20_000 })).items).toHaveLength(1);
+  },
+);
+
+test('behind as many unconfirmed ones as the broker gives out, a read does not say that there is no mail', async () => {
+  const { relay, open, tell, tellMany, unconfirmed } = await scene();
+  const [member, other] = [await open(), await open()];
+  await tellMany(1_000);
+  const [first] = await take(other, 1_000);
+  await tell('kept back');
+  await expect.poll(unconfirmed).toBe(1_001); // the count lags behind the store
+  const keptBack = { items: [], mail: 'unknown', reason: expect.stringContaining('1000'), more: 1 };
+  for (const waitMs of [0, 0, 300])
+    expect(await member.receive({ waitMs })).toMatchObject(keptBack);
+  expect(relay.captured('toServer'), 'nor does it take any from another').not.toContain('-NAK');
+  await confirmed(first as Item);
+  expect((await member.receive()).items).toMatchObject([{ text: 'kept back' }]);
+  expect(await member.receive()).toMatchObject({ items: [], mail: 'answered', more: 0 });
 });
 
 test('a read gets through what was confirmed late to a repeat that is owed, and a close takes nothing behind it', async () => {

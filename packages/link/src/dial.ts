@@ -113,6 +113,7 @@ export class Dialler {
   adopt(nc: NatsConnection): void {
     this.#nc = nc;
     onDialFailed(nc, (why) => {
+      this.#lookAgain();
       const code = systemCode(why) ?? '';
       if (!TLS_CODE.test(code) || this.#tlsFailures.has(code)) return;
       this.#tlsFailures.add(code);
@@ -133,13 +134,30 @@ export class Dialler {
     if (this.#source === undefined) return undefined;
     try {
       const auth = this.#usable(this.#source).authenticate(nonce);
-      if (this.trouble?.code !== 'credential-refused') this.trouble = undefined;
+      this.#foundUsable();
       return auth;
     } catch (e) {
       const error =
         e instanceof Plane3Error ? e : new Plane3Error('credential-unreadable', { cause: e });
       return this.#abandon(error);
     }
+  }
+
+  /** No broker has asked for the credential. What was wrong with it may be mended, and is not to be blamed for the outage. */
+  #lookAgain(): void {
+    if (this.#source === undefined || this.trouble === undefined) return;
+    try {
+      this.#usable(this.#source);
+      this.#foundUsable();
+    } catch {
+      // The next dial that gets so far tells why.
+    }
+  }
+
+  /** Whether the broker takes it only the broker can say. */
+  #foundUsable(): void {
+    if (this.trouble?.code !== 'credential-refused') this.trouble = undefined;
+    this.#reported = '';
   }
 
   #usable(source: CredentialSource): Credential {

@@ -168,6 +168,25 @@ test('a credential that expires beside its renewed one is not blamed for an outa
   expect(l.credentialTrouble).toMatchObject({ code: 'credential-refused' });
 });
 
+test('a credential that was torn for one dial is not blamed for the outage behind it, and is told if it is torn again', async () => {
+  const m = await mesh();
+  const relay = await relayTo(m.nats.url);
+  const { creds } = await m.mint();
+  let current = creds;
+  const { link: l, kinds } = await watched(relay.url, { credentials: () => current });
+  for (const times of [1, 2]) {
+    current = new Uint8Array(0);
+    relay.refuse(false);
+    relay.cut();
+    await eventually(() => kinds().filter((k) => k === 'credential-unavailable').length === times);
+    relay.refuse(true);
+    relay.cut();
+    current = creds;
+    await eventually(() => l.credentialTrouble === undefined);
+    expect(l.connected).toBe(false);
+  }
+});
+
 test('S66 a connection outlives its first credential by dialling anew with the next one', async () => {
   const m = await mesh();
   const first = await m.mint({ expiresInS: 6 });

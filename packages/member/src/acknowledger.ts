@@ -2,7 +2,7 @@ import type { Inbox } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
 import { done, isPlane3Error, type Outcome } from '@plane3/protocol';
 import type { ConfirmBatch } from './confirm-batch.ts';
-import { ackSubjectOf, DirectTokens } from './direct-tokens.ts';
+import { ackSubjectOf, DirectTokens, isDirectToken } from './direct-tokens.ts';
 import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
@@ -11,6 +11,8 @@ const REASON_MAX = 160;
 
 const ACK = new TextEncoder().encode('+ACK');
 const NAK = new TextEncoder().encode('-NAK');
+/** The broker writes this one down; a bare one it forgets at a restart or an election, until the ack wait is over. */
+const NAK_NOTED = new TextEncoder().encode('-NAK {"delay":1}');
 const TERM = new TextEncoder().encode('+TERM');
 
 /** In front of a direct copy's token, where a durable's copy has its acknowledgement subject. */
@@ -81,21 +83,29 @@ export class Acknowledger {
   /** To be handed over again, soon. */
   giveBack(tokens: readonly string[]): void {
     // A direct copy is taken back by the daemon, at the latest when its ack wait is over.
-    this.#send(
-      tokens.filter((t) => !isHandToken(t)),
-      NAK,
-    );
+    for (const token of tokens.filter((t) => !isHandToken(t))) {
+      this.#noteBack(token);
+      this.#send(token, NAK);
+    }
   }
 
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
-    const answers = await Promise.all(tokens.map((token) => this.#ask(token, NAK)));
-    return answers.every((o) => o.kind === 'done');
+    const answers = tokens.map((token) => {
+      this.#noteBack(token);
+      return this.#ask(token, NAK);
+    });
+    return (await Promise.all(answers)).every((o) => o.kind === 'done');
+  }
+
+  /** Before the bare word, which alone has the very next pull find it. Of posts the daemon takes care. */
+  #noteBack(token: string): void {
+    if (isDirectToken(token)) this.#send(token, NAK_NOTED);
   }
 
   /** Never to be handed over again. */
   terminate(token: string): void {
-    this.#send([token], TERM);
+    this.#send(token, TERM);
   }
 
   /** Answers whether the broker has got all that was sent. */
@@ -105,14 +115,11 @@ export class Acknowledger {
   }
 
   /** Needs no answer: one that is lost costs a hand-over after the ack wait. */
-  #send(tokens: readonly string[], what: Uint8Array): void {
-    for (const t of tokens) {
-      try {
-        this.#link.publish(ackSubjectOf(t), what);
-      } catch (error) {
-        if (!isPlane3Error(error)) throw error;
-        return;
-      }
+  #send(token: string, what: Uint8Array): void {
+    try {
+      this.#link.publish(ackSubjectOf(token), what);
+    } catch (error) {
+      if (!isPlane3Error(error)) throw error;
     }
   }
 }

@@ -74,6 +74,7 @@ export class DirectReceiver {
   #subscription: LinkSubscription | undefined;
   #accepted: Accepted | undefined;
   #asking = false;
+  #closed = false;
   #early: Msg[] = [];
   #earlyBytes = 0;
 
@@ -97,11 +98,14 @@ export class DirectReceiver {
     if (this.#subscription?.active === true) return { kind: 'done', value: undefined };
     const opened = await this.#p.link.subscribe(this.#subject, (m) => this.#arrived(m));
     if (opened.kind !== 'done') return opened;
-    this.#subscription = opened.value;
+    if (this.#closed) opened.value.unsubscribe();
+    else this.#subscription = opened.value;
     return { kind: 'done', value: undefined };
   }
 
+  /** For good. */
   close(): void {
+    this.#closed = true;
     this.#subscription?.unsubscribe();
     this.#subscription = undefined;
     this.detach();

@@ -5,12 +5,14 @@ const STAMP = /^dm:(\d+) /;
 /** As many as the broker gives out. Some never come again: the oldest are forgotten. */
 const DUE_MAX = 1_000;
 
+export const isDirectToken = (token: string): boolean => STAMP.test(token);
+
 /** Where a copy of either durable is answered for. */
 export const ackSubjectOf = (token: string): string => token.replace(STAMP, '');
 
 /** The same in each token of one direct message, and in that of no other. */
 function placeOf(token: string): string {
-  const ack = STAMP.test(token) ? parseAck(ackSubjectOf(token)) : undefined;
+  const ack = isDirectToken(token) ? parseAck(ackSubjectOf(token)) : undefined;
   return ack === undefined ? token : `${ack.seq} ${ack.storedNs}`;
 }
 

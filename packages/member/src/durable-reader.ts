@@ -1,7 +1,7 @@
 import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
-import { ackSubject, done, type Outcome, parseAck } from '@plane3/protocol';
+import { ackSubject, done, type Outcome, parseAck, unknown } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
-import { type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
+import { keptBack, type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
 import { Strays } from './strays.ts';
 
 /** One pull waits at most this long; a longer wait is several, so that a dead one is noticed. */
@@ -48,6 +48,8 @@ export class DurableReader {
   /** To come again. The count that a message bears leaves those out; they come before all new ones. */
   #repeats = 0;
   #isRepeating = false;
+  /** Why the broker gives out no new message, though some wait. */
+  #atLimit: string | undefined;
 
   constructor(ports: DurableReaderPorts) {
     this.#p = ports;
@@ -69,6 +71,11 @@ export class DurableReader {
     return this.#behind + this.#repeats;
   }
 
+  /** Also where the count of repeats is short, as beside held messages that the broker has lost. */
+  get mayHaveMore(): boolean {
+    return this.waiting > 0 || this.#isRepeating;
+  }
+
   /** Whether a lost pull may still take a message, which wakes nobody here. */
   get mayStray(): boolean {
     return this.#strays.arePossible;
@@ -81,7 +88,7 @@ export class DurableReader {
   /** Why the last pull failed. */
   get reason(): string | undefined {
     const o = this.#last;
-    if (o.kind === 'done') return undefined;
+    if (o.kind === 'done') return this.#atLimit && `${this.#p.what}: ${this.#atLimit}`;
     return `${this.#p.what}: ${o.kind === 'refused' ? `${o.reason}: ${o.detail}` : o.cause}`;
   }
 
@@ -93,7 +100,9 @@ export class DurableReader {
       const mayStray = this.#strays.arePossible && this.#p.link.connected;
       const beganMs = performance.now();
       const tookBack = mayStray && this.#strays.looked(beganMs, await this.#fetchStrays());
-      const asked = await this.#ask({ batch: room, waitMs: 0, bytesMax });
+      // At its limit the broker does not answer a pull that is not to wait.
+      const waitMs = this.#atLimit === undefined ? 0 : LAST_LOOK_MS;
+      const asked = await this.#ask({ batch: room, waitMs, bytesMax });
       if (!tookBack || this.#last.kind !== 'done' || this.#last.value > 0) return asked;
     }
   }
@@ -155,14 +164,28 @@ export class DurableReader {
     // The broker's own may be of any size, and would keep back all behind it (ADR 80).
     if (outcome.kind === 'refused' && outcome.reason === 'too-large')
       outcome = await this.#pull({ batch: 1, waitMs: 0 }).answer;
+    const isNotServed = outcome.kind === 'refused' && outcome.reason === 'not-served';
+    if (isNotServed) outcome = done(0);
+    if (outcome.kind === 'done' && outcome.value === 0) outcome = await this.#atEnd(isNotServed);
     this.#last = outcome;
-    const asked = { answered: this.#last.kind === 'done', reason: this.reason };
-    if (this.#last.kind !== 'done') return asked;
-    if (this.#last.value === 0) {
-      this.#behind = 0;
-      this.#repeats = 0;
-    } else if (this.#isRepeating) this.#repeats = (await this.elsewhere()) ?? this.#repeats;
-    return asked;
+    if (outcome.kind !== 'done') return { answered: false, reason: this.reason };
+    if (outcome.value === 0) return { answered: this.#atLimit === undefined, reason: this.reason };
+    if (this.#isRepeating) this.#repeats = (await this.elsewhere()) ?? this.#repeats;
+    return { answered: true, reason: undefined };
+  }
+
+  /** A pull has brought nothing. That is the end, unless the durable is at its limit. */
+  async #atEnd(isNotServed: boolean): Promise<Outcome<number, PullRefusal>> {
+    this.#repeats = 0;
+    this.#isRepeating = false;
+    this.#behind = 0;
+    if (!isNotServed && this.#atLimit === undefined) return done(0);
+    const info = await this.#info();
+    if (info === undefined) return unknown('the broker does not say what it keeps back');
+    this.#behind = keptBack(info);
+    this.#atLimit =
+      this.#behind === 0 ? undefined : `none comes while ${info.num_ack_pending} are unconfirmed`;
+    return done(0);
   }
 
   async #info(): Promise<ConsumerInfo | undefined> {

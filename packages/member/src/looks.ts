@@ -173,9 +173,12 @@ export class Looks {
     return this.#onlyDirect || !attached.answered ? attached : this.#handOver.now(max);
   }
 
-  /** So many direct messages at most, also once it is closed. Whether more may be there that come again. */
-  forRepeats(max: number): Promise<boolean> {
-    return this.#direct.takeRepeats(max);
+  /**
+   * Direct messages that come again, also once it is closed: `due` of them, or up to `max` as far as the broker has counted them,
+   * for a new one is not to be taken. Whether more may be there.
+   */
+  forRepeats(due: number, max: number): Promise<boolean> {
+    return this.#direct.takeRepeats(Math.max(due, Math.min(max, this.#direct.repeats)));
   }
 
   /** Before every read that finds nothing, and every so often beside what else there is. */
@@ -216,7 +219,7 @@ export class Looks {
   }
 
   async #doubt(): Promise<Asked | undefined> {
-    if (this.unread > 0) return NOT_AT_END;
+    if (this.hasUnread) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
     if (this.isDirect || this.#handedOver <= this.#p.held.posts) return undefined;
     return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
@@ -238,8 +241,8 @@ export class Looks {
   }
 
   /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */
-  get unread(): number {
-    return this.#direct.waiting + (this.isDirect ? 0 : this.#handOver.behind);
+  get hasUnread(): boolean {
+    return this.#direct.mayHaveMore || (!this.isDirect && this.#handOver.behind > 0);
   }
 
   get isDirect(): boolean {

@@ -1,9 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import { watchConnection } from '@plane3/endpoint/nats';
-import { JetStreamApi, type Link, type Msg, pulledBytesOf } from '@plane3/link';
+import { type ConsumerInfo, JetStreamApi, type Link, type Msg, pulledBytesOf } from '@plane3/link';
 import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
 
-export type PullRefusal = 'binding-lost' | 'permission-denied' | 'offline' | 'too-large';
+/** `not-served`: messages wait, and none is for this pull: earlier ones stand, or the consumer has given out all that it may. */
+export type PullRefusal =
+  | 'binding-lost'
+  | 'permission-denied'
+  | 'offline'
+  | 'too-large'
+  | 'not-served';
 
 /** The broker answers every pull; beyond its expiry and this, counted from its last message, nobody can say. */
 const PULL_GRACE_MS = 2_000;
@@ -19,6 +25,14 @@ const NO_MESSAGES = 404;
 const REQUEST_TIMEOUT = 408;
 const CONFLICT = 409;
 const NO_RESPONDERS = 503;
+
+const NOT_SERVED = refused('not-served', 'what waits is not for this pull');
+
+/** New messages that a consumer does not give out, because as many are unconfirmed as it allows. */
+export function keptBack({ config, num_ack_pending: out, num_pending }: ConsumerInfo): number {
+  const { max_ack_pending: max = -1 } = config;
+  return max > 0 && out >= max ? num_pending : 0;
+}
 
 export interface PullOptions {
   readonly batch: number;
@@ -93,7 +107,11 @@ export class PullConsumer {
         timer = setTimeout(() => {
           timer = setTimeout(() => end(done(count)), LATE_MS);
           timer.unref();
-          void this.#unanswered().then(resolve);
+          void this.#unanswered(o).then((outcome) => {
+            resolve(outcome);
+            // Else it would take what comes next, which wakes nobody.
+            if (outcome === NOT_SERVED) void cancel();
+          });
         }, o.waitMs + PULL_GRACE_MS);
       };
       waitAnew();
@@ -112,7 +130,7 @@ export class PullConsumer {
       };
       const request =
         o.waitMs > 0
-          ? { batch: o.batch, expires: Math.ceil(o.waitMs) * NS_PER_MS }
+          ? { batch: o.batch, expires: Math.ceil(o.waitMs) * NS_PER_MS, max_bytes: o.bytesMax }
           : { batch: o.batch, no_wait: true, max_bytes: o.bytesMax };
       try {
         const body = new TextEncoder().encode(JSON.stringify(request));
@@ -127,10 +145,11 @@ export class PullConsumer {
 
   /**
    * Where somebody follows the pulls, as the daemon does, the broker does not say that nobody serves
-   * this one: it is silent about a consumer that is gone.
+   * this one: it is silent about a consumer that is gone. And one that is at its limit lets a pull stand that was not to wait.
    */
-  async #unanswered(): Promise<Outcome<never, PullRefusal>> {
+  async #unanswered({ waitMs }: PullOptions): Promise<Outcome<never, PullRefusal>> {
     const seen = await new JetStreamApi(this.#link).consumerInfo(this.#stream, this.#consumer);
+    if (seen.kind === 'done' && waitMs === 0 && keptBack(seen.value) > 0) return NOT_SERVED;
     return seen.kind === 'refused' && seen.reason === 'not-found'
       ? refused('binding-lost', 'the consumer is not there')
       : unknown('no answer to a pull');
@@ -148,6 +167,7 @@ function givenOut(status: Msg, { batch }: PullOptions): number {
 
 function statusOf(m: Msg, count: number, o: PullOptions): Outcome<number, PullRefusal> {
   const code = m.headers?.code ?? 0;
+  if (code === REQUEST_TIMEOUT && count === 0 && o.waitMs === 0) return NOT_SERVED;
   if (code === NO_MESSAGES || code === REQUEST_TIMEOUT) return done(count);
   // The next one does not fit: the last that came says how many there are.
   if (code === CONFLICT && count > 0 && o.bytesMax !== undefined) return done(count);

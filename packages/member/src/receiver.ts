@@ -79,6 +79,8 @@ export class Receiver {
   #readAtMs = performance.now();
   readonly #arrivals = new Arrivals();
   #closed = false;
+  /** The close has given back all that was here. A pull that is late may still bring more. */
+  #holdsNoMore = false;
 
   constructor(ports: ReceiverPorts) {
     this.#p = ports;
@@ -188,6 +190,7 @@ export class Receiver {
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
     if (isHeard) await this.#fetchDue();
+    this.#holdsNoMore = true;
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
     const closed = this.#acks.close();
     return isHeard && closed;
@@ -233,7 +236,7 @@ export class Receiver {
     try {
       return await read.run(async (asked) => {
         if (this.#closed) return this.#afterClose();
-        const isShort = this.#p.mailbox.size === 0 && this.#looks.unread > 0;
+        const isShort = this.#p.mailbox.size === 0 && this.#looks.hasUnread;
         return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by);
       });
     } finally {
@@ -268,7 +271,8 @@ export class Receiver {
     // Once more: a lost pull may have taken them.
     let goesOn = await acks.putBack(acks.due);
     // No pull is left behind: what it brought would stay away for the ack wait.
-    while (goesOn && isWorthIt()) goesOn = await this.#looks.forRepeats(acks.due.length);
+    for (let max = 1; goesOn && isWorthIt(); max *= 2)
+      goesOn = await this.#looks.forRepeats(acks.due.length, max);
   }
 
   /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */
@@ -299,6 +303,10 @@ export class Receiver {
   }
 
   #keep(copy: Parameters<Mailbox['putDurable']>[0], token: string): void {
+    if (this.#holdsNoMore) {
+      this.#acks.giveBack([token]);
+      return;
+    }
     const put = this.#p.mailbox.putDurable(copy, token);
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
