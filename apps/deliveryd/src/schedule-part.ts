@@ -5,6 +5,9 @@ import { flatCounters } from './counters.ts';
 /** What a fact or reason may hold (the schema of `status`). */
 const TEXT_MAX = 1_024;
 
+/** Half a minute of tries, which is longer than an election. */
+const PASSES_FAILED_TOLD_FROM = 6;
+
 const clockTime = (ms: number): string => new Date(ms).toISOString();
 
 /** The schedule writer in `status`. `startedMs`: when its host started it. */
@@ -39,13 +42,15 @@ export function schedulePart(s: WriterStatus, startedMs: number): StatusPart {
 
 function stateOf(s: WriterStatus): string {
   if (s.state === 'unavailable') return 'unavailable';
-  return s.state === 'serving' && (s.timers?.overdue ?? 0) === 0 ? 'serving' : 'degraded';
+  return s.state === 'serving' && reasonOf(s) === undefined ? 'serving' : 'degraded';
 }
 
 function reasonOf(s: WriterStatus): string | undefined {
   if (s.state === 'backing-off' && s.untilMs !== undefined)
     return `backing off until ${clockTime(s.untilMs)}: ${s.why}`;
   if (s.state !== 'serving') return s.why;
+  if (s.passesFailed >= PASSES_FAILED_TOLD_FROM)
+    return `the last ${s.passesFailed} comparisons have failed: ${s.notCompared}`;
   const { overdue, overdueTimers } = s.timers ?? { overdue: 0, overdueTimers: [] };
   if (overdue === 0) return undefined;
   const names = overdueTimers.map(

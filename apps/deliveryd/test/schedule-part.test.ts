@@ -6,6 +6,7 @@ const status = (o: Partial<WriterStatus>): WriterStatus => ({
   state: 'serving',
   sinceMs: 5,
   failures: 0,
+  passesFailed: 0,
   inFlight: 0,
   counts: { armed: 3, refused: { body: 1 } } as unknown as WriterStatus['counts'],
   refusals: [],
@@ -48,6 +49,16 @@ describe('the schedule writer in the status', () => {
     expect(part).toMatchObject({
       state: 'degraded',
       reason: '3 overdue: flow t1 (due 1970-01-01T00:00:00.000Z), and 2 more',
+    });
+  });
+
+  it('is degraded once comparisons keep failing: no timer may fire, and none is seen as overdue', () => {
+    const after = (passesFailed: number) =>
+      schedulePart(status({ notCompared: 'fires: not-found', passesFailed }), 1);
+    expect(after(1).state).toBe('serving');
+    expect(after(6)).toMatchObject({
+      state: 'degraded',
+      reason: 'the last 6 comparisons have failed: fires: not-found',
     });
   });
 

@@ -20,10 +20,10 @@ const NOTES_MAX = 20_000;
 /** Overdue timers that are named; beyond that they are counted. */
 const OVERDUE_NAMED_MAX = 16;
 /**
- * A checkpoint that has waited for so long without a note has no request that will come: its run died
- * before it asked, or no writer ran until the request was gone.
+ * A checkpoint that has waited for so long without a note may have no request that will come: its run died
+ * before it asked, a power cut took it, or no writer ran until it was gone. One that does come finds the timer armed.
  */
-const UNASKED_AFTER_MS = 300_000;
+const UNASKED_AFTER_MS = 10_000;
 /** What is due this soon gets no note: the next pass compares its request once more. */
 const SOON_MS = 60_000;
 
@@ -90,7 +90,7 @@ const markOf = (generation: number, deadlineMs: number): number | undefined =>
  * in this order: fires, checkpoints, armed, notes, requests. What does not fit together becomes a
  * suspect, at which somebody looks closely; nothing is concluded here.
  *
- * Per timer it holds two or three numbers, and the name of one that has waited for some minutes until
+ * Per timer it holds two or three numbers, and the name of one that has waited for some seconds until
  * its note comes; nothing once the pass is over.
  */
 export class Comparison {
@@ -184,7 +184,7 @@ export class Comparison {
     const mark = markOf(generation, deadlineMs);
     if (mark !== undefined) this.#armed.set(this.keyOf(timer), mark);
     const waiting = this.#waiting.get(this.#checkpointKey(timer));
-    const isOverdue = deadlineMs < this.#i.beganMs - OVERDUE_MS;
+    const isOverdue = Math.max(deadlineMs, r.storedMs) < this.#i.beganMs - OVERDUE_MS;
     if (isOverdue && waiting !== undefined) this.#overdue(timer, deadlineMs);
     // Armed after the checkpoints were read: the next pass compares it.
     else if (r.storedMs < this.#i.beganMs && waiting !== mark)

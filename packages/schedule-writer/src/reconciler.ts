@@ -69,6 +69,15 @@ export class ReconcileMemory {
   seen: TimersSeen | undefined;
   /** Why the last pass was not complete. */
   why: string | undefined;
+  /** In a row, up to the last. */
+  passesFailed = 0;
+
+  /** Between two sessions a stream may have lost its end, and given its sequences again or kept them used. */
+  doubt(): void {
+    this.checkpoints = undefined;
+    this.asked = undefined;
+    this.unanswered = NONE;
+  }
 }
 
 export interface ReconcilerDeps {
@@ -107,6 +116,7 @@ export class Reconciler {
   async run(): Promise<void> {
     const { session, clock, settings, memory, counters, emit } = this.#d;
     session.onPlanted((t) => this.#notePlanted(t));
+    memory.doubt();
     while (!this.#stopping) {
       const beganMs = clock.monotonicMs();
       this.#why = undefined;
@@ -118,6 +128,7 @@ export class Reconciler {
       const why = this.#why;
       if (why !== undefined && why !== memory.why) emit({ event: 'timers.not-compared', why });
       memory.why = why;
+      memory.passesFailed = why === undefined ? 0 : memory.passesFailed + 1;
       const pauseMs = (clock.monotonicMs() - beganMs) * PAUSE_PER_PASS;
       const { everyMs, soonMs } = settings;
       const nextMs = this.#heldBack === undefined ? everyMs : soonMs;

@@ -73,6 +73,8 @@ export interface WriterStatus {
   readonly timers: TimersSeen | undefined;
   /** Why the last reconciliation was not complete. */
   readonly notCompared?: string;
+  /** Reconciliations in a row that were not, up to the last. */
+  readonly passesFailed: number;
 }
 
 interface Life {
@@ -155,6 +157,7 @@ export class ScheduleWriter {
       counts: this.#counters.counts(),
       refusals: this.#refusals.all(),
       timers: this.#memory.seen,
+      passesFailed: this.#memory.passesFailed,
       ...(this.#memory.why === undefined ? {} : { notCompared: this.#memory.why }),
     };
   }

@@ -122,6 +122,41 @@ describe('what waits, and whose request was never stored', () => {
   });
 });
 
+describe('behind a power cut, which ends the session', () => {
+  const endSession = (r: Rig): void =>
+    r.world.inject({ on: 'pull', times: 1, with: { kind: 'unknown' } });
+
+  it('a young timer of which only the checkpoint is left fires within a minute', async () => {
+    const r = await armed({ t1: 10_000 }, RUN);
+    r.world.lose('armed and requests');
+    endSession(r);
+    await r.pass(MINUTE + 15_000);
+    expect(firesOf(r, 't1')).toEqual([1]);
+  });
+
+  it('a checkpoint is read though it has a sequence that was read before', async () => {
+    const r = await armed({ t1: 1_000 }, RUN);
+    await r.pass(2_000);
+    r.world.setStatus('flow', 't1', { ...waiting(0), state: 'expired' });
+    await r.pass(2 * MINUTE);
+    r.world.loseAll();
+    r.world.setStatus('flow', 't2', { ...waiting(r.timers.wallMs()), ...RUN });
+    endSession(r);
+    await r.pass(2 * MINUTE);
+    expect(firesOf(r, 't2')).toEqual([1]);
+  });
+
+  it('a fire that was known as unanswered comes again, though its sequence stayed used', async () => {
+    const r = await armed({ t1: 1_000 }, RUN);
+    await r.pass(2 * MINUTE);
+    expect(r.writer.status().timers).toMatchObject({ unanswered: 1 });
+    r.world.fires.length = 0;
+    endSession(r);
+    await r.pass(MINUTE);
+    expect(firesOf(r, 't1')).toEqual([1]);
+  });
+});
+
 describe('what was asked for while no writer ran for more than a day', () => {
   it.each([24, 26])(
     'fires for the run that its checkpoint names, due after %d h',
@@ -228,6 +263,18 @@ describe('overdue', () => {
       instanceId: 'a'.repeat(26),
       dueMs,
     });
+  });
+
+  it('is not one that has just been written to fire at once', () => {
+    const beganMs = 10 * MINUTE;
+    const input = { seed: 1, beganMs, judge: () => undefined, seenFires: new Set<number>() };
+    const overdueOf = (storedMs: number): number => {
+      const c = new Comparison({ ...input, unanswered: () => new Map() });
+      c.checkpoint({ endpoint: 'flow', timerId: 't1', status: waiting(1), seq: 1, storedMs: 0 });
+      c.armed({ timer: timer('t1'), armed: { generation: 1, deadlineMs: 1 }, seq: 2, storedMs });
+      return c.overdueCount;
+    };
+    expect([overdueOf(beganMs - 100), overdueOf(beganMs - MINUTE)]).toEqual([0, 1]);
   });
 
   it('is in the status as long as it lasts', async () => {
@@ -360,9 +407,13 @@ describe('a reconciliation that fails', () => {
     expect(r.writer.status()).toMatchObject({
       state: 'serving',
       notCompared: 'requests: permission-denied planted',
+      passesFailed: 1,
     });
+    await r.pass(10_000);
+    expect(r.writer.status().passesFailed).toBe(3);
     await r.pass(MINUTE);
     expect(r.writer.status().notCompared).toBeUndefined();
+    expect(r.writer.status().passesFailed).toBe(0);
     expect(r.events.filter((e) => e.event === 'timers.not-compared')).toHaveLength(1);
   });
 

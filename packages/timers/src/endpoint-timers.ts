@@ -98,7 +98,7 @@ export class EndpointTimers {
     if (seen.value?.status.state !== 'waiting') return refused('not-waiting', timerId);
     const { status, revision } = seen.value;
     // An earlier expiry whose handler has failed is over too, whatever is asked for later.
-    const { expiredBy: _, ...rest } = status;
+    const { expiredBy: _, expiredIn: __, ...rest } = status;
     const resumed = { ...rest, state: 'resumed' as const };
     const written = await this.#checkpoints.write(timerId, resumed, revision);
     if (written.kind !== 'done') return written;

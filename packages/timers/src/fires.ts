@@ -191,7 +191,8 @@ export class FireLoop {
     if (verdict.kind === 'ignore') return this.#ignore(verdict.why);
     if (verdict.kind === 'early') return nak(verdict.waitMs);
     if (verdict.kind === 'expire' && seen.value !== undefined) {
-      const expired = { ...seen.value.status, state: 'expired' as const, expiredBy: seq };
+      const by = { expiredBy: seq, expiredIn: timer.generation };
+      const expired = { ...seen.value.status, state: 'expired' as const, ...by };
       const written = await checkpoints.write(timer.timerId, expired, seen.value.revision);
       // Somebody was quicker, or nobody knows, or there is no room: the next look tells.
       const isLost = written.kind === 'refused' && written.reason === 'conflict';

@@ -28,8 +28,10 @@ export function judgeFire(
   if (checkpoint === undefined) return ignore('no-checkpoint');
   const isCurrent =
     checkpoint.deadlineGeneration === timer.generation && checkpoint.deadline === timer.deadlineMs;
+  // A broker that has lost its end gives a sequence again. Earlier releases noted no generation.
+  const { expiredBy, expiredIn = timer.generation } = checkpoint;
+  const hasSettled = expiredBy === f.seq && expiredIn === timer.generation;
   // Its handler may have asked for the next one before it failed. After a cancel it would only ask again.
-  const hasSettled = checkpoint.expiredBy === f.seq;
   if (
     hasSettled &&
     checkpoint.state === 'waiting' &&

@@ -42,8 +42,11 @@ export interface FireFacts {
   readonly nowMs: number;
 }
 
-/** The checkpoint as the leader has it; `expiredBy`: the fire that settled it. */
-export type SeenCheckpoint = Readonly<CheckpointStatus> & { readonly expiredBy?: unknown };
+/** The checkpoint as the leader has it; the fire that settled it had the sequence `expiredBy` and the generation `expiredIn`. */
+export type SeenCheckpoint = Readonly<CheckpointStatus> & {
+  readonly expiredBy?: unknown;
+  readonly expiredIn?: unknown;
+};
 
 export type FireVerdict =
   /** Settle the checkpoint as expired; whoever manages to has the expiry. */

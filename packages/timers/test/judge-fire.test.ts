@@ -75,6 +75,12 @@ describe('the checkpoint decides what a fire means', () => {
       expect(verdict(status({ ...next, ...other }))).toEqual({ kind: 'ignore', why: 'stale' });
   });
 
+  it('a moved deadline is stale also at the sequence of an earlier expiry, which the broker has given again', () => {
+    const moved = { deadlineGeneration: 3, deadline: DUE + 9, expiredBy: 7 };
+    expect(verdict(status({ ...moved, expiredIn: 1 }))).toEqual({ kind: 'ignore', why: 'stale' });
+    expect(verdict(status({ ...moved, expiredIn: 2 }))).toEqual({ kind: 'again', timer });
+  });
+
   it('one that is not due by this clock waits for it', () => {
     expect(verdict(status(), DUE - 20)).toEqual({ kind: 'early', waitMs: 20 });
     expect(verdict(status(), DUE - 3_600_000)).toEqual({ kind: 'early', waitMs: 30_000 });

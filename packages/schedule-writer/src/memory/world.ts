@@ -137,6 +137,15 @@ export class MemoryWorld implements Sessions {
     if (what === 'armed and requests') this.#queue.length = 0;
   }
 
+  /** A power cut before anything was on disk: the streams are the same ones, and give all sequences again. */
+  loseAll(): void {
+    this.lose('armed and requests');
+    this.#statuses.clear();
+    this.#notes.clear();
+    this.fires.length = 0;
+    this.#seq = 0;
+  }
+
   /** The broker does not fire what is armed now: its store was full, say. */
   stick(): void {
     for (const s of this.#armed.values()) s.cancel();
