@@ -74,6 +74,35 @@ test('ADR 74: no daemon starts beside a stream with one replica, which gets more
   await expect.poll(replicas, ELECTED).toBe(3);
 }, 240_000);
 
+test('ADR 88: a hidden read is also ended where the channel stream has one replica', async () => {
+  const { link, lifecycle } = await cluster.present('lone_hider');
+  const provisioner = await cluster.links.get('provisioner');
+  const api = new JetStreamApi(provisioner, PATIENT);
+  const { chat } = names.streams;
+  const info = () => answered(() => api.streamInfo(chat));
+  const peers = async () => (await info()).cluster?.replicas?.length ?? 0;
+  must(await api.call(`STREAM.UPDATE.${chat}`, { ...(await info()).config, num_replicas: 1 }));
+  await expect.poll(peers, ELECTED).toBe(0);
+  const [name, filter] = [historyDurable(lifecycle), `${names.prefix}.chat.*.*.team`];
+  const to = `${link.inboxPrefix}.hidden`;
+  const config = {
+    name,
+    filter_subject: filter,
+    deliver_subject: to,
+    direct: true,
+    inactive_threshold: 1e15,
+  };
+  const call = `CONSUMER.CREATE.${chat}.${name}.${filter}`;
+  await answered(() => new JetStreamApi(link).call(call, { stream_name: chat, config }));
+  expect(await answered(() => hiddenReads(cluster.links))).toHaveLength(1);
+  await answered(() => new Agents(cluster.links).revoke(lifecycle), { timeoutMs: ELECTED.timeout });
+  expect(await answered(() => hiddenReads(cluster.links))).toEqual([]);
+  const spec = streamSpec(streamSpecs(names, { replicas: 3 }), 'chat');
+  await answered(() => provisionStreams(provisioner, [spec]), PATIENT);
+  const current = async () => (await info()).cluster?.replicas?.filter((p) => p.current).length;
+  await expect.poll(current, ELECTED).toBe(2);
+}, 240_000);
+
 test('the daemon takes copies back, and no agent can aim the brokers at a stream', async () => {
   const { link: alice, lifecycle } = await cluster.present('alice', { broker: 'n2' });
   const delivery = await cluster.links.get('delivery');
