@@ -248,6 +248,12 @@ export const MUTANTS = [
     ['a sender may be forged', 'message.from.id !== principalId(from)', 'false'],
     ['a post of another channel passes', 'message.channel !== at.channel', 'false'],
   ]),
+  ...of('schedule-writer', 'comparison.ts', [
+    ['a checkpoint without a request waits five minutes', 'MS = 10_000;', 'MS = 300_000;'],
+  ]),
+  ...of('schedule-writer', 'reconciler.ts', [
+    ['a new session trusts what the last one has read', 'memory.doubt();', ''],
+  ]),
   ...of('member', 'direct-tokens.ts', [
     ['a late confirm is taken at its word', 'Number(epoch) === this.#epoch', 'true'],
     ['another run of the broker raises no doubt', 'brokerRun !== this.#brokerRun', 'false'],

@@ -26,6 +26,7 @@ export const HARD_CASES = [
   'timer asked for',
   'timer asked for again',
   'timer moved',
+  'timers lost their end',
   'timer answered',
   'false claim',
   'answer aimed at somebody',

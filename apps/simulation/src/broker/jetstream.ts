@@ -171,6 +171,16 @@ export class JetStream {
     this.add(config).stream.shelf.restore(shelf.all(), shelf.last);
   }
 
+  /** A power cut: the stream is as it was then, and its consumers are not beyond it. */
+  goBack(name: string, then: Parameters<Shelf['goBack']>[0]): void {
+    const kept = this.streams.get(name);
+    if (kept === undefined) return;
+    kept.stream.shelf.goBack(then);
+    for (const c of kept.consumers.values()) c.goBack(then.last);
+    if (kept.stream.config.allow_msg_schedules === true)
+      for (const m of then.messages) this.#schedules.stored(kept.stream, m.seq);
+  }
+
   /**
    * The process ended and a new one reads the store: what was in memory only is gone. With
    * `forgets` acknowledgements that were not on disk yet are gone too.

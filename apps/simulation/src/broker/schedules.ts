@@ -20,7 +20,7 @@ export class Schedules {
     const waitMs = Math.max(0, Date.parse(when[1] as string) - this.#clock.wallMs());
     this.#clock.after(waitMs, () => {
       // Whatever came after it on its subject has taken its place.
-      if (stream.shelf.lastOf(m.subject)?.seq !== seq) return;
+      if (stream.shelf.lastOf(m.subject) !== m) return;
       stream.shelf.remove(seq);
       const lines: [string, string][] = [
         ['Nats-Scheduler', m.subject],

@@ -43,12 +43,12 @@ export async function sendDirectly(
 function loseEnd(world: World, chance: Chance): void {
   world.ledger.isDisturbed = true;
   killBroker(world, chance, () => {
-    const kept = world.account('space').jetstream.streams.get(world.names.streams.dm);
-    if (kept === undefined) return;
-    const { shelf } = kept.stream;
+    const { jetstream } = world.account('space');
+    const { dm } = world.names.streams;
+    const shelf = jetstream.streams.get(dm)?.stream.shelf;
+    if (shelf === undefined) return;
     const last = Math.max(0, shelf.last - 1 - chance.below(3));
-    shelf.goBack({ messages: shelf.all().filter((m) => m.seq <= last), last });
-    for (const consumer of kept.consumers.values()) consumer.goBack(last);
+    jetstream.goBack(dm, { messages: shelf.all().filter((m) => m.seq <= last), last });
     world.ledger.direct.wentBack(last);
     world.mark('direct messages lost their end');
   });

@@ -11,6 +11,7 @@ export const settingsOf = (chance: Chance): SettingsInput => ({
   viewFreshnessMs: VIEW_FRESHNESS_MS,
   standbyMs: 1_000,
   brokerGoneMs: 15_000,
+  timersCompareMs: 30_000,
   // A member that is away soon has more than it may have.
   memberEntriesMax: chance.often(0.15) ? 12 : 10_000,
   // Its copies get old before it counts as gone.

@@ -60,6 +60,15 @@ export class TimerLedger {
     return undefined;
   }
 
+  /** A power cut has left these in the stream of timers. A fire that is gone has to come again. */
+  wentBack(messages: readonly Stored[]): void {
+    for (const timer of this.#timers.values()) {
+      timer.fired.clear();
+      timer.armedAt = undefined;
+    }
+    for (const m of messages) this.stored(m);
+  }
+
   removed(m: Stored): void {
     for (const timer of this.#timers.values())
       if (timer.armedAt === m.seq) timer.armedAt = undefined;

@@ -1,5 +1,7 @@
 import { checkpointStatusKey, timerSubject } from '@plane3/protocol';
+import type { Shelf } from '../broker/shelf.ts';
 import type { Chance } from '../host/chance.ts';
+import { killBroker } from './faults.ts';
 import { sleep } from './sleep.ts';
 import { WireClient, type WireMessage } from './wire-client.ts';
 import type { World } from './world.ts';
@@ -11,6 +13,9 @@ const FAR_MS = 3_600_000;
 const AGAIN_MS = 100;
 /** Between two steps of one timer at most. */
 const STEP_MS = 8_000;
+
+/** So old is at most what the disk has at a power cut, and so much time passes at most before it is noted. */
+const UNSYNCED_MS_MAX = 22_000;
 
 const isStored = (answer: WireMessage | undefined): boolean =>
   answer?.status === 0 && !answer.body.includes('"error"');
@@ -29,10 +34,35 @@ export async function askForTimers(world: World, chance: Chance): Promise<void> 
   const { lifecycle, jwt, userKey } = world.stage.author;
   const { connect } = world.network;
   const client = new WireClient({ name: lifecycle.actor, jwt, userKey, connect });
+  const cuts = world.chanceOf('power cut behind timers');
+  if (cuts.often(0.4) && world.has('power cut behind timers'))
+    world.later(cuts.next() * UNSYNCED_MS_MAX, () => loseEnds(world, cuts));
   for (let n = 1; n <= TIMERS_MAX; n++) {
     await sleep(chance.next() * 5_000);
     void tend(world, client, `t${n}`);
   }
+}
+
+/** Of schedules and fires, of requests, or of both, the disk has only what is there now. The checkpoints are left. */
+function loseEnds(world: World, chance: Chance): void {
+  const { jetstream } = world.account('space');
+  const { timers, timerRequests } = world.names.streams;
+  const losses = chance.pick([[timers], [timerRequests], [timers, timerRequests]]).map((name) => {
+    const shelf = jetstream.streams.get(name)?.stream.shelf as Shelf;
+    const [messages, last] = [shelf.all(), shelf.last];
+    return (): void => {
+      // Its index may be newer: then what is lost has used up its sequences.
+      jetstream.goBack(name, { messages, last: chance.often(0.3) ? shelf.last : last });
+      if (name === timers) world.ledger.timers.wentBack(messages);
+      world.mark('timers lost their end');
+    };
+  });
+  world.later(chance.next() * UNSYNCED_MS_MAX, () => {
+    world.ledger.isDisturbed = true;
+    killBroker(world, chance, () => {
+      for (const lose of losses) lose();
+    });
+  });
 }
 
 async function tend(world: World, client: WireClient, timerId: string): Promise<void> {
@@ -43,7 +73,7 @@ async function tend(world: World, client: WireClient, timerId: string): Promise<
   // Often at once: then the writer is still at the step before.
   const pause = (): Promise<void> => sleep(chance.next() ** 4 * STEP_MS);
   const note = (state: 'waiting' | 'resumed', { generation, deadline }: Wait): void => {
-    const status = { state, deadlineGeneration: generation, deadline };
+    const status = { state, deadlineGeneration: generation, deadline, instanceId, epoch: at.epoch };
     world.write(names.buckets.records, checkpointStatusKey(endpoint, timerId), status);
   };
   const ask = async (wait: Wait): Promise<void> => {
