@@ -1,9 +1,7 @@
-import { parseAck } from '@plane3/protocol';
+import { DURABLE_UNCONFIRMED_MAX, parseAck } from '@plane3/protocol';
 
 /** In front of the acknowledgement subject, which has no blank. */
 const STAMP = /^dm:(\d+) /;
-/** As many as the broker gives out. Some never come again: the oldest are forgotten. */
-const DUE_MAX = 1_000;
 
 export const isDirectToken = (token: string): boolean => STAMP.test(token);
 
@@ -54,8 +52,9 @@ export class DirectTokens {
     const epoch = STAMP.exec(token)?.[1];
     if (epoch === undefined || Number(epoch) === this.#epoch) return true;
     this.#due.set(placeOf(token), token);
+    // Some never come again.
     const [oldest] = this.#due.keys();
-    if (oldest !== undefined && this.#due.size > DUE_MAX) this.#due.delete(oldest);
+    if (oldest !== undefined && this.#due.size > DURABLE_UNCONFIRMED_MAX) this.#due.delete(oldest);
     return false;
   }
 

@@ -23,13 +23,16 @@ export interface DurableConfig {
   readonly mem_storage?: true;
 }
 
+/** Messages that a durable has out at a time; behind them it gives out no new one. */
+export const DURABLE_UNCONFIRMED_MAX = 1_000;
+
 const durable = (name: string, filter: string, ackWaitMs = ACK_WAIT_MS): DurableConfig => ({
   durable_name: name,
   filter_subject: filter,
   ack_policy: 'explicit',
   ack_wait: ackWaitMs * NS_PER_MS,
   max_deliver: -1,
-  max_ack_pending: 1_000,
+  max_ack_pending: DURABLE_UNCONFIRMED_MAX,
   max_waiting: WAITING_PULLS_MAX,
   deliver_policy: 'all',
   replay_policy: 'instant',
