@@ -1,12 +1,12 @@
 import { JetStreamApi, Link } from '@plane3/link';
 import { type Item, Member, type Notice } from '@plane3/member';
-import { directDurable, handOverDurable, spaceNames } from '@plane3/protocol';
+import { directDurable, handOverDurable, spaceNames, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import type { Relay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
-import { World } from './world.ts';
+import { must, World } from './world.ts';
 
 /** Far below the ack wait of a minute, after which all of it would come anyway. */
 const SOON_MS = 20_000;
@@ -299,6 +299,30 @@ test("a member that is closed while a host's link stalls gives back what comes l
   const next = await open();
   onTestFinished(() => next.close());
   expect((await next.receive({ waitMs: SOON_MS })).items).toHaveLength(1);
+});
+
+test("a subscription that is made behind the close does not stay on a host's link", async () => {
+  const agent = await world.agent(`mia${agents++}`, { read });
+  const link = await world.link(agent);
+  const member = await Member.open({
+    space: 'main',
+    lifecycle: agent.lifecycle,
+    link,
+    presence: false,
+  });
+  const subscribe = link.subscribe.bind(link);
+  const spy = vi.spyOn(link, 'subscribe').mockResolvedValue(unknown('timeout'));
+  await member.receive(); // from now on it tries by itself
+  const made = new Promise<Awaited<ReturnType<Link['subscribe']>>>((ok) =>
+    spy.mockImplementation(async (...asked) => {
+      await member.close();
+      const late = await subscribe(...asked);
+      ok(late);
+      return late;
+    }),
+  );
+  const subscription = must(await made);
+  await expect.poll(() => subscription.active).toBe(false);
 });
 
 test('a credential that is taken again is not told as refused afterwards', async () => {
