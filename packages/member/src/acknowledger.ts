@@ -11,8 +11,11 @@ const REASON_MAX = 160;
 
 const ACK = new TextEncoder().encode('+ACK');
 const NAK = new TextEncoder().encode('-NAK');
-/** The broker writes this one down; a bare one it forgets at a restart or an election, until the ack wait is over. */
-const NAK_NOTED = new TextEncoder().encode('-NAK {"delay":1}');
+/**
+ * The broker writes this one down; a bare one it forgets at a restart or an election, until the ack wait is over.
+ * A second, in ns: the bare one behind it has to arrive first, or it takes the message from whoever got it by this one.
+ */
+const NAK_NOTED = new TextEncoder().encode('-NAK {"delay":1000000000}');
 const TERM = new TextEncoder().encode('+TERM');
 
 /** In front of a direct copy's token, where a durable's copy has its acknowledgement subject. */
@@ -92,7 +95,8 @@ export class Acknowledger {
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
     const answers = tokens.map((token) => {
-      this.#noteBack(token);
+      // While replicas agree on such a note, the pull behind it gets messages out of order.
+      if (!this.#link.isClustered) this.#noteBack(token);
       return this.#ask(token, NAK);
     });
     return (await Promise.all(answers)).every((o) => o.kind === 'done');

@@ -174,8 +174,8 @@ export class Looks {
   }
 
   /**
-   * Direct messages that come again, also once it is closed: `due` of them, or up to `max` as far as the broker has counted them,
-   * for a new one is not to be taken. Whether more may be there.
+   * Direct messages that come again, also once it is closed: `due` of them, or up to `max` as far as the broker has counted them.
+   * That count includes what another process holds, so new ones may come too. Whether more may be there.
    */
   forRepeats(due: number, max: number): Promise<boolean> {
     return this.#direct.takeRepeats(Math.max(due, Math.min(max, this.#direct.repeats)));

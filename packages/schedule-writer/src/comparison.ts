@@ -24,6 +24,8 @@ const OVERDUE_NAMED_MAX = 16;
  * before it asked, a power cut took it, or no writer ran until it was gone. One that does come finds the timer armed.
  */
 const UNASKED_AFTER_MS = 10_000;
+/** The same while requests wait for the pump, whose work a pass is not to do. A flood does not last so long. */
+const UNASKED_IN_BACKLOG_AFTER_MS = 300_000;
 /** What is due this soon gets no note: the next pass compares its request once more. */
 const SOON_MS = 60_000;
 
@@ -57,6 +59,8 @@ export interface ComparisonInput {
   readonly seed: number;
   /** When the pass began, milliseconds since the epoch. */
   readonly beganMs: number;
+  /** Requests wait that the writer has not been given yet. */
+  readonly hasBacklog?: boolean;
   /** Judges a request by itself; `undefined`: it is wrong. */
   readonly judge: (r: AskedRow) => JudgedRequest | undefined;
   /** {@link Comparison.unanswered} of the pass before; asked when notes and requests come. */
@@ -152,11 +156,12 @@ export class Comparison {
       status?.state === 'waiting' ? markOf(status.deadlineGeneration, status.deadline) : undefined;
     if (mark === undefined) this.#waiting.delete(key);
     else this.#waiting.set(key, mark);
-    const { beganMs } = this.#i;
+    const { beganMs, hasBacklog = false } = this.#i;
     // After a month nobody can say whether it has fired.
     if (mark !== undefined && (status?.deadline ?? 0) > beganMs - TIMER_AHEAD_MS_MAX) {
       this.settledBelow ??= r.seq - 1;
-      const timer = r.storedMs < beganMs - UNASKED_AFTER_MS ? askedBy(r) : undefined;
+      const afterMs = hasBacklog ? UNASKED_IN_BACKLOG_AFTER_MS : UNASKED_AFTER_MS;
+      const timer = r.storedMs < beganMs - afterMs ? askedBy(r) : undefined;
       if (timer !== undefined) this.#unnamed.set(this.keyOf(timer), timer);
     }
     const fire = this.#firedNow.get(key);

@@ -100,6 +100,8 @@ export type Walked = Outcome<Position, WalkRefusal>;
 /** Requests up to `seq` are answered. Of those up to `lastSeq` some are in work, or wait for another try. */
 export interface HandedOver extends Position {
   readonly lastSeq: number;
+  /** Behind those: not handed over yet. */
+  readonly waiting: number;
 }
 
 /**

@@ -23,7 +23,7 @@ export const RECONCILE_SETTINGS: ReconcileSettings = {
 };
 
 /**
- * A pass that took long is followed by a pause of so many times its length: 5 % of the time. One that
+ * A pass that read for long is followed by a pause of so many times that length: 5 % of the time. One that
  * left something out, by no more than the usual pause: it may have waited, and others do for what it left.
  */
 const PAUSE_PER_PASS = 20;
@@ -105,6 +105,8 @@ export class Reconciler {
   #why: string | undefined;
   /** Where the last pass stopped at an unanswered request, and the next one comes early for the rest. */
   #heldBack: HandedOver | undefined;
+  /** Of this pass. They keep a pace of their own, and the next pass has not to make them again. */
+  #repairsMs = 0;
   #wake: () => void = () => {};
   #cancelPlanted: () => void = () => {};
 
@@ -120,6 +122,7 @@ export class Reconciler {
     while (!this.#stopping) {
       const beganMs = clock.monotonicMs();
       this.#why = undefined;
+      this.#repairsMs = 0;
       const isWhole = await this.#pass().catch((e: unknown) => {
         counters.add('defects');
         return this.#fail(`defect: ${e instanceof Error ? e.message : String(e)}`);
@@ -129,7 +132,8 @@ export class Reconciler {
       if (why !== undefined && why !== memory.why) emit({ event: 'timers.not-compared', why });
       memory.why = why;
       memory.passesFailed = why === undefined ? 0 : memory.passesFailed + 1;
-      const pauseMs = (clock.monotonicMs() - beganMs) * PAUSE_PER_PASS;
+      const tookMs = clock.monotonicMs() - beganMs;
+      const pauseMs = (isWhole ? tookMs - this.#repairsMs : tookMs) * PAUSE_PER_PASS;
       const { everyMs, soonMs } = settings;
       const nextMs = this.#heldBack === undefined ? everyMs : soonMs;
       await this.#sleep(
@@ -152,9 +156,12 @@ export class Reconciler {
     const startMs = clock.monotonicMs();
     const isCheck = ++memory.passes % UNANSWERED_CHECK_EVERY === 0;
     let fired = isCheck ? NONE : memory.unanswered;
+    const upTo = await inventory.handedOver();
+    if (upTo.kind !== 'done') return this.#fail(failureOf('requests', upTo));
     const c = new Comparison({
       seed,
       beganMs,
+      hasBacklog: upTo.value.waiting > 0,
       unanswered: () => fired,
       seenFires: memory.seenFires,
       judge: (r) => {
@@ -162,8 +169,6 @@ export class Reconciler {
         return judged.kind === 'request' ? judged : undefined;
       },
     });
-    const upTo = await inventory.handedOver();
-    if (upTo.kind !== 'done') return this.#fail(failureOf('requests', upTo));
     const sinceMs = beganMs - FIRES_BACK_MS;
     const fires = await inventory.fires(memory.fires, sinceMs, (r) => c.fired(r));
     if (fires.kind !== 'done') return this.#fail(failureOf('fires', fires));
@@ -187,8 +192,10 @@ export class Reconciler {
     const asked = await inventory.asked(memory.asked, upToSeq, (r) => c.asked(r));
     if (asked.kind !== 'done') return this.#fail(failureOf('requests', asked));
 
+    const readMs = clock.monotonicMs();
     const unanswered = await this.#review(c);
     await this.#keepNotes(c);
+    this.#repairsMs = clock.monotonicMs() - readMs;
     const { created } = checkpoints.value;
     memory.checkpoints = { created, seq: c.settledBelow ?? checkpoints.value.seq };
     // A timer that got no note is known by its request only, which is then read once more.

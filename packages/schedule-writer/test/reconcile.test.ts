@@ -157,6 +157,32 @@ describe('behind a power cut, which ends the session', () => {
   });
 });
 
+describe('a pass beside a backlog', () => {
+  it('leaves to the pump what still waits for it', async () => {
+    const r = rig({ takenMax: 1 });
+    const ids = Array.from({ length: 20 }, (_, n) => `t${n}`);
+    for (const id of ids) {
+      r.world.setStatus('flow', id, { ...waiting(r.timers.wallMs() + 30 * MINUTE), ...RUN });
+      r.world.request(request(id));
+      r.world.armingTakesMs.push(100);
+    }
+    r.timers.advance(MINUTE);
+    r.writer.start();
+    await r.pass(10_000);
+    expect(r.writer.status().counts).toMatchObject({ armed: ids.length, rearmed: 0 });
+  });
+
+  it('is followed by the next within a minute, however long its repairs took', async () => {
+    const r = await armed({ t1: 30 * MINUTE });
+    r.world.lose('armed');
+    r.world.armingTakesMs.push(30_000);
+    await r.pass(2 * MINUTE);
+    r.world.lose('armed');
+    await r.pass(MINUTE);
+    expect(r.writer.status().counts.rearmed).toBe(2);
+  });
+});
+
 describe('what was asked for while no writer ran for more than a day', () => {
   it.each([24, 26])(
     'fires for the run that its checkpoint names, due after %d h',

@@ -104,7 +104,9 @@ export class MemoryInventory implements Inventory {
     const handed = this.#w.requests().filter((r) => r.deliveries > 0);
     const lastSeq = handed.at(-1)?.seq ?? 0;
     const open = handed.find((r) => r.state !== 'done' && r.state !== 'terminated');
-    return done({ created: CREATED, seq: open === undefined ? lastSeq : open.seq - 1, lastSeq });
+    const seq = open === undefined ? lastSeq : open.seq - 1;
+    const waiting = this.#w.requests().length - handed.length;
+    return done({ created: CREATED, seq, lastSeq, waiting });
   }
 
   async asked(

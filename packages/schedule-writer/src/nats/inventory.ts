@@ -106,9 +106,10 @@ export class NatsInventory implements Inventory {
     }
     if (info.kind !== 'done' || consumer.kind !== 'done') return unknown('no answer');
     const created = String(info.value.created);
-    const { delivered, ack_floor, num_ack_pending } = consumer.value;
+    const { delivered, ack_floor, num_ack_pending, num_pending: waiting } = consumer.value;
     const lastSeq = delivered.stream_seq;
-    return done({ created, seq: num_ack_pending === 0 ? lastSeq : ack_floor.stream_seq, lastSeq });
+    const seq = num_ack_pending === 0 ? lastSeq : ack_floor.stream_seq;
+    return done({ created, seq, lastSeq, waiting });
   }
 
   asked(
