@@ -22,6 +22,7 @@ import {
   lastSeen,
   type Place,
 } from './class-history.ts';
+import type { PlaceJudge } from './lost-places.ts';
 
 /** Keys of the daemon's state bucket. */
 const PREFIX = 'class.';
@@ -43,6 +44,7 @@ export interface ClassParts {
   readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
+  readonly isPlaceLost: PlaceJudge;
 }
 
 /** Of a key that said nothing yet: its first word is a change too. */
@@ -86,13 +88,8 @@ export class ChannelClasses {
     if (loaded.kind !== 'done') return loaded;
     for (const [key, { value, revision }] of loaded.value)
       this.#rows.set(key.slice(PREFIX.length), { row: value, revision });
-    const rows = [...this.#rows.values()].map(({ row }) => row);
-    const seen = Math.max(0, ...rows.map((row) => lastSeen(row, incarnation)));
-    const last = await this.#p.frontier();
-    if (last.kind !== 'done') return last;
-    // The posts that are given the lost sequences would meet a class of before.
-    if (seen > last.value)
-      return refused('end-lost', `it ends at ${last.value}, and ${seen} was seen`);
+    const kept = await this.#requirePlaces(incarnation);
+    if (kept.kind !== 'done') return kept;
     for (const key of this.#keys()) {
       let caughtUp = await this.#catchUp(key, incarnation);
       for (let n = 1; n < CATCH_UPS_MAX && isOvertaken(caughtUp); n++)
@@ -136,6 +133,23 @@ export class ChannelClasses {
   wasLive(channel: string, range: PostRange): boolean {
     const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
     return isLiveThroughout(this.#rows.get(channel)?.row, defaults, range);
+  }
+
+  /** The posts that are given lost sequences would meet a class of before. */
+  async #requirePlaces(incarnation: string): Promise<Outcome<void>> {
+    let [seq, key] = [0, ''];
+    for (const [of, { row }] of this.#rows)
+      if (lastSeen(row, incarnation) > seq) [seq, key] = [lastSeen(row, incarnation), of];
+    const last = await this.#p.frontier();
+    if (last.kind !== 'done') return last;
+    if (seq > last.value)
+      return refused('end-lost', `it ends at ${last.value}, and ${seq} was seen`);
+    const readRow = () => this.#bucket.get(stateKey(key));
+    const isLost = await this.#p.isPlaceLost({ incarnation, seq, readRow });
+    if (isLost.kind !== 'done') return isLost;
+    return isLost.value
+      ? refused('end-lost', `it has another post at ${seq} than was seen`)
+      : done(undefined);
   }
 
   #keys(): Set<string> {

@@ -86,6 +86,7 @@ class DeliveryEngine implements Engine {
       channels: stores.channels,
       decided: () => this.#progress.decided(),
       frontier: stores.stream.frontier,
+      isPlaceLost: stores.isPlaceLost,
     });
     const holdsFence = () => holdsStoreFence(p, stores.inbox);
     this.#registry = registryOf(p, {

@@ -115,6 +115,8 @@ class Session {
   readonly #stop: AbortSignal;
   readonly #links: Link[] = [];
   readonly #written = new Map<string, string>();
+  /** The run of a broker of which that holds. */
+  #writtenTo: string | undefined;
   #members: BucketView<MembershipRow> | undefined;
   /** Under the feed's own credential. */
   #link: Link | undefined;
@@ -160,8 +162,15 @@ class Session {
     this.#timer = setInterval(() => void this.#adopt().catch(() => {}), ADOPT_EVERY_MS);
     this.#publisher = new Publisher(link);
     this.#feed = new Bucket(link, this.#publisher, names.buckets.membership);
-    // Rows of a daemon before this one go with whoever is in them no more.
-    const known = await readBucket(link, names.buckets.membership, { parse: () => true });
+    await this.#recall(link);
+  }
+
+  /** Rows of a daemon before this one go with whoever is in them no more. A broker that was away may have lost any. */
+  async #recall(link: Link): Promise<void> {
+    if (this.#writtenTo === link.brokerRun) return;
+    this.#writtenTo = link.brokerRun;
+    const known = await readBucket(link, this.#p.names.buckets.membership, { parse: () => true });
+    this.#written.clear();
     for (const key of must('feed', known).keys()) this.#written.set(key, '');
   }
 
@@ -169,6 +178,7 @@ class Session {
   async look(): Promise<number> {
     if (this.#link === undefined || this.#members === undefined) throw new Error('not open');
     await this.#adopt();
+    await this.#recall(this.#link);
     if (this.#members.state !== 'current')
       throw new Error(`the memberships are ${this.#members.state}`);
     const observedAt = Date.now();

@@ -1,9 +1,10 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
-import { brokerTimeOf, type JetStreamApi } from '@plane3/link';
+import { Bucket, brokerTimeOf, type JetStreamApi } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { Disposing, Reader } from '@plane3/reader';
 import {
   type ForgottenLeaves,
+  membershipKey,
   Registry,
   type RegistryPorts,
   type RightAnswer,
@@ -14,6 +15,7 @@ import type { DeadLetterBook } from './dead-letters.ts';
 import type { EngineParts } from './engine.ts';
 import { catchUpJoin } from './join-catch-up.ts';
 import type { LeftChannels } from './left-channels.ts';
+import type { PlaceJudge } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import { membershipsOfShard } from './shard-ports.ts';
 
@@ -26,6 +28,7 @@ export interface RegistryNeeds {
   readonly leaves: LeftChannels;
   readonly forgotten: ForgottenLeaves;
   readonly stream: ChannelStream;
+  readonly isPlaceLost: PlaceJudge;
   readonly fanOut: () => FanOut;
   readonly reader: () => Reader;
   readonly letters: () => DeadLetterBook;
@@ -36,6 +39,7 @@ export interface RegistryNeeds {
 
 export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
   const { names, connections, incarnation, settings, log, shard } = p;
+  const members = new Bucket(connections.vault, undefined, names.buckets.members);
   return new Registry(
     {
       store: membershipsOfShard(n.memberships, shard),
@@ -53,6 +57,12 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       },
       rights: { ask: (member, channel) => mayJoin(n.rights, member, channel) },
       forgotten: n.forgotten,
+      isPlaceLost: (row) =>
+        n.isPlaceLost({
+          incarnation: row.incarnation,
+          seq: row.joinCursor,
+          readRow: () => members.get(membershipKey(row.channel, row.member)),
+        }),
       ...p.time,
       report: (r) => {
         log.info({ component: 'registry', ...r }, r.event);

@@ -34,6 +34,7 @@ async function viewed() {
       channels,
       decided,
       frontier,
+      isPlaceLost: async () => done(false),
     });
     made.push(classes);
     return classes;

@@ -225,7 +225,7 @@ export class BucketView<T> {
   }
   /**
    * Which bucket the contents are of: 0 before the first load, 1 for the first, one more for each
-   * that is not its continuation (recreated, or restored from an older copy). Revisions of two
+   * that is not its continuation (recreated, restored from an older copy, or without its end). Revisions of two
    * incarnations say nothing about each other. Changes before the differences are told.
    */
   get incarnation(): number {
@@ -379,7 +379,8 @@ export class BucketView<T> {
       this.#feed.silence();
       return loaded;
     }
-    const continues = loaded.created === this.#created && loaded.lastSeq >= highest;
+    const continues =
+      loaded.created === this.#created && loaded.lastSeq >= highest && !filling.contradicts();
     if (!continues) this.#incarnation++;
     this.#rebuilds++;
     this.#created = loaded.created;

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Row } from './view-feed.ts';
 
 export interface ViewRow<T> {
@@ -23,6 +24,16 @@ class Contents<T> {
   get known(): number {
     return this.rows.size + this.blanks.size;
   }
+
+  /** Whether these have, at a revision that the earlier ones had reached, something else than they. */
+  contradicts(earlier: Contents<T>): boolean {
+    for (const [key, row] of this.rows)
+      if (row.revision <= earlier.revision && !isDeepStrictEqual(row, earlier.rows.get(key)))
+        return true;
+    for (const [key, revision] of this.blanks)
+      if (revision <= earlier.revision && earlier.blanks.get(key) !== revision) return true;
+    return false;
+  }
 }
 
 /** One load: filled beside the contents in use until it is complete. */
@@ -34,6 +45,8 @@ export interface Filling {
   /** Keys that the stream has something for. */
   readonly known: number;
   apply(row: Row): void;
+  /** Before {@link complete}: the stream has lost rows that are in use, and may have grown past them since. */
+  contradicts(): boolean;
   /**
    * Takes the place of the contents in use and tells every difference. Revisions of two streams
    * say nothing about each other: with `sameStream` false every row counts as changed.
@@ -120,6 +133,7 @@ export class ViewRows<T> {
         this.#highest = Math.max(this.#highest, row.revision);
         this.#tell(row.key, next.rows.get(row.key)?.value, row.revision);
       },
+      contradicts: () => next.contradicts(this.#current),
       complete: (lastSeq, sameStream) => {
         live = true;
         next.revision = Math.max(next.revision, lastSeq);

@@ -111,7 +111,9 @@ export class Channels {
       const { class: is = 'unknown', frontier } = rows.get(channel) ?? {};
       c.seen({ type: 'seen', class: is, frontier, isMember: own.has(channel) }, askedAtMs);
       const awayMs = this.#awayMs.get(channel);
-      if (awayMs !== undefined && is === 'live') this.#p.mailbox.gap(channel, awayMs);
+      // Who joins again is caught up from its old place, which new posts have if a power cut took those too.
+      if (awayMs !== undefined && (is === 'live' || !own.has(channel)))
+        this.#p.mailbox.gap(channel, awayMs);
     }
     this.#awayMs.clear();
   }

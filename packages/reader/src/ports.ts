@@ -66,7 +66,7 @@ export interface EntryStore {
 export interface StoredCopy {
   readonly member: LifecycleKey;
   readonly copySeq: number;
-  /** Ns since the epoch as a text. */
+  /** Ns since the epoch as a text, by the clock of an entry's `storedAt`. */
   readonly storedNs: string;
   readonly entryId: string;
   /** Of its entry; `undefined`: the copy does not tell. */

@@ -46,7 +46,7 @@ const ATTACHED_MS = 3_600_000;
 /** A reader with everything around it in memory, and hands on all of it. */
 export class World {
   readonly store = new MemoryEntryStore();
-  readonly handOver = new MemoryHandOver();
+  readonly handOver = new MemoryHandOver(() => this.time.wallMs());
   readonly rights = new MemoryRights();
   readonly memberships = new MemoryMemberships();
   readonly attachments = new MemoryAttachments();

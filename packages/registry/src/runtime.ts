@@ -1,4 +1,5 @@
 import {
+  causeOf,
   done,
   type Lifecycle,
   type LifecycleKey,
@@ -121,22 +122,38 @@ export class Registry {
     if (rows.kind !== 'done') return rows;
     if (this.#stopped) return refused('stopped');
     const { incarnation, seq } = frontier.value;
-    const cursors = rows.value
-      .filter(({ row }) => isOwedPosts(row) && row.incarnation === incarnation)
-      .map(({ row }) => row.joinCursor);
-    const joined = cursors.reduce((a, b) => Math.max(a, b), 0);
-    if (joined > seq) {
-      // A daemon whose time is over may have let somebody join since the question.
-      const now = await this.#ports.frontier.read();
-      if (now.kind !== 'done') return unknown('frontier: unanswered');
-      // The posts that are given the lost sequences would be owed to nobody who joined behind them.
-      if (joined > now.value.seq)
-        return refused('end-lost', `it ends at ${now.value.seq}, and ${joined} was seen`);
-    }
+    let latest: MembershipRow | undefined;
+    for (const { row } of rows.value)
+      if (
+        isOwedPosts(row) &&
+        row.incarnation === incarnation &&
+        row.joinCursor > (latest?.joinCursor ?? 0)
+      )
+        latest = row;
+    const kept = latest === undefined ? done(undefined) : await this.#requirePlace(latest, seq);
+    if (kept.kind !== 'done') return kept;
+    if (this.#stopped) return refused('stopped');
     this.#send({ kind: 'loaded', rows: rows.value, incarnation });
     hear = (event) => this.#send(event);
     for (const event of early) hear(event);
     return done(undefined);
+  }
+
+  /** The posts that are given lost sequences would be owed to nobody who joined behind them. */
+  async #requirePlace(row: MembershipRow, lastSeq: number): Promise<Outcome<void, 'end-lost'>> {
+    const joined = row.joinCursor;
+    if (joined > lastSeq) {
+      // A daemon whose time is over may have let somebody join since the question.
+      const now = await this.#ports.frontier.read();
+      if (now.kind !== 'done') return unknown('frontier: unanswered');
+      if (joined > now.value.seq)
+        return refused('end-lost', `it ends at ${now.value.seq}, and ${joined} was seen`);
+    }
+    const isLost = (await this.#ports.isPlaceLost?.(row)) ?? done(false);
+    if (isLost.kind !== 'done') return unknown(`join cursor: ${causeOf(isLost)}`);
+    return isLost.value
+      ? refused('end-lost', `it has another post at ${joined} than was seen`)
+      : done(undefined);
   }
 
   /** At once: nothing is begun, nothing answered any more; open requests get `unavailable`. */

@@ -62,7 +62,13 @@ export class MemoryHandOver implements HandOver {
   };
   #expected = 0;
   #next = 1;
-  #ns = 1_700_000_000_000_000_000n;
+  #ns = 0n;
+  readonly #wallMs: () => number;
+
+  /** `wallMs`: the clock by which entries are stored; a copy that is older than its entry is not adopted. */
+  constructor(wallMs: () => number = Date.now) {
+    this.#wallMs = wallMs;
+  }
 
   useFence(fenceSeq: number): void {
     this.#expected = fenceSeq;
@@ -135,7 +141,8 @@ export class MemoryHandOver implements HandOver {
     const copySeq = this.#next++;
     this.#ids.set(id, copySeq);
     if (isBlank) return done({ copySeq, duplicate: true });
-    this.#ns += 1_001n;
+    const nowNs = BigInt(Math.floor(this.#wallMs())) * 1_000_000n;
+    this.#ns = (nowNs > this.#ns ? nowNs : this.#ns) + 1_001n;
     const copy: MemoryCopy = {
       member: c.entry.entry.member,
       copySeq,

@@ -1,0 +1,160 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Bucket, JetStreamApi } from '@plane3/link';
+import { bucketStream } from '@plane3/protocol';
+import type { IssuedAgent } from '@plane3/space/nats';
+import { setChannel } from '@plane3/space/nats';
+import { eventually } from '@plane3/testkit';
+import { expect, onTestFinished, test } from 'vitest';
+import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
+import type { ForeignAgent } from './foreign-agent.ts';
+import type { RunningDaemon } from './running-daemon.ts';
+import { must, NAMES, namesIn, World } from './world.ts';
+
+// A power cut takes the ends of some streams, and others have written past the old end before anybody looks (ADR 91).
+
+const { chat, inbox } = NAMES.streams;
+const members = bucketStream(NAMES.buckets.members);
+const state = bucketStream(NAMES.buckets.state);
+
+async function scene(flags: Parameters<World['daemon']>[0] = {}, name = 'mia') {
+  const world = await World.start({ leaseTtlMs: 120_000 });
+  onTestFinished(() => world.stop());
+  const daemon = await world.daemon(flags);
+  const mia = await world.agent(name);
+  const poster = await world.foreign(await world.agent('poster'));
+  const post = async (...texts: string[]): Promise<void> => {
+    for (const text of texts) await eventually(() => poster.post('team', text));
+  };
+  return { world, daemon, mia, post };
+}
+
+function keepAway({ relay }: RunningDaemon): void {
+  relay.refuse(true);
+  relay.cut();
+}
+
+async function untilNewTerm({ relay, log }: RunningDaemon): Promise<void> {
+  const terms = () => log.filter((l) => l.event === 'daemon.ready').length;
+  const before = terms();
+  relay.refuse(false);
+  await eventually(() => terms() > before);
+}
+
+/** Confirms whatever comes, until that has. Answers the texts. */
+async function readUntil(member: ForeignAgent, last: string): Promise<string[]> {
+  const texts: string[] = [];
+  await eventually(async () => {
+    for (const frame of await member.pull(64, 250)) {
+      texts.push(frame.text);
+      await frame.ack();
+    }
+    return texts.includes(last);
+  });
+  return texts;
+}
+
+test('the copy of a lost post confirms no new post that has got its sequence', async () => {
+  const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  await post('kept');
+  await readUntil(member, 'kept');
+  await expect.poll(() => world.pending(mia)).toBe(0);
+  const cutPower = world.synced(chat, inbox, state, members);
+  await post('old 1', 'old 2', 'old 3');
+  await member.take(3);
+  keepAway(daemon);
+  await cutPower();
+  const sent = ['new 1', 'new 2', 'new 3', 'new 4'];
+  await post(...sent);
+  await untilNewTerm(daemon);
+  expect(await readUntil(member, 'new 4')).toEqual(expect.arrayContaining(sent));
+});
+
+test('a change of class counts though it has the revision of a lost one', async () => {
+  const { world, daemon, mia, post } = await scene();
+  await world.joinAs(mia, 'team');
+  const cutPower = world.synced(bucketStream(NAMES.buckets.channels));
+  await world.channel('team', 'live');
+  keepAway(daemon);
+  await cutPower();
+  await eventually(async () =>
+    must(await setChannel(world.links, 'team', { deliveryClass: 'durable' })),
+  );
+  daemon.relay.refuse(false);
+  const classOf = async () => (await world.callAs(mia, 'list', {})).channels;
+  await eventually(async () =>
+    (await classOf()).some((c) => c.channel === 'team' && c.class === 'durable'),
+  );
+  await post('owed');
+  await expect.poll(() => world.pending(mia)).toBe(1);
+});
+
+test('a leave that is repeated behind a power cut is written down, though another shard has written past the lost one', async () => {
+  const { world, daemon, mia } = await scene(
+    { shards: 2, shard: '0' },
+    namesIn(0, 'mia').next().value,
+  );
+  await world.daemon({ shard: '1' });
+  const ned = await world.agent(namesIn(1, 'ned').next().value, { read: ['>'] });
+  const leave = (who: IssuedAgent) =>
+    eventually(() => world.callAs(who, 'leave', { channel: 'team' }));
+  const end = async (): Promise<number> => {
+    const api = new JetStreamApi(await world.links.get('delivery-vault'));
+    return must(await api.streamInfo(members)).state.last_seq;
+  };
+  await world.joinAs(mia, 'team');
+  const cutPower = world.synced(members);
+  await leave(mia);
+  const lostEnd = await end();
+  keepAway(daemon);
+  await cutPower();
+  for (let n = 0; (await end()) < lostEnd + 2; n++)
+    await eventually(() => world.joinAs(ned, `c${n}`));
+  await untilNewTerm(daemon);
+  expect(await leave(mia)).not.toHaveProperty('alreadyLeft');
+});
+
+test.each(['a join', 'a change of class'])(
+  'no daemon goes on by %s that lies behind lost posts, whose sequences new ones have',
+  async (what) => {
+    const { world, daemon, mia, post } = await scene();
+    if (what !== 'a join') await world.channel('team', 'live');
+    await post('kept');
+    await world.fannedOut(1);
+    const cutPower = world.synced(chat, inbox);
+    await post('old 1', 'old 2');
+    await world.fannedOut(3);
+    if (what === 'a join') await world.joinAs(mia, 'team');
+    else await world.channel('team', 'durable');
+    await daemon.stop();
+    await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]); // a machine takes longer to start
+    await post('new 1', 'new 2', 'new 3');
+    await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
+  },
+);
+
+test('a member whose membership is lost is told that posts may be missing', async () => {
+  const { world, mia } = await scene();
+  const cutPower = world.synced(members);
+  const member = await world.member(mia, { random: () => 0.98 }); // it looks soon
+  onTestFinished(() => member.close());
+  await member.join('team');
+  await cutPower();
+  const told = async () => (await member.receive({ waitMs: 500 })).notices[0];
+  expect(await eventually(told)).toMatchObject({ reason: 'live-gap', channel: 'team' });
+});
+
+test('the feed writes a row again that a power cut has taken', async () => {
+  const { world, mia } = await scene({ feedEveryMs: 2_000 });
+  const isShown = (key: string) => async () => {
+    const feed = new Bucket(await world.links.get('observer'), undefined, NAMES.buckets.membership);
+    return must(await feed.get(key)) !== undefined;
+  };
+  await eventually(isShown('=feed'));
+  const cutPower = world.synced(bucketStream(NAMES.buckets.membership));
+  await world.joinAs(mia, 'team');
+  await eventually(isShown('local.mia'));
+  await cutPower();
+  await eventually(isShown('local.mia'));
+});
