@@ -45,6 +45,10 @@ const next = (member: Member): Promise<Item> =>
   eventually(async () => (await member.receive({ waitMs: 1_000, maxEntries: 1 })).items[0]);
 const confirmed = (item: Item) => eventually(async () => (await item.confirm()).kind === 'done');
 
+/** Behind a restart of the broker, also that of an earlier test, the daemon takes a moment. */
+const served = (member: Member) =>
+  eventually(async () => (await member.receive()).mail === 'answered');
+
 /** None is confirmed. */
 async function take(member: Member, count: number): Promise<Item[]> {
   const items: Item[] = [];
@@ -122,7 +126,7 @@ test('a close gets through hundreds of other repeats in a few pulls', async () =
   await tellMany(300);
   await take(other, 300);
   await world.restartBroker('orderly');
-  await eventually(async () => (await other.receive()).mail === 'answered');
+  await served(other);
   await other.close();
   await confirmed(held);
   const from = relay.captured('toServer').length;
@@ -170,6 +174,7 @@ test.each(['close', 'peek'])(
 test('behind as many unconfirmed ones as the broker gives out, a read does not say that there is no mail', async () => {
   const { relay, open, tell, tellMany, unconfirmed } = await scene();
   const [member, other] = [await open(), await open()];
+  await served(member);
   await tellMany(1_000);
   const [first] = await take(other, 1_000);
   await tell('kept back');
