@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, JetStreamApi } from '@plane3/link';
-import { bucketStream } from '@plane3/protocol';
+import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { setChannel } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
@@ -59,7 +59,7 @@ test('the copy of a lost post confirms no new post that has got its sequence', a
   const member = await world.foreign(mia);
   await post('kept');
   await readUntil(member, 'kept');
-  await expect.poll(() => world.pending(mia)).toBe(0);
+  await expect.poll(() => world.footprint()).toMatchObject({ entries: 0 });
   const cutPower = world.synced(chat, inbox, state, members);
   await post('old 1', 'old 2', 'old 3');
   await member.take(3);
@@ -69,6 +69,25 @@ test('the copy of a lost post confirms no new post that has got its sequence', a
   await post(...sent);
   await untilNewTerm(daemon);
   expect(await readUntil(member, 'new 4')).toEqual(expect.arrayContaining(sent));
+});
+
+test('nor does the confirmation of a lost post that was written down', async () => {
+  const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  await post('kept');
+  await readUntil(member, 'kept');
+  await expect.poll(() => world.footprint()).toMatchObject({ entries: 0 });
+  const cutPower = world.synced(chat, inbox);
+  await world.limitInbox(1); // room for the copy, none for the cursor
+  await post('old');
+  await readUntil(member, 'old');
+  await eventually(() => world.stateRow(`confirmed.${lifecycleKey(mia.lifecycle)}`));
+  keepAway(daemon);
+  await cutPower();
+  await post('new 1', 'new 2');
+  await untilNewTerm(daemon);
+  expect(await readUntil(member, 'new 2')).toContain('new 1');
 });
 
 test('a change of class counts though it has the revision of a lost one', async () => {
@@ -143,6 +162,20 @@ test('a member whose membership is lost is told that posts may be missing', asyn
   await cutPower();
   const told = async () => (await member.receive({ waitMs: 500 })).notices[0];
   expect(await eventually(told)).toMatchObject({ reason: 'live-gap', channel: 'team' });
+});
+
+test('who leaves and joins again behind a reconnect is told of no gap', async () => {
+  const { world, mia } = await scene();
+  const relay = await world.relay();
+  const member = await world.member(mia, { through: relay, random: () => 0 }); // it looks late
+  onTestFinished(() => member.close());
+  await member.join('team');
+  const dialled = relay.accepted;
+  relay.cut();
+  await eventually(() => relay.accepted > dialled && member.state().connected);
+  await member.leave('team');
+  await member.join('team');
+  expect((await member.receive()).notices).toEqual([]);
 });
 
 test('the feed writes a row again that a power cut has taken', async () => {

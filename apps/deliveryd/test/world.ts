@@ -461,7 +461,9 @@ export class World {
 
   #folderOf(stream: string): string {
     const folders = readdirSync(this.root, { recursive: true, encoding: 'utf8' });
-    const folder = folders.find((f) => path.basename(f) === stream);
+    const all = folders.filter((f) => path.basename(f) === stream);
+    // The other account has display copies under the same names.
+    const folder = all.find((f) => f.includes(this.trust.accountKey('vault'))) ?? all[0];
     if (folder === undefined) throw new Error(`no folder of ${stream}`);
     return path.join(this.root, folder);
   }

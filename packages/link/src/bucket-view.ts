@@ -100,6 +100,7 @@ export class BucketView<T> {
   #loadedMs = 0;
   #rebuilds = -1;
   #stopped = false;
+  #hasLostRows = false;
   /** How often it began to load. */
   loads = 0;
   /** Why it loaded anew last. */
@@ -230,6 +231,11 @@ export class BucketView<T> {
    */
   get incarnation(): number {
     return this.#incarnation;
+  }
+
+  /** A load has ended before, or contradicted, what was known until then. */
+  get hasLostRows(): boolean {
+    return this.#hasLostRows;
   }
 
   facts(): ViewFacts {
@@ -379,8 +385,9 @@ export class BucketView<T> {
       this.#feed.silence();
       return loaded;
     }
-    const continues =
-      loaded.created === this.#created && loaded.lastSeq >= highest && !filling.contradicts();
+    const isWhole = loaded.lastSeq >= highest && !filling.contradicts();
+    this.#hasLostRows ||= !isWhole;
+    const continues = loaded.created === this.#created && isWhole;
     if (!continues) this.#incarnation++;
     this.#rebuilds++;
     this.#created = loaded.created;

@@ -73,6 +73,7 @@ export class Channels {
   async leave(channel: string): Promise<LeaveOutcome> {
     requireChannel(channel);
     this.#p.drop(channel);
+    this.#awayMs.delete(channel);
     const c = this.#of(channel);
     const before = this.#leaves.get(channel);
     if (before !== undefined) before.isRepeated = true;

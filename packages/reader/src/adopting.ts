@@ -7,18 +7,13 @@ import type { AdoptedCopy, EntryFacts } from './model.ts';
 import type { StoredCopy, StoreRefusal } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 import { answeredThrough } from './reconciling.ts';
+import { isStoredSince } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
 /** Members looked at together at start. */
 const MEMBERS_AT_ONCE = 8;
-/** Less than a broker takes to start. Clocks of a cluster that differ by more cost a hand-over, no entry. */
-const CLOCKS_APART_MS = 100;
 const NS_PER_MS = 1_000_000n;
-
-/** Then it was made of another entry, which a power cut took: perhaps of a lost post that had the same sequence (ADR 91). */
-const isOlder = (copy: StoredCopy, entry: EntryFacts): boolean =>
-  Number(BigInt(copy.storedNs) / NS_PER_MS) < entry.storedAt - CLOCKS_APART_MS;
 
 /**
  * What an earlier daemon left in the hand-over stream. A copy whose entry has left the store is
@@ -87,7 +82,7 @@ async function adoptMember(
   };
   for (const copy of copies) {
     const facts = matched.value.get(copy.entryId);
-    if (facts === undefined || isOlder(copy, facts)) {
+    if (facts === undefined || isStoredSince(facts, Number(BigInt(copy.storedNs) / NS_PER_MS))) {
       term.counters.orphansRemoved++;
       parts.leaver.dropCopy(desk, copy.copySeq);
     } else if (parts.marker.isMarked(facts)) confirmed(facts, copy.copySeq);

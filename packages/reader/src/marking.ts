@@ -3,6 +3,7 @@ import type { Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
 import type { StoreRefusal } from './ports.ts';
+import { isStoredSince } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
@@ -19,6 +20,8 @@ export class Marker {
   readonly #leaver: Leaver;
   /** As they are stored. */
   readonly #saved = new Map<LifecycleKey, ReadonlySet<string>>();
+  /** When earlier daemons wrote theirs. */
+  readonly #savedAtMs = new Map<LifecycleKey, number>();
   #ticking = false;
 
   constructor(term: Term, leaver: Leaver) {
@@ -28,15 +31,24 @@ export class Marker {
 
   /** What earlier daemons have written down. */
   async load(): Promise<Outcome<void, StoreRefusal>> {
-    const loaded = await this.#term.ports.marks?.load();
+    const { marks } = this.#term.ports;
+    const loaded = await marks?.load();
     if (loaded === undefined) return done(undefined);
     if (loaded.kind !== 'done') return loaded;
-    for (const [member, ids] of loaded.value) this.#saved.set(member, ids);
+    for (const [member, ids] of loaded.value) {
+      const at = (await marks?.savedAtMs?.(member)) ?? done(undefined);
+      if (at.kind !== 'done') return at;
+      if (at.value !== undefined) this.#savedAtMs.set(member, at.value);
+      this.#saved.set(member, ids);
+    }
     return done(undefined);
   }
 
-  isMarked({ entry, entryId }: EntryFacts): boolean {
-    return this.#saved.get(entry.member)?.has(entryId) === true;
+  /** By an earlier daemon. */
+  isMarked(facts: EntryFacts): boolean {
+    const { member } = facts.entry;
+    if (this.#saved.get(member)?.has(facts.entryId) !== true) return false;
+    return !isStoredSince(facts, this.#savedAtMs.get(member) ?? Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -53,7 +65,7 @@ export class Marker {
       });
       if (walked.kind !== 'done') return walked;
       const desk = this.#term.desks.get(member);
-      for (const facts of found) {
+      for (const facts of found.filter((f) => this.isMarked(f))) {
         if (!this.#leaver.leave({ facts, cause: 'confirmed', copySeq: undefined })) continue;
         count++;
         if (desk !== undefined)

@@ -268,6 +268,11 @@ export interface Progress {
 /** Confirmed entries that may not leave the store yet, kept where a crash does not reach. */
 export interface ConfirmedMarks {
   load(): Promise<Outcome<ReadonlyMap<LifecycleKey, ReadonlySet<string>>, StoreRefusal>>;
+  /**
+   * When the member's row was stored, by the clock of an entry's `storedAt`. Needed where marks can outlive
+   * the end of the channel stream, whose sequences new posts then get.
+   */
+  savedAtMs?(member: LifecycleKey): Promise<Outcome<number | undefined, StoreRefusal>>;
   /** The entry ids of the member from now on; none removes the row. */
   save(member: LifecycleKey, entryIds: ReadonlySet<string>): Promise<Outcome<void, StoreRefusal>>;
 }

@@ -30,6 +30,11 @@ export class NatsMarks implements ConfirmedMarks {
     return done(rows);
   }
 
+  async savedAtMs(member: LifecycleKey): Promise<Outcome<number | undefined, StoreRefusal>> {
+    const o = await this.#bucket.get(`${MARKS_PREFIX}${member}`);
+    return o.kind === 'done' ? done(o.value && Date.parse(o.value.time)) : inOurWords(o);
+  }
+
   /** The fence decides who acts; a row of a stale holder could only repeat true confirmations. */
   async save(
     member: LifecycleKey,

@@ -192,7 +192,7 @@ export class NatsMembershipStore implements MembershipStore {
 
   /** Whether the contents are those of the bucket that was loaded first; asks if not known. */
   #isVerified(): boolean {
-    if (this.#view.incarnation > 1) this.#lost();
+    if (this.#view.hasLostRows) this.#lost();
     if (this.#recreated) return false;
     if (this.#held.length === 0 && this.#view.loads === this.#verifiedLoads) return true;
     if (!this.#verifying && !this.#closed && this.#incarnation !== undefined) void this.#verify();
