@@ -218,6 +218,7 @@ test('a confirm whose answer was lost takes no new message from another process 
   relay.drop('toClient');
   const lost = held.confirm();
   await expect.poll(unconfirmed).toBe(0);
+  relay.cut(); // the answer may not have reached the relay yet
   relay.pass('toClient');
   await world.restartBroker('orderly');
   expect((await lost).kind).toBe('unknown');
