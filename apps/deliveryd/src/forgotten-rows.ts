@@ -1,14 +1,8 @@
-import { newestCursor } from '@plane3/fan-out/nats';
 import type { JetStreamApi } from '@plane3/link';
-import {
-  done,
-  inboxCursorSubject,
-  type Outcome,
-  parseJson,
-  type SpaceNames,
-} from '@plane3/protocol';
+import { done, type Outcome, type SpaceNames } from '@plane3/protocol';
 import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
+import { storedCursor } from './stored-cursor.ts';
 
 /** The marker of a removed membership stays for a day at least, but for ADR 66. */
 const NOTHING_EXPIRES_MS = 86_400_000;
@@ -47,14 +41,11 @@ export async function forgottenByCursor(
   o: Look & { readonly shard: number },
   buckets: Readonly<Record<string, ReadBucket>>,
 ): Promise<Outcome<Forgotten, string>> {
-  const subject = inboxCursorSubject(o.names.prefix, o.shard);
-  const cursor = await newestCursor(o.api, o.names.streams.inbox, subject);
+  const cursor = await storedCursor(o.api, o.names, o.shard);
   if (cursor.kind !== 'done') return cursor;
   const found: Forgotten = {};
   if (cursor.value === undefined) return done(found);
-  const json = parseJson(cursor.value.body);
-  const noted = (json.ok ? json.value : undefined) as { revisions?: Revisions } | undefined;
-  for (const [name, seen] of Object.entries(noted?.revisions ?? {})) {
+  for (const [name, seen] of Object.entries(cursor.value.noted?.revisions ?? {})) {
     const now = buckets[name];
     if (now === undefined || now.revision >= seen) continue;
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;

@@ -1,12 +1,6 @@
-import { newestCursor } from '@plane3/fan-out/nats';
 import type { JetStreamApi } from '@plane3/link';
-import {
-  done,
-  inboxCursorSubject,
-  type Outcome,
-  parseJson,
-  type SpaceNames,
-} from '@plane3/protocol';
+import { done, type Outcome, type SpaceNames } from '@plane3/protocol';
+import { storedCursor } from './stored-cursor.ts';
 
 /** More than the clocks of a cluster's brokers differ, and less than a machine takes to start. */
 export const YOUNGER_BY_MS_MIN = 2_000;
@@ -35,13 +29,11 @@ export async function isPlaceLost(
   place: NamedPlace,
 ): Promise<Outcome<boolean, string>> {
   if (place.seq === 0) return done(false);
-  const { prefix, streams } = o.names;
-  const cursor = await newestCursor(o.vault, streams.inbox, inboxCursorSubject(prefix, o.shard));
+  const cursor = await storedCursor(o.vault, o.names, o.shard);
   if (cursor.kind !== 'done') return cursor;
-  const json = cursor.value && parseJson(cursor.value.body);
-  const at = (json?.ok ? json.value : undefined) as Partial<NamedPlace> | undefined;
+  const at = cursor.value?.noted;
   if (at?.incarnation === place.incarnation && (at.seq ?? 0) >= place.seq) return done(false);
-  const post = await o.space.atSeq(streams.chat, place.seq);
+  const post = await o.space.atSeq(o.names.streams.chat, place.seq);
   if (post.kind !== 'done') return post;
   const row = await place.readRow();
   if (row.kind !== 'done') return row;

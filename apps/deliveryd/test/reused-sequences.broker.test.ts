@@ -53,13 +53,19 @@ async function readUntil(member: ForeignAgent, last: string): Promise<string[]> 
   return texts;
 }
 
-test('the copy of a lost post confirms no new post that has got its sequence', async () => {
+/** A member has confirmed a post, and its entry has left the store. Later copies stay out for long. */
+async function behindOnePost() {
   const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
   await world.joinAs(mia, 'team');
   const member = await world.foreign(mia);
   await post('kept');
   await readUntil(member, 'kept');
   await expect.poll(() => world.footprint()).toMatchObject({ entries: 0 });
+  return { world, daemon, mia, member, post };
+}
+
+test('the copy of a lost post confirms no new post that has got its sequence', async () => {
+  const { world, daemon, member, post } = await behindOnePost();
   const cutPower = world.synced(chat, inbox, state, members);
   await post('old 1', 'old 2', 'old 3');
   await member.take(3);
@@ -72,12 +78,7 @@ test('the copy of a lost post confirms no new post that has got its sequence', a
 });
 
 test('nor does the confirmation of a lost post that was written down', async () => {
-  const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
-  await world.joinAs(mia, 'team');
-  const member = await world.foreign(mia);
-  await post('kept');
-  await readUntil(member, 'kept');
-  await expect.poll(() => world.footprint()).toMatchObject({ entries: 0 });
+  const { world, daemon, mia, member, post } = await behindOnePost();
   const cutPower = world.synced(chat, inbox);
   await world.limitInbox(1); // room for the copy, none for the cursor
   await post('old');
