@@ -30,6 +30,8 @@ const NOTE_WAIT_MS = 1_000;
 const NOTE_AGAIN_MS = 2_000;
 /** More than the clocks of operator, broker and daemon differ. */
 const CLOCKS_APART_MS = 86_400_000;
+/** Of so many revisions the rows are noted: a power cut takes the last ones. */
+const RECENT_REVISIONS = 64;
 
 const seenSchema = z.looseObject({
   v: z.literal(1),
@@ -40,6 +42,8 @@ const seenSchema = z.looseObject({
   updatedAt: z.number(),
   /** The row that had that revision, and when it expires, if ever. */
   last: z.object({ key: z.string(), goesAt: z.number().optional() }).optional(),
+  /** Revisions of the rows that were written last, by key. */
+  recent: z.record(z.string(), z.number()).optional(),
   /** What showed that rights were lost. It stays until that is accepted: later writes hide the signs. */
   lost: z.string().optional(),
 });
@@ -183,15 +187,17 @@ export class Witness {
     const { rights, members } = this.#p;
     let updatedAt = 0;
     let last: Seen['last'];
+    const recent: Record<string, number> = {};
     for (const [key, { value, revision }] of rights.entries()) {
       updatedAt = Math.max(updatedAt, value.updatedAt);
+      if (revision > rights.revision - RECENT_REVISIONS) recent[key] = revision;
       const { goesAt } = value;
       if (revision === rights.revision)
         last = typeof goesAt === 'number' ? { key, goesAt } : { key };
     }
     const { revision, created } = members();
     const joined = revision > 0 ? { members: created } : {};
-    return { v: 1, ...joined, revision: rights.revision, updatedAt, last };
+    return { v: 1, ...joined, revision: rights.revision, updatedAt, last, recent };
   }
 
   #look(onLoss = this.#p.onLoss): void {
@@ -262,23 +268,29 @@ const remakeOf = ({ members }: Seen, now: ReadBucket): string | undefined =>
     ? 'members was made anew'
     : undefined;
 
-/** Revisions that were lost are given again: to rows that are younger than all that were seen. */
+/** Revisions that were lost are given again, to rows that are younger than all that were seen; or an older row is back. */
 function lossOf(seen: Seen, rights: BucketView<RightsRow>): string | undefined {
   if (rights.revision < seen.revision)
     return `acl ends at ${rights.revision}, and ${seen.revision} was seen`;
   for (const [, { revision, value }] of rights.entries())
     if (revision <= seen.revision && value.updatedAt > seen.updatedAt && !isLongRetired(value))
       return `acl has another row at ${revision} than was seen`;
-  return isLastRowLost(seen, rights) ? lacksRow(seen.revision) : undefined;
+  const { last, recent } = seen;
+  // Notes of older daemons name the last one alone.
+  const rows = recent ?? (last === undefined ? {} : { [last.key]: seen.revision });
+  for (const [key, revision] of Object.entries(rows)) {
+    const now = rights.get(key);
+    if (now !== undefined && now.revision < revision && !isLongRetired(now.value))
+      return lacksRow(revision);
+  }
+  return isLastRowGone(seen, rights) ? lacksRow(seen.revision) : undefined;
 }
 
 const lacksRow = (revision: number): string => `acl has lost its row at ${revision}`;
 
-/** Or the broker has kept them used: an older row is back then, or there is none and no write took it. */
-function isLastRowLost({ last, revision }: Seen, rights: BucketView<RightsRow>): boolean {
-  if (last === undefined) return false;
-  const now = rights.get(last.key);
-  if (now !== undefined) return now.revision < revision && !isLongRetired(now.value);
+/** Where the broker has kept lost revisions used: there is no row, and no write took it. */
+function isLastRowGone({ last, revision }: Seen, rights: BucketView<RightsRow>): boolean {
+  if (last === undefined || rights.get(last.key) !== undefined) return false;
   const mayHaveExpired = last.goesAt !== undefined && mayBePast(last.goesAt);
   return rights.revision === revision && !mayHaveExpired;
 }

@@ -78,6 +78,21 @@ test.each(INDEXES_AFTER_CUT)(
   },
 );
 
+test('also where the row that was last has been written past the old end', async () => {
+  const daemon = await world.daemon();
+  const nora = await world.agent('nora');
+  const change = async (channel: string) =>
+    must(await world.agents.set(nora.lifecycle, { read: [channel] })).revision;
+  const cutPower = world.synced(ACL);
+  await takeRightAway();
+  const lost = await change('a');
+  await world.settled(lost);
+  await daemon.stop();
+  await cutPower();
+  for (let n = 0; (await change(`b${n}`)) <= lost; ) n++;
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
+
 test('and where what showed it was overwritten after the refusal', async () => {
   await loseRevocation();
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
