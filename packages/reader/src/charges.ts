@@ -4,6 +4,7 @@ import { pause, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Decision, EntryFacts, FailureReason, MemberState } from './model.ts';
 import type { Charge, StoreRefusal } from './ports.ts';
+import { isStoredSince } from './stored-since.ts';
 
 /** A row of so many failures is written at most once in as many ms: a member may refuse everything. */
 const PACED_FROM = 64;
@@ -50,7 +51,8 @@ export class Charges {
   }
 
   get(facts: EntryFacts): Charge | undefined {
-    return this.#rows.get(facts.entry.member)?.get(facts.entryId);
+    const charge = this.#rows.get(facts.entry.member)?.get(facts.entryId);
+    return isStoredSince(facts, charge?.storedAt) ? undefined : charge;
   }
 
   /** That copy or a later one of the entry was refused: had it been confirmed, none would have followed. */
@@ -76,16 +78,21 @@ export class Charges {
       const delayMs = attemptDelayMs(settings, c.attempts);
       const leftMs = Math.min(delayMs, Math.max(0, c.lastAt + delayMs - wallMs));
       const attempts = c.condemned ? Number.POSITIVE_INFINITY : c.attempts;
-      charges.set(c.entryId, { attempts, dueMs: nowMs + leftMs, handOver: c.attempts });
+      charges.set(c.entryId, {
+        attempts,
+        dueMs: nowMs + leftMs,
+        handOver: c.attempts,
+        storedAt: c.storedAt,
+      });
     }
     return charges;
   }
 
   /** One more failure. Stored soon, and before anything else becomes of a condemned entry. */
   record(d: Extract<Decision, { kind: 'charge' }>): void {
-    const { entryId, entry } = d.facts;
+    const { entryId, entry, storedAt } = d.facts;
     const at = this.#term.ports.clock.wallMs();
-    const known = this.of(entry.member).get(entryId);
+    const known = this.get(d.facts);
     // A direct copy lies nowhere.
     const isStored = d.copySeq !== undefined && !isDirectCopy(d.copySeq);
     this.#put(entry.member, {
@@ -97,6 +104,7 @@ export class Charges {
       firstAt: known?.firstAt ?? at,
       lastAt: at,
       condemned: d.isLast,
+      storedAt,
       ...(isStored ? { copySeq: d.copySeq } : {}),
     });
     void this.stored(entry.member);
@@ -130,7 +138,13 @@ export class Charges {
     const known = this.get(facts);
     const fresh = { entryId: facts.entryId, attempts: 1, detail: '', firstAt: at, lastAt: at };
     const why = reason ?? known?.reason ?? 'refused';
-    const charge: Charge = { ...fresh, ...known, reason: why, condemned: true };
+    const charge: Charge = {
+      ...fresh,
+      ...known,
+      reason: why,
+      condemned: true,
+      storedAt: facts.storedAt,
+    };
     if (known?.condemned !== true) this.#put(member, charge);
     return (await this.stored(member)) ? charge : undefined;
   }

@@ -48,7 +48,7 @@ export class Marker {
   isMarked(facts: EntryFacts): boolean {
     const { member } = facts.entry;
     if (this.#saved.get(member)?.has(facts.entryId) !== true) return false;
-    return !isStoredSince(facts, this.#savedAtMs.get(member) ?? Number.POSITIVE_INFINITY);
+    return !isStoredSince(facts, this.#savedAtMs.get(member));
   }
 
   /**

@@ -133,6 +133,8 @@ interface Charged {
   readonly dueMs: number;
   /** How often it was handed over. */
   readonly handOver: number;
+  /** Of the entry that has failed. */
+  readonly storedAt?: number | undefined;
 }
 
 /** One member. Changed in place by `step`; nobody else writes it. */

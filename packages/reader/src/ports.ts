@@ -291,6 +291,8 @@ export interface Charge {
   readonly condemned: boolean;
   /** The copy that its member refused last, where it lay in the hand-over stream. */
   readonly copySeq?: number;
+  /** Of the entry, where it was at hand: a younger one of that id is another one (ADR 91). */
+  readonly storedAt?: number;
 }
 
 /**

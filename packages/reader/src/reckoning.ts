@@ -4,6 +4,7 @@ import type { Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
 import { readEntry } from './reading.ts';
+import { isStoredSince } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
@@ -29,8 +30,10 @@ async function reckonMember(
   const condemned: EntryFacts[] = [];
   const walked = await walk(term, member, (e) => {
     const charge = missing.get(e.entryId);
-    missing.delete(e.entryId);
-    if (charge !== undefined && charges.isCondemned(charge)) condemned.push(factsOf(e));
+    if (charge !== undefined && !isStoredSince(e, charge.storedAt)) {
+      missing.delete(e.entryId);
+      if (charges.isCondemned(charge)) condemned.push(factsOf(e));
+    }
     return missing.size === 0 ? 'stop' : 'go-on';
   });
   if (walked.kind !== 'done') return; // the machine looks at each entry too, before it is tried

@@ -4,8 +4,10 @@ import type { EntryFacts } from './model.ts';
 const CLOCKS_APART_MS = 100;
 
 /**
- * Then a copy or a mark of that time is of another entry with its id, which a power cut has taken: perhaps of a lost
+ * Then a copy, a mark, a failure or a letter of that time is of another entry with its id, which a power cut has taken: perhaps of a lost
  * post that had the same sequence (ADR 91).
  */
-export const isStoredSince = (entry: Pick<EntryFacts, 'storedAt'>, atMs: number): boolean =>
-  entry.storedAt > atMs + CLOCKS_APART_MS;
+export const isStoredSince = (
+  entry: Pick<EntryFacts, 'storedAt'>,
+  atMs: number | undefined,
+): boolean => atMs !== undefined && entry.storedAt > atMs + CLOCKS_APART_MS;

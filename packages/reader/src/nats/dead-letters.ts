@@ -20,6 +20,7 @@ import {
 } from '@plane3/protocol';
 import type { StoredEntry } from '../model.ts';
 import type { DeadLetter, DeadLetters, StoreRefusal } from '../ports.ts';
+import { isStoredSince } from '../stored-since.ts';
 import { entryOf } from './entry-store.ts';
 import { LetterRoom } from './letter-room.ts';
 import { inOurWords, notWritten } from './refusals.ts';
@@ -146,7 +147,9 @@ export class NatsDeadLetters implements DeadLetters {
     const { member } = entry;
     const id = messageIdOf(letter);
     const isIt = (m: StoredMessage) =>
-      m.header(HEADER.entry) === entryId && (m.header(HEADER.msgId) ?? id) === id;
+      m.header(HEADER.entry) === entryId &&
+      (m.header(HEADER.msgId) ?? id) === id &&
+      !isStoredSince(letter.entry, Date.parse(m.time));
     const found = await this.#room.look(member, isIt);
     if (found.kind !== 'done' || found.value) return found;
     // A direct read may be answered by a replica that lags.
