@@ -19,7 +19,7 @@ import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts'
 import { awaitReplicas, requireFitBroker } from './external-broker.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
-import { goOnBehindLostEnd } from './lost-end.ts';
+import { repairLostEnd } from './lost-end.ts';
 import { requireSameMesh } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
 import { onceReady } from './once-ready.ts';
@@ -111,7 +111,7 @@ async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
     return await ensureDaemon(mesh, o);
   } catch (e) {
     if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
-    await goOnBehindLostEnd(mesh);
+    await repairLostEnd(mesh);
     return ensureDaemon(mesh, o);
   }
 }

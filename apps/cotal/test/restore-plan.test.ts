@@ -1,7 +1,8 @@
+import type { Cursor } from '@plane3/deliveryd';
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
-import { type Cursor, placeOf, planRestore, type Standing } from '../src/backup/plan.ts';
+import { placeOf, planRestore, type Standing } from '../src/backup/plan.ts';
 
 /** A backup in which every stream ended at 10. */
 const COPIES = (['vault', 'space'] as const).flatMap((account) =>

@@ -88,7 +88,7 @@ export class ChannelClasses {
     if (loaded.kind !== 'done') return loaded;
     for (const [key, { value, revision }] of loaded.value)
       this.#rows.set(key.slice(PREFIX.length), { row: value, revision });
-    const kept = await this.#requirePlaces(incarnation);
+    const kept = await this.requirePlaces(incarnation);
     if (kept.kind !== 'done') return kept;
     for (const key of this.#keys()) {
       let caughtUp = await this.#catchUp(key, incarnation);
@@ -136,7 +136,7 @@ export class ChannelClasses {
   }
 
   /** The posts that are given lost sequences would meet a class of before. */
-  async #requirePlaces(incarnation: string): Promise<Outcome<void>> {
+  async requirePlaces(incarnation: string): Promise<Outcome<void>> {
     let [seq, key] = [0, ''];
     for (const [of, { row }] of this.#rows)
       if (lastSeen(row, incarnation) > seq) [seq, key] = [lastSeen(row, incarnation), of];

@@ -104,6 +104,7 @@ class DeliveryEngine implements Engine {
       losses: stores.gaps,
       classes: this.#classes,
       registry: this.#registry,
+      decided: () => this.#progress.decided(),
       revisions: () => this.#revisions.look(),
       confirmedOf: (member) => this.#reader.confirmedOf(member),
       sign: (post, copies) => this.#serveKey?.signAhead(post, copies, p.time.clock.monotonicMs()),

@@ -1,6 +1,6 @@
 import type { DeadLetterFacts, Explained } from '@plane3/endpoint';
 import type { GapLedger } from '@plane3/fan-out';
-import { earlierLifeOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
+import { earlierLivesOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
 import {
   done,
   judgePost,
@@ -73,9 +73,11 @@ export class Explainer {
     const info = await this.#p.chat.streamInfo(this.#p.names.streams.chat);
     if (info.kind !== 'done') return info;
     // Of a stream that lost its end the posts before that keep their sequences, and are of its earlier life.
-    const earlier = earlierLifeOf(info.value);
-    const isEarlier = earlier !== undefined && seq <= earlier.lastSeq;
-    const incarnation = isEarlier ? earlier.incarnation : incarnationOf(info.value);
+    let incarnation = incarnationOf(info.value);
+    for (const life of earlierLivesOf(info.value)) {
+      if (seq > life.lastSeq) break;
+      incarnation = life.incarnation;
+    }
     const stored = await this.#p.reader.explain(
       member,
       (e) => e.entry.seq === seq && e.channel === channel && e.entry.incarnation === incarnation,

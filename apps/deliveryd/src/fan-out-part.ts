@@ -3,6 +3,7 @@ import {
   type ConfirmedOf,
   DEFAULT_LIMITS,
   FanOut,
+  type FanOutPorts,
   type GapLedger,
   type Limits,
   type SoundPost,
@@ -15,12 +16,14 @@ import {
   NatsPostSource,
 } from '@plane3/fan-out/nats';
 import type { JetStreamApi } from '@plane3/link';
+import { done } from '@plane3/protocol';
 import type { Registry } from '@plane3/registry';
 import type { ChannelClasses } from './channel-classes.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
+import { isCopyOfLostPost } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -37,6 +40,8 @@ export interface FanOutNeeds {
   readonly channels: ChannelDirectory;
   readonly classes: ChannelClasses;
   readonly registry: Registry;
+  /** The last post that this term has decided; `undefined` before its first cursor. */
+  readonly decided: () => { readonly incarnation: string } | undefined;
   readonly revisions: () => Revisions;
   readonly confirmedOf: ConfirmedOf;
   readonly sign: (post: SoundPost, copies: number) => string | undefined;
@@ -52,6 +57,24 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
   return {
     copiesOpenMax: Math.floor(copiesOpenMax * part),
     bytesOpenMax: Math.floor(bytesOpenMax * part),
+  };
+}
+
+/** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
+function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPorts['isEndLost']> {
+  return async (latest) => {
+    const hasDecided = n.decided();
+    if (hasDecided !== undefined)
+      for (const ask of [
+        () => n.registry.requirePlaces(),
+        () => n.classes.requirePlaces(hasDecided.incarnation),
+      ]) {
+        const kept = await ask();
+        if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
+        if (kept.kind !== 'done') return kept;
+      }
+    if (latest === undefined) return done(false);
+    return isCopyOfLostPost({ space: n.chat, vault: n.inbox, names }, latest);
   };
 }
 
@@ -99,6 +122,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
       losses: n.losses,
       confirmedOf: n.confirmedOf,
       sign: n.sign,
+      isEndLost: endJudge(p, n),
       ...p.time,
     },
     {

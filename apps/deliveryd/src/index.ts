@@ -1,4 +1,3 @@
-export { newestCursor } from '@plane3/fan-out/nats';
 export { connectedUsers, sendingRates } from '@plane3/observer-check/nats';
 export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
@@ -8,6 +7,7 @@ export { logLink } from './link-log.ts';
 export { type LiveSubscriptions, liveMembers } from './live-members.ts';
 export { createFileLogger, createLogger, type Logger } from './log.ts';
 export { LOG_EVENTS } from './log-events.ts';
+export { goOnBehindLostEnd, type LostEnd, type RepairApis } from './lost-end.ts';
 export { fileCredential, type Mesh, resolveMesh } from './mesh.ts';
 export { type DaemonRecord, recordedDaemons } from './process-record.ts';
 export { RenewalLease } from './renewal-lease.ts';
@@ -17,5 +17,6 @@ export { resolveSettings, type Settings, type SettingsInput } from './settings.t
 export { SHARDS_MAX, shardAskedAbout } from './shard.ts';
 export { asWanted, readShardCount } from './shard-count.ts';
 export { LODGERS } from './status-parts.ts';
+export { type Cursor, cursorMessages, cursorsOf } from './stored-cursor.ts';
 export { proveSystemPair } from './system-pair.ts';
 export { areRightsMissed } from './witness.ts';

@@ -1,5 +1,14 @@
+import type { ScannedCopy } from '@plane3/fan-out';
 import type { JetStreamApi } from '@plane3/link';
-import { done, type Outcome, type SpaceNames } from '@plane3/protocol';
+import {
+  done,
+  encodeFrame,
+  type Outcome,
+  parseChat,
+  parseEntryId,
+  type SpaceNames,
+  storedEntryId,
+} from '@plane3/protocol';
 import { storedCursor } from './stored-cursor.ts';
 
 /** More than the clocks of a cluster's brokers differ, and less than a machine takes to start. */
@@ -13,6 +22,12 @@ interface NamedPlace {
   readRow(): Promise<Outcome<{ readonly time: string } | undefined, string>>;
 }
 
+interface Streams {
+  readonly space: JetStreamApi;
+  readonly vault: JetStreamApi;
+  readonly names: SpaceNames;
+}
+
 export type PlaceJudge = (place: NamedPlace) => Promise<Outcome<boolean, string>>;
 
 /**
@@ -20,23 +35,35 @@ export type PlaceJudge = (place: NamedPlace) => Promise<Outcome<boolean, string>
  * it again, and the new posts up to there would be owed to nobody (ADR 91). Up to the cursor fan-out looks for itself.
  */
 export async function isPlaceLost(
-  o: {
-    readonly space: JetStreamApi;
-    readonly vault: JetStreamApi;
-    readonly names: SpaceNames;
-    readonly shard: number;
-  },
+  o: Streams & { readonly shard: number },
   place: NamedPlace,
 ): Promise<Outcome<boolean, string>> {
   if (place.seq === 0) return done(false);
   const cursor = await storedCursor(o.vault, o.names, o.shard);
   if (cursor.kind !== 'done') return cursor;
   const at = cursor.value?.noted;
-  if (at?.incarnation === place.incarnation && (at.seq ?? 0) >= place.seq) return done(false);
+  if (at?.incarnation === place.incarnation && at.seq >= place.seq) return done(false);
   const post = await o.space.atSeq(o.names.streams.chat, place.seq);
   if (post.kind !== 'done') return post;
   const row = await place.readRow();
   if (row.kind !== 'done') return row;
   if (post.value === undefined || row.value === undefined) return done(false);
   return done(Date.parse(post.value.time) - Date.parse(row.value.time) >= YOUNGER_BY_MS_MIN);
+}
+
+/** Whether the post in its place is another one than was copied: the copy would stand in for it. No clock has a say. */
+export async function isCopyOfLostPost(
+  { space, vault, names }: Streams,
+  copy: ScannedCopy,
+): Promise<Outcome<boolean>> {
+  const entry = await vault.atSeq(names.streams.inbox, copy.storeSeq);
+  if (entry.kind !== 'done') return entry;
+  const post = await space.atSeq(names.streams.chat, copy.seq);
+  if (post.kind !== 'done') return post;
+  const [stored, there] = [entry.value, post.value];
+  if (stored === undefined || there === undefined) return done(false);
+  if (parseEntryId(storedEntryId((name) => stored.header(name)) ?? '')?.seq !== copy.seq)
+    return done(false);
+  const channel = parseChat(names.prefix, there.subject)?.channel ?? '';
+  return done(Buffer.compare(encodeFrame(channel, there.body), stored.body) !== 0);
 }

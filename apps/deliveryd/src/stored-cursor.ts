@@ -1,25 +1,35 @@
 import { newestCursor } from '@plane3/fan-out/nats';
-import type { JetStreamApi } from '@plane3/link';
+import type { JetStreamApi, StoredMessage } from '@plane3/link';
 import {
   done,
+  inboxCursorFilter,
   inboxCursorSubject,
   type Outcome,
   parseJson,
   type SpaceNames,
 } from '@plane3/protocol';
 
+/** Up to where a shard has copied posts, and which rows it had seen by then. */
+export interface Cursor {
+  readonly incarnation: string;
+  readonly seq: number;
+  /** When the post there was stored, ms. */
+  readonly postAtMs?: number;
+  /** Last sequences of the buckets that say who is owed what. */
+  readonly revisions?: Readonly<Record<string, number>>;
+}
+
 /** What a start looks at before fan-out runs, which alone refuses a cursor that is unreadable. */
 interface StoredCursor {
   /** When the broker stored it, RFC 3339. */
   readonly time: string;
   /** `undefined`: it is no JSON. */
-  readonly noted:
-    | {
-        readonly incarnation?: string;
-        readonly seq?: number;
-        readonly revisions?: Readonly<Record<string, number>>;
-      }
-    | undefined;
+  readonly noted: Cursor | undefined;
+}
+
+function notedIn({ body }: StoredMessage): Cursor | undefined {
+  const json = parseJson(body);
+  return json.ok ? ((json.value ?? undefined) as Cursor | undefined) : undefined;
 }
 
 /** Of one shard; `undefined`: it has none yet. */
@@ -30,8 +40,33 @@ export async function storedCursor(
 ): Promise<Outcome<StoredCursor | undefined, string>> {
   const cursor = await newestCursor(vault, streams.inbox, inboxCursorSubject(prefix, shard));
   if (cursor.kind !== 'done') return cursor;
-  if (cursor.value === undefined) return done(undefined);
-  const json = parseJson(cursor.value.body);
-  const noted = (json.ok ? json.value : undefined) as StoredCursor['noted'];
-  return done({ time: cursor.value.time, noted });
+  return done(cursor.value && { time: cursor.value.time, noted: notedIn(cursor.value) });
+}
+
+/** The newest cursor message of each shard; none where there is no member store. */
+export async function cursorMessages(
+  vault: JetStreamApi,
+  { streams: { inbox }, prefix }: SpaceNames,
+): Promise<Outcome<StoredMessage[]>> {
+  const info = await vault.streamInfo(inbox, { subjectsFilter: inboxCursorFilter(prefix) });
+  if (info.kind === 'refused' && info.reason === 'not-found') return done([]);
+  if (info.kind !== 'done') return info;
+  const messages: StoredMessage[] = [];
+  for (const subject of Object.keys(info.value.state.subjects ?? {})) {
+    const newest = await newestCursor(vault, inbox, subject);
+    if (newest.kind !== 'done') return newest;
+    if (newest.value !== undefined) messages.push(newest.value);
+  }
+  return done(messages);
+}
+
+/** Up to where each shard has copied posts. */
+export async function cursorsOf(
+  vault: JetStreamApi,
+  names: SpaceNames,
+): Promise<Outcome<Cursor[]>> {
+  const messages = await cursorMessages(vault, names);
+  return messages.kind === 'done'
+    ? done(messages.value.flatMap((m) => notedIn(m) ?? []))
+    : messages;
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { cursorsOf, goOnBehindLostEnd } from '@plane3/deliveryd';
 import { Bucket, JetStreamApi } from '@plane3/link';
 import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
@@ -154,6 +155,78 @@ test.each(['a join', 'a change of class'])(
   },
 );
 
+test.each(['a copy', 'a join'])(
+  'nor one that outlasts the power cut, where %s lies beyond its cursor',
+  async (what) => {
+    const { world, daemon, mia, post } = await scene();
+    if (what === 'a copy') await world.joinAs(mia, 'team');
+    await post('kept');
+    await world.fannedOut(1);
+    const cutPower = world.synced(chat);
+    await world.limitInbox(what === 'a copy' ? 1 : 0); // no room for a cursor
+    await post('old');
+    if (what === 'a copy') await expect.poll(() => world.pending(mia)).toBe(2);
+    else await world.joinAs(mia, 'team');
+    keepAway(daemon);
+    await Promise.all([cutPower(), sleep(what === 'a join' ? YOUNGER_BY_MS_MIN + 100 : 0)]);
+    await post('new 1', 'new 2');
+    await world.limitInbox(undefined);
+    daemon.relay.refuse(false);
+    expect(await daemon.delivery.ended).toMatchObject({ code: 'end-lost' });
+  },
+);
+
+test('the repair goes by the shard that has seen the loss, though another one has come further since', async () => {
+  const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(0, 'mia').next().value);
+  await world.joinAs(mia, 'team');
+  await post('kept');
+  await expect.poll(() => world.pending(mia)).toBe(1);
+  await daemon.stop();
+  const cutPower = world.synced(chat);
+  const first = await world.daemon({ shards: 2, shard: [0] });
+  await post('old 1', 'old 2');
+  await world.fannedOut(3);
+  await first.stop();
+  await cutPower();
+  const second = await world.daemon({ shards: 2, shard: [1] });
+  await post('new 1', 'new 2', 'new 3');
+  const apis = {
+    delivery: new JetStreamApi(await world.links.get('delivery')),
+    'backup-vault': new JetStreamApi(await world.links.get('backup-vault')),
+    provisioner: new JetStreamApi(await world.links.get('provisioner')),
+  };
+  await eventually(async () =>
+    must(await cursorsOf(apis['backup-vault'], NAMES)).some((c) => c.seq === 4),
+  );
+  await second.stop();
+  expect(must(await goOnBehindLostEnd(apis, NAMES))).toEqual({ copied: 3, left: 1 });
+});
+
+test('the failures and the dead letter of a lost post are not those of the new one', async () => {
+  const flags = { attemptsMax: 1 };
+  const { world, daemon: first, member, post } = await behindOnePost();
+  await first.stop();
+  const cutPower = world.synced(chat, inbox);
+  // Behind a start, as the new one will be: both get the same place in the store.
+  const daemon = await world.daemon(flags);
+  const refuse = async (text: string) => {
+    const [frame] = await member.take(1);
+    expect(frame?.text).toBe(text);
+    await frame?.term('bad');
+  };
+  const letters = async () => (await world.ask('dead-letters', {})).letters.length;
+  await world.limitInbox(1); // the entry stays, and so do its failures
+  await post('old');
+  await refuse('old');
+  await expect.poll(letters).toBe(1);
+  keepAway(daemon);
+  await cutPower();
+  await post('new');
+  await untilNewTerm(daemon);
+  await refuse('new');
+  await expect.poll(letters).toBe(2);
+});
+
 test('a member whose membership is lost is told that posts may be missing', async () => {
   const { world, mia } = await scene();
   const cutPower = world.synced(members);
@@ -163,6 +236,25 @@ test('a member whose membership is lost is told that posts may be missing', asyn
   await cutPower();
   const told = async () => (await member.receive({ waitMs: 500 })).notices[0];
   expect(await eventually(told)).toMatchObject({ reason: 'live-gap', channel: 'team' });
+});
+
+test('our client leaves again where its leave is lost', async () => {
+  const { world, mia } = await scene();
+  const member = await world.member(mia, { random: () => 0.9 });
+  onTestFinished(() => member.close());
+  await member.join('team');
+  const cutPower = world.synced(members);
+  await member.leave('team');
+  await cutPower();
+  const row = async () => {
+    const bucket = new Bucket(
+      await world.links.get('delivery-vault'),
+      undefined,
+      NAMES.buckets.members,
+    );
+    return Buffer.from(must(await bucket.get(`team/${lifecycleKey(mia.lifecycle)}`))?.value ?? '');
+  };
+  await eventually(async () => (await row()).includes('"closed"'));
 });
 
 test('who leaves and joins again behind a reconnect is told of no gap', async () => {

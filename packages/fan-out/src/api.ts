@@ -1,4 +1,4 @@
-import type { EntryKind, EntryRef } from '@plane3/protocol';
+import type { EntryKind, EntryRef, Outcome } from '@plane3/protocol';
 import type { Counters, Limits, Phase, Reason, Recreated, SoundPost } from './model.ts';
 import type {
   Clock,
@@ -7,6 +7,7 @@ import type {
   Directory,
   LossNotes,
   PostSource,
+  ScannedCopy,
   Timers,
 } from './ports.ts';
 import type { ConfirmedOf, StoreLimits } from './store-levels.ts';
@@ -23,6 +24,11 @@ export interface FanOutPorts {
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Asked for a member at its limit: so much does not count against it. */
   readonly confirmedOf?: ConfirmedOf;
+  /**
+   * Asked at each recovery, with the copy of the latest post above the cursor: whether the channel stream has lost its
+   * end there, where the cursor cannot show it, and has grown past it again. Without this only a shorter stream is noticed.
+   */
+  readonly isEndLost?: (latest: ScannedCopy | undefined) => Promise<Outcome<boolean>>;
 }
 
 export interface FanOutSettings {

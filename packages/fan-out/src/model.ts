@@ -339,8 +339,8 @@ export interface SourceState {
   /** First sequence that is still kept; above `lastSeq` when the stream is empty. */
   readonly firstSeq: number;
   readonly lastSeq: number;
-  /** It lost its end once. Up to `lastSeq` its posts are those of then, and decided. */
-  readonly earlier?: { readonly incarnation: string; readonly lastSeq: number };
+  /** Each time that it lost its end, the latest first. Up to `lastSeq` its posts were those of then, and decided. */
+  readonly earlier?: readonly { readonly incarnation: string; readonly lastSeq: number }[];
 }
 
 /** As a recovery finds it. */
@@ -349,6 +349,8 @@ export interface FoundSource extends SourceState {
   readonly cursorPostAtMs?: number;
   /** The last post of which the store holds a copy. */
   readonly copiedThrough?: number;
+  /** Above the cursor a post is another one than was copied, or than somebody joined behind. */
+  readonly isEndLost?: boolean;
 }
 
 export type Event =

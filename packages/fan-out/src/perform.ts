@@ -115,12 +115,9 @@ export class Performer {
         term.dispatch({ kind: 'rechecked', copy: d.copy, owed: this.isStillOwed(d.copy) });
         break;
       case 'recover': {
-        const { store, dead, source } = this.ports;
         const isOver = () => term.over;
         const onFound = (found: Found) => this.found.tell(found);
-        void readForRecovery(store, dead, source, this.levels, isOver, onFound).then(
-          answerTo(term),
-        );
+        void readForRecovery(this.ports, this.levels, isOver, onFound).then(answerTo(term));
         break;
       }
       case 'note-hole':

@@ -1,6 +1,7 @@
 import { causeOf, done, type LifecycleKey, type NotDone, slotOf } from '@plane3/protocol';
+import type { FanOutPorts } from './api.ts';
 import type { Event, FoundCopy, Reason, Trouble } from './model.ts';
-import type { CopyStore, DeadPosts, PostSource } from './ports.ts';
+import type { ScannedCopy } from './ports.ts';
 import type { StoreLevels } from './store-levels.ts';
 
 /** From there on the store has copies for the member that nobody may have been told of. */
@@ -27,9 +28,7 @@ const failed = (what: string, outcome: NotDone): Event => {
  * posts hold above it, and which stream the source is.
  */
 export async function readForRecovery(
-  store: CopyStore,
-  dead: DeadPosts,
-  source: PostSource,
+  { store, dead, source, isEndLost }: FanOutPorts,
   levels: StoreLevels,
   isOver: () => boolean,
   onFound: (found: Found) => void,
@@ -50,7 +49,7 @@ export async function readForRecovery(
   const slots = new Map<string, FoundCopy[]>();
   const above = cursor.value?.incarnation === incarnation ? cursor.value.seq : 0;
   const firstOf = new Map<LifecycleKey, number>();
-  let foundThrough = 0;
+  let latest: ScannedCopy | undefined;
   const scanned = await store.scan({ storeFloor: cursor.value?.storeFloor ?? 0 }, (copy) => {
     if (!firstOf.has(copy.member)) firstOf.set(copy.member, copy.storeSeq);
     if (copy.incarnation === incarnation && copy.seq > above) {
@@ -58,14 +57,16 @@ export async function readForRecovery(
       const others = slots.get(slot);
       if (others === undefined) slots.set(slot, [copy]);
       else others.push(copy);
-      foundThrough = Math.max(foundThrough, copy.seq);
+      if (copy.seq > (latest?.seq ?? 0)) latest = copy;
     }
     // It may take minutes, and the next engine begins it too.
     return !isOver();
   });
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
-  const copiedThrough = foundThrough;
+  const copiedThrough = latest?.seq ?? 0;
+  const isLost = (await isEndLost?.(latest)) ?? done(false);
+  if (isLost.kind !== 'done') return failed('end', isLost);
 
   const level = await store.levels();
   if (level.kind !== 'done') return failed('store', level);
@@ -74,6 +75,7 @@ export async function readForRecovery(
   const graves = await dead.buriedAbove(cursor.value?.deadFloor ?? 0, incarnation);
   if (graves.kind !== 'done') return failed('dead posts', graves);
   const buried = new Set<number>();
+  let foundThrough = copiedThrough;
   for (const seq of graves.value.seqs) {
     if (seq > above) buried.add(seq);
     foundThrough = Math.max(foundThrough, seq);
@@ -84,6 +86,7 @@ export async function readForRecovery(
     source: {
       ...state.value,
       copiedThrough,
+      isEndLost: isLost.value,
       ...(cursorPost.value === undefined ? {} : { cursorPostAtMs: cursorPost.value }),
     },
     slots,

@@ -31,7 +31,7 @@ export function beginning(
       ? 'incarnation'
       : source.lastSeq < Math.max(cursor.seq, source.copiedThrough ?? 0)
         ? 'behind'
-        : isAnotherPost(cursor, source)
+        : isAnotherPost(cursor, source) || source.isEndLost === true
           ? 'replaced'
           : undefined;
   if (why === undefined) return { kind: 'from', seq: cursor.seq + 1, recreated: undefined };
@@ -41,8 +41,12 @@ export function beginning(
     found: { incarnation: source.incarnation, lastSeq: source.lastSeq },
   };
   // Somebody has looked where it lost its end: what is left of then is decided.
-  if (source.earlier?.incarnation === cursor.incarnation)
-    return { kind: 'from', seq: source.earlier.lastSeq + 1, recreated };
+  let leftSeq = Number.POSITIVE_INFINITY;
+  for (const life of source.earlier ?? []) {
+    leftSeq = Math.min(leftSeq, life.lastSeq);
+    if (life.incarnation === cursor.incarnation)
+      return { kind: 'from', seq: leftSeq + 1, recreated };
+  }
   // A stream that lost its tail keeps its incarnation: its new posts would take the ids of the
   // lost ones. Beginning anew would merge them, so this is refused whatever the options say.
   if (options.onRecreated === 'refuse' || why !== 'incarnation')

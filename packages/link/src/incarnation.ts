@@ -51,7 +51,3 @@ export const earlierLivesOf = (info: Pick<StreamInfo, 'config'>): EarlierLife[] 
     const [, incarnation, lastSeq] = EARLIER.exec(text) ?? [];
     return incarnation === undefined ? [] : [{ incarnation, lastSeq: Number(lastSeq) }];
   });
-
-/** The one before the present one. */
-export const earlierLifeOf = (info: Pick<StreamInfo, 'config'>): EarlierLife | undefined =>
-  earlierLivesOf(info)[0];

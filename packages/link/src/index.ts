@@ -28,7 +28,6 @@ export { type HeaderList, SharedHeaders } from './header-block.ts';
 export { headerOf } from './header-of.ts';
 export {
   type EarlierLife,
-  earlierLifeOf,
   earlierLivesOf,
   incarnationMark,
   incarnationOf,

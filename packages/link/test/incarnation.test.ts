@@ -1,4 +1,4 @@
-import { type EarlierLife, earlierLifeOf, earlierLivesOf, newLifeMark } from '@plane3/link';
+import { type EarlierLife, earlierLivesOf, newLifeMark } from '@plane3/link';
 import { expect, test } from 'vitest';
 
 const marked = (metadata: Readonly<Record<string, string>>) =>
@@ -12,7 +12,6 @@ test('a stream that loses its end again and again remembers its last lives, the 
     const ended = { incarnation: `life${i}`, lastSeq: i * 10 };
     lives.unshift(ended);
     info = marked(newLifeMark(`life${i + 1}`, ended, ...earlierLivesOf(info)));
-    expect(earlierLifeOf(info)).toEqual(ended);
     expect(earlierLivesOf(info)).toEqual(lives.slice(0, 16));
   }
 });

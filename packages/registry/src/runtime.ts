@@ -11,6 +11,7 @@ import {
 import { PortQuestions } from './ask-port.ts';
 import { initial, step } from './machine.ts';
 import type {
+  Frontier,
   GenerationState,
   Interval,
   MembershipRow,
@@ -121,16 +122,8 @@ export class Registry {
     });
     if (rows.kind !== 'done') return rows;
     if (this.#stopped) return refused('stopped');
-    const { incarnation, seq } = frontier.value;
-    let latest: MembershipRow | undefined;
-    for (const { row } of rows.value)
-      if (
-        isOwedPosts(row) &&
-        row.incarnation === incarnation &&
-        row.joinCursor > (latest?.joinCursor ?? 0)
-      )
-        latest = row;
-    const kept = latest === undefined ? done(undefined) : await this.#requirePlace(latest, seq);
+    const { incarnation } = frontier.value;
+    const kept = await this.#requirePlace(rows.value, frontier.value);
     if (kept.kind !== 'done') return kept;
     if (this.#stopped) return refused('stopped');
     this.#send({ kind: 'loaded', rows: rows.value, incarnation });
@@ -139,9 +132,28 @@ export class Registry {
     return done(undefined);
   }
 
+  /** As a start does, for whoever has outlasted a restart of the broker. */
+  async requirePlaces(): Promise<Outcome<void, 'end-lost'>> {
+    const frontier = await this.#ports.frontier.read();
+    if (frontier.kind !== 'done') return unknown('frontier: unanswered');
+    return this.#requirePlace(this.#state.rows.values(), frontier.value);
+  }
+
   /** The posts that are given lost sequences would be owed to nobody who joined behind them. */
-  async #requirePlace(row: MembershipRow, lastSeq: number): Promise<Outcome<void, 'end-lost'>> {
-    const joined = row.joinCursor;
+  async #requirePlace(
+    rows: Iterable<{ readonly row: MembershipRow }>,
+    { incarnation, seq: lastSeq }: Frontier,
+  ): Promise<Outcome<void, 'end-lost'>> {
+    let latest: MembershipRow | undefined;
+    for (const { row } of rows)
+      if (
+        isOwedPosts(row) &&
+        row.incarnation === incarnation &&
+        row.joinCursor > (latest?.joinCursor ?? 0)
+      )
+        latest = row;
+    if (latest === undefined) return done(undefined);
+    const joined = latest.joinCursor;
     if (joined > lastSeq) {
       // A daemon whose time is over may have let somebody join since the question.
       const now = await this.#ports.frontier.read();
@@ -149,7 +161,7 @@ export class Registry {
       if (joined > now.value.seq)
         return refused('end-lost', `it ends at ${now.value.seq}, and ${joined} was seen`);
     }
-    const isLost = (await this.#ports.isPlaceLost?.(row)) ?? done(false);
+    const isLost = (await this.#ports.isPlaceLost?.(latest)) ?? done(false);
     if (isLost.kind !== 'done') return unknown(`join cursor: ${causeOf(isLost)}`);
     return isLost.value
       ? refused('end-lost', `it has another post at ${joined} than was seen`)

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { cursorMessages } from '@plane3/deliveryd';
 import { incarnationOf, JetStreamApi } from '@plane3/link';
 import { done, type Outcome, Plane3Error } from '@plane3/protocol';
 import {
@@ -23,7 +24,6 @@ import {
 } from '@plane3/space/nats';
 import type { MeshContext } from '../context.ts';
 import { proved } from '../proved.ts';
-import { storedCursors } from './cursors.ts';
 
 /** Of a copy that broke off, and of one whose rows changed meanwhile. */
 const ATTEMPTS_MAX = 5;
@@ -73,7 +73,7 @@ async function copyPosts(d: Draft): Promise<StreamCopy[] | undefined> {
   const members = await copyOne(d, 'members');
   const haveMembersChanged = async () =>
     (await stateOf(members.name)).last_seq !== members.head.state.last_seq;
-  const cursors = (await storedCursors(api, names)).map(savedRow);
+  const cursors = proved(await cursorMessages(api, names)).map(savedRow);
   const copies = [members, { ...(await copyOne(d, 'inbox')), cursors }, await copyOne(d, 'dead')];
   if ((await lettersGone()) !== goneBefore || (await haveMembersChanged())) return undefined;
   copies.push(await copyOne(d, 'state'), await copyOne(d, 'chat'));

@@ -1,3 +1,4 @@
+import type { Cursor } from '@plane3/deliveryd';
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { type Forks, forksOf, sharedSeq } from './forks.ts';
 
@@ -9,16 +10,6 @@ export interface Standing {
   readonly forks?: Forks;
   readonly lastSeq: number;
   readonly messages: number;
-}
-
-/** Up to where a shard has copied posts, and which rows it had seen by then. */
-export interface Cursor {
-  readonly incarnation: string;
-  readonly seq: number;
-  /** When the post there was stored, ms. */
-  readonly postAtMs?: number;
-  /** Last sequences of the buckets that say who is owed what. */
-  readonly revisions?: Readonly<Record<string, number>>;
 }
 
 export interface Found {

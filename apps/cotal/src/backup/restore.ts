@@ -1,8 +1,8 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
-import { areRightsMissed } from '@plane3/deliveryd';
-import { earlierLifeOf, incarnationOf, JetStreamApi, type Link, readBucket } from '@plane3/link';
+import { areRightsMissed, cursorsOf } from '@plane3/deliveryd';
+import { earlierLivesOf, incarnationOf, JetStreamApi, type Link, readBucket } from '@plane3/link';
 import {
   bucketStream,
   isPlane3Error,
@@ -41,7 +41,6 @@ import {
   requirePeers,
 } from './cluster.ts';
 import { sealIfNew } from './copied-store.ts';
-import { cursorsOf } from './cursors.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
@@ -319,13 +318,13 @@ async function lookAt(links: AdminLinks, set: BackupSet, isUnfinished: boolean):
     const now = proved(info);
     streams.set(placeOf(s), {
       incarnation: isUnfinished && isRemnant(now) ? RESTORING : incarnationOf(now),
-      earlier: earlierLifeOf(now)?.incarnation,
+      earlier: earlierLivesOf(now)[0]?.incarnation,
       forks: forksOf(now.config),
       lastSeq: now.state.last_seq,
       messages: now.state.messages,
     });
   }
-  return { streams, cursors: await cursorsOf(await apiOf(links, 'vault'), links.names) };
+  return { streams, cursors: proved(await cursorsOf(await apiOf(links, 'vault'), links.names)) };
 }
 
 type Place = Pick<StreamCopy, 'account' | 'name'>;
@@ -358,7 +357,7 @@ async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void
 async function requireCursorsWithin(links: AdminLinks, names: SpaceNames): Promise<void> {
   const chat = proved(await (await apiOf(links, 'space')).streamInfo(names.streams.chat));
   const end = chat.state.last_seq;
-  const beyond = (await cursorsOf(await apiOf(links, 'vault'), names)).find(
+  const beyond = proved(await cursorsOf(await apiOf(links, 'vault'), names)).find(
     (c) => c.incarnation !== incarnationOf(chat) || c.seq > end,
   );
   if (beyond === undefined) return;

@@ -1,6 +1,6 @@
 import {
   batchRoomOf,
-  earlierLifeOf,
+  earlierLivesOf,
   incarnationOf,
   type JetStreamApi,
   type Link,
@@ -80,12 +80,12 @@ export class NatsPostSource implements PostSource {
     const o = await this.api.streamInfo(this.stream);
     if (o.kind !== 'done') return toRead(o);
     const { state } = o.value;
-    const earlier = earlierLifeOf(o.value);
+    const earlier = earlierLivesOf(o.value);
     return done({
       incarnation: incarnationOf(o.value),
       firstSeq: state.first_seq,
       lastSeq: state.last_seq,
-      ...(earlier === undefined ? {} : { earlier }),
+      ...(earlier.length === 0 ? {} : { earlier }),
     });
   }
 
