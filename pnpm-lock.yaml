@@ -217,6 +217,9 @@ importers:
       '@plane3/endpoint':
         specifier: workspace:*
         version: link:../../packages/endpoint
+      '@plane3/link':
+        specifier: workspace:*
+        version: link:../../packages/link
       '@plane3/member':
         specifier: workspace:*
         version: link:../../packages/member

@@ -1,6 +1,6 @@
 // The whole daemon on a simulated broker, clock and network: one seed is one run, and the same seed
 // is the same run.
-//   node scripts/sim.mjs --seeds 500 [--first N] [--within SECONDS [--all-cases]] [--jobs N] [--json FILE] [--idle]
+//   node scripts/sim.mjs --seeds 500 [--first N] [--step N] [--within SECONDS [--all-cases]] [--jobs N] [--json FILE] [--idle]
 //   node scripts/sim.mjs --seed N [--trace] [--without "fault 3,bob"]
 // Exit 1: a law of the auditor was broken, or a hard case never occurred. docs/simulation.md
 // says how to read a trace. Build first (scripts/bootstrap.mjs).
@@ -13,6 +13,7 @@ import { playSet, showSeed } from '../apps/simulation/dist/index.js';
 const OPTIONS = {
   seeds: { type: 'string', default: '500' },
   first: { type: 'string', default: '1' },
+  step: { type: 'string', default: '1' },
   jobs: { type: 'string' },
   within: { type: 'string' },
   'all-cases': { type: 'boolean', default: false },
@@ -78,6 +79,7 @@ async function many() {
   const result = await playSet({
     first: Number(flags.first),
     seeds: Number(flags.seeds),
+    step: Number(flags.step),
     ...(flags.jobs === undefined ? {} : { jobs: Number(flags.jobs) }),
     ...(flags.within === undefined ? {} : { withinMs: Number(flags.within) * 1_000 }),
     allCases: flags['all-cases'],

@@ -49,6 +49,8 @@ export const HARD_CASES = [
   'power lost',
   'inbox lost its tail',
   'dlv lost its tail',
+  'posts lost their end',
+  'went on behind a lost end',
   'bucket put back',
   'consumer deleted',
   'hand-over stream made anew',

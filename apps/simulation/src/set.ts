@@ -40,6 +40,8 @@ type Told =
 export function playSet(o: {
   readonly first: number;
   readonly seeds: number;
+  /** From one seed to the next; 1 by default. */
+  readonly step?: number;
   readonly jobs?: number;
   /** No seed begins after this; the set is smaller then. */
   readonly withinMs?: number;
@@ -79,7 +81,7 @@ export function playSet(o: {
         const isWanting = needsAllCases && begun < SEEDS_FOR_ALL_CASES && missing().length > 0;
         const isOver =
           (isLate && !isWanting) || begun >= o.seeds || failures.length >= FAILURES_MAX;
-        order(isOver ? { kind: 'end' } : { kind: 'play', seed: o.first + begun++ });
+        order(isOver ? { kind: 'end' } : { kind: 'play', seed: o.first + (o.step ?? 1) * begun++ });
       });
       child.on('exit', (code) => (code === 0 ? ok() : fail(new Error(`a worker ended: ${code}`))));
     });
@@ -93,7 +95,8 @@ export function playSet(o: {
     wall_seconds: Math.round((performance.now() - startedMs) / 100) / 10,
     processor_seconds: Math.round(processorMs / 100) / 10,
     failures,
-    missed: needsAllCases || played >= SEEDS_FOR_ALL_CASES ? missing() : [],
+    missed:
+      needsAllCases || (played >= SEEDS_FOR_ALL_CASES && (o.step ?? 1) === 1) ? missing() : [],
   }));
 }
 

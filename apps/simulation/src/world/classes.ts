@@ -25,8 +25,10 @@ export async function changeClasses(
     world.write(names.buckets.channels, channel, { deliveryClass: 'live' });
     ledger.saw('class changed');
     await sleep(chance.next() * 4_000);
-    const revision = world.write(names.buckets.channels, channel, { deliveryClass: 'durable' });
-    while (!(await operator.settled('channels', revision))) await sleep(50);
+    const write = (): number =>
+      world.write(names.buckets.channels, channel, { deliveryClass: 'durable' });
+    for (let revision = write(); !(await operator.settled('channels', revision)); await sleep(50))
+      if (world.hasBlackouts) revision = write(); // it may be lost
     durableAgain(world.frontier());
     o.open.delete(channel);
   }

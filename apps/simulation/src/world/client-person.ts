@@ -14,6 +14,7 @@ const DIRECT_HELD_MS_MAX = 10_000;
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
   readonly member: LifecycleKey;
+  readonly outlivesBroker = true;
   readonly #world: World;
   readonly #actor: Actor;
   readonly #chance: Chance;
@@ -118,6 +119,7 @@ export class ClientPerson implements Inhabitant {
       }
       isIn.delete(channel); // until it is answered nobody can say
       if (this.#wishes.has(channel)) {
+        ledger.joining(this.member, channel);
         const report = await member.join(channel);
         const { durable, generation, joinCursor, lost } = report;
         if (durable && generation !== undefined && joinCursor !== undefined) {
@@ -148,6 +150,7 @@ export class ClientPerson implements Inhabitant {
       for (const item of items)
         if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
         else this.#world.ledger.surfacedByText(this.member, item.text);
+      for (const item of all) this.#world.ledger.shown(this.member, item.text);
       for (const n of notices)
         if (n.reason === 'lost') {
           this.#world.ledger.losses.told(this.member, {

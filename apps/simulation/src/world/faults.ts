@@ -65,12 +65,17 @@ function holdReplica(world: World, chance: Chance, stream: string, longestMs: nu
 }
 
 /** The broker's process ends; another one reads its store. */
-export function killBroker(world: World, chance: Chance, lose: () => void = () => {}): void {
+export function killBroker(
+  world: World,
+  chance: Chance,
+  lose: () => void = () => {},
+  downMsMin = 50,
+): void {
   const { network, broker } = world;
   if (network.brokerIsDown) return;
   network.brokerIsDown = true;
   for (const line of [...network.lines]) line.cut();
-  world.later(50 + chance.next() * 3_000, () => {
+  world.later(downMsMin + chance.next() * 3_000, () => {
     lose();
     broker.restart(() => chance.often(0.5));
     network.brokerIsDown = false;
@@ -282,6 +287,17 @@ const HINDER_ANSWERS = [
   'last words late',
 ];
 
+/** Those that take nothing out of a store, and bring no request late. */
+const BESIDE_BLACKOUTS = [
+  'daemon killed',
+  'daemon stopped',
+  'daemon stalled',
+  'connection cut',
+  'partition',
+  'broker killed',
+  'store full',
+];
+
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */
 const DENSE_SHARE = 0.3;
 
@@ -293,7 +309,9 @@ const DENSE_SHARE = 0.3;
 export function planFaults(world: World, untilMs: number): void {
   const chance = world.chanceOf('faults');
   const isDense = world.chanceOf('density').often(DENSE_SHARE);
-  const kinds = Object.keys(FAULTS).filter(() => chance.often(isDense ? 0.14 : 0.35));
+  const kinds = (world.hasBlackouts ? BESIDE_BLACKOUTS : Object.keys(FAULTS)).filter(() =>
+    chance.often(isDense ? 0.14 : 0.35),
+  );
   const everyMs = isDense ? chance.between(700, 3_000) : chance.between(1_500, 12_000);
   if (kinds.length === 0) return;
   let atMs = 0;

@@ -47,6 +47,16 @@ export interface Hold {
   readonly channel?: string;
 }
 
+export interface LedgerOptions {
+  readonly names: SpaceNames;
+  /** That account. The other has a display copy of the lease, under the same names. */
+  readonly vault: string;
+  /** Unconfirmed copies of a member at most. */
+  readonly windowEntries: number;
+  readonly losses: LossLedger;
+  readonly onViolation: (v: Violation) => void;
+}
+
 const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
 
 /**
@@ -67,6 +77,8 @@ export class Ledger {
   mentionLeaves = 0;
   /** There was a fault, a refusal, or a release by an operator. Order and exact counts are promised until then. */
   isDisturbed = false;
+  /** By a blackout: no law that knows a post by its sequence holds any more. */
+  areSequencesReused = false;
   readonly #order = new OrderLedger();
   readonly #names: SpaceNames;
   readonly #vault: string;
@@ -92,15 +104,7 @@ export class Ledger {
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
   readonly #live: Live[] = [];
 
-  constructor(o: {
-    readonly names: SpaceNames;
-    /** That account. The other has a display copy of the lease, under the same names. */
-    readonly vault: string;
-    /** Unconfirmed copies of a member at most. */
-    readonly windowEntries: number;
-    readonly losses: LossLedger;
-    readonly onViolation: (v: Violation) => void;
-  }) {
+  constructor(o: LedgerOptions) {
     this.#names = o.names;
     this.#vault = o.vault;
     this.copies = new CopyLedger({
@@ -117,6 +121,20 @@ export class Ledger {
     this.sometimes.set(what, (this.sometimes.get(what) ?? 0) + count);
   }
 
+  /** It is about to ask for that. */
+  joining(_member: LifecycleKey, _channel: string): void {}
+  /** It has surfaced or refused the post with that text, by whichever way that came. */
+  shown(_member: LifecycleKey, _text: string): void {}
+
+  /** When all is confirmed. */
+  mayKeepEntries(_member: LifecycleKey): boolean {
+    return false;
+  }
+
+  protected isVault(account: string): boolean {
+    return account === this.#vault;
+  }
+
   joined(member: LifecycleKey, channel: string, m: Membership, lost?: Omit<Told, 'channel'>): void {
     const key = pair(member, channel);
     const known = this.#memberships.get(key);
@@ -127,7 +145,7 @@ export class Ledger {
     if (lost !== undefined) this.losses.told(member, { ...lost, channel });
     this.losses.joined(member, channel, this.#frontier);
     this.#order.joined(`${key} ${m.generation}`, this.#frontier);
-    this.#judge(this.#intervals.joined(key, m, this.#frontier));
+    this.judge(this.#intervals.joined(key, m, this.#frontier));
   }
 
   leaving(member: LifecycleKey, channel: string): void {
@@ -196,7 +214,7 @@ export class Ledger {
   surfaced(member: LifecycleKey, seq: number, dropsLeft = false): void {
     const channel = this.posts.get(seq)?.channel ?? '';
     if (dropsLeft && seq <= (this.#leftAt.get(pair(member, channel)) ?? 0))
-      this.#judge(broken('nothing after a leave', `${seq} on ${channel} surfaced for ${member}`));
+      this.judge(broken('nothing after a leave', `${seq} on ${channel} surfaced for ${member}`));
     const seen = this.#surfaced.get(member) ?? new Set();
     this.#surfaced.set(member, seen);
     if (seen.has(seq)) this.saw('surfaced again');
@@ -228,16 +246,16 @@ export class Ledger {
     const { streams, buckets, prefix } = this.#names;
     if (stream === streams.chat) this.#posted(m);
     else if (stream === streams.dm) this.direct.stored(m);
-    else if (stream === bucketStream(buckets.lease) && account === this.#vault && m.body.length > 0)
+    else if (stream === bucketStream(buckets.lease) && this.isVault(account) && m.body.length > 0)
       this.leases.stored(m.subject);
-    else if (stream === streams.timers) this.#judge(this.timers.stored(m));
+    else if (stream === streams.timers) this.judge(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
-      this.#judge(this.#entryFault(m));
+      this.judge(this.#entryFault(m));
     else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject)) {
       const reason = m.named.get(HEADER.reason) ?? '';
       this.saw(`dead letter: ${reason}`);
-      this.#judge(this.entries.letterStored(idOf(m), m.seq, reason));
-    } else if (stream === streams.dlv) this.#judge(this.#copyFault(m));
+      this.judge(this.entries.letterStored(idOf(m), m.seq, reason));
+    } else if (stream === streams.dlv) this.judge(this.#copyFault(m));
   }
 
   refused(stream: string, _: Message, error: ApiError): void {
@@ -262,7 +280,7 @@ export class Ledger {
     else return;
     const channel = m.named.get('Cotal-Channel') ?? '';
     if (this.#isOwed(id, channel) && this.entries.isVanished(id))
-      this.#judge(broken('no entry vanishes', `${id} on ${channel} was not confirmed`));
+      this.judge(broken('no entry vanishes', `${id} on ${channel} was not confirmed`));
   }
 
   #isOwed(id: string, channel: string): boolean {
@@ -309,15 +327,15 @@ export class Ledger {
     // What bears none is no copy: somebody had the broker answer there.
     if (id === undefined || owner === undefined) return;
     if (consumer === handOverDurable(owner)) this.released(id);
-    else this.#judge(broken('nothing of another member', `${id} through ${consumer}`));
+    else this.judge(broken('nothing of another member', `${id} through ${consumer}`));
   }
 
   acknowledged(stream: string, m: Stored): void {
-    if (stream === this.#names.streams.dm) this.#judge(this.direct.acknowledged(m));
+    if (stream === this.#names.streams.dm) this.judge(this.direct.acknowledged(m));
   }
 
   acted(by: Process, subject: string, atMs: number): void {
-    this.#judge(this.leases.acted(by, subject, atMs));
+    this.judge(this.leases.acted(by, subject, atMs));
   }
 
   /** A daemon sent a copy at that moment, whatever becomes of it. */
@@ -325,12 +343,12 @@ export class Ledger {
     const entry = parseEntryId(id);
     const post = this.posts.get(entry?.seq ?? 0);
     if (entry !== undefined && post !== undefined)
-      this.#judge(this.rights.sent({ ...post, member: entry.member }, atMs));
+      this.judge(this.rights.sent({ ...post, member: entry.member }, atMs));
   }
 
   /** A copy has come within reach of its member. */
   released(id: string): void {
-    this.#judge(this.#releaseFault(id));
+    this.judge(this.#releaseFault(id));
   }
 
   #releaseFault(id: string): Violation | undefined {
@@ -394,8 +412,8 @@ export class Ledger {
     return entry !== undefined && this.#acked.has(`${entry.seq} ${entry.member}`);
   }
 
-  #judge(v: Violation | undefined): void {
-    if (v !== undefined) this.#onViolation(v);
+  judge(v: Violation | undefined): void {
+    if (v !== undefined && !this.areSequencesReused) this.#onViolation(v);
   }
 
   #posted(m: Stored): void {

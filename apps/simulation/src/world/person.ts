@@ -2,6 +2,7 @@ import { handOverDurable, type LifecycleKey, lifecycleKey } from '@plane3/protoc
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { Calls } from './calls.ts';
+import { textOf } from './post.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, DURABLE, LIVE } from './stage.ts';
 import { broken } from './violation.ts';
@@ -20,6 +21,8 @@ const BUSY = ['-NAK', `-NAK {"delay":${500 * NS_PER_MS}}`, '+WPI'];
 export interface Inhabitant {
   readonly member: LifecycleKey;
   readonly process: Process | undefined;
+  /** It sees to its memberships by itself when the broker is back. */
+  readonly outlivesBroker: boolean;
   start(): void;
   /** As SIGKILL; our client is sometimes closed in order instead. */
   crash(): void;
@@ -37,6 +40,7 @@ export interface Inhabitant {
  */
 export class Person implements Inhabitant {
   readonly member: LifecycleKey;
+  readonly outlivesBroker = false;
   readonly #world: World;
   readonly #actor: Actor;
   readonly #chance: Chance;
@@ -142,6 +146,7 @@ export class Person implements Inhabitant {
       ? this.#chance.pick([0, this.#chance.below(frontier + 1), frontier + 1_000])
       : (this.#claims.get(channel) ?? frontier);
     this.#claims.set(channel, claim);
+    ledger.joining(this.member, channel);
     const answer = await calls.call('join', { channel, joinCursor: claim });
     if (answer.kind !== 'yes') return false;
     this.#claims.delete(channel);
@@ -155,7 +160,7 @@ export class Person implements Inhabitant {
         generation: generation > 1 ? generation - 1 : NO_GENERATION,
       });
     } else if (!this.#leavesInDoubt.get(channel) && joinCursor > claim && lost?.from !== claim + 1)
-      this.#world.broke(
+      ledger.judge(
         broken(
           'a true claim holds',
           `${claim} became ${joinCursor} on ${channel} for ${this.member}`,
@@ -242,6 +247,7 @@ export class Person implements Inhabitant {
       client.publish(m.reply, this.#chance.pick(BUSY));
       return;
     }
+    this.#world.ledger.shown(this.member, textOf(m.body));
     if (this.#refuses(seq)) {
       client.publish(m.reply, '+TERM not this one');
       return;

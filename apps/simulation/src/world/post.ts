@@ -29,5 +29,8 @@ export function postOf(prefix: string, m: Stored): Post {
   return { seq: m.seq, channel: at?.channel ?? '', from, mentions, texts, isBad };
 }
 
+/** Of a post of the workload, wherever its body lies. */
+export const textOf = (body: Buffer): string => /"text":"([^"]*)"/.exec(body.toString())?.[1] ?? '';
+
 export const isMentioned = (member: LifecycleKey, post: Post): boolean =>
   post.mentions.includes(member.split('.')[1] ?? '');

@@ -1,3 +1,5 @@
+import { BlackoutLedger } from './blackout-ledger.ts';
+import { planBlackouts } from './blackouts.ts';
 import { planFaults } from './faults.ts';
 import { Seat } from './seat.ts';
 import type { Violation } from './violation.ts';
@@ -44,6 +46,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
   }
   workload.start();
   planFaults(world, RESTLESS_MS);
+  if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload.people);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();
   const endMs = agenda.nowMs + SETTLE_MAX_MS;

@@ -2,6 +2,7 @@ import { createLogger, resolveSettings, startDelivery } from '@plane3/deliveryd'
 import { isPlane3Error } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
+import { repair, repairsOf } from './blackouts.ts';
 import { SPACE } from './stage.ts';
 import type { World } from './world.ts';
 
@@ -50,6 +51,12 @@ export class Seat {
     if (this.#process !== undefined) this.#world.within(this.#process, async () => stop(how));
   }
 
+  /** Its machine has lost power too. */
+  blackout(lateMs: number): void {
+    this.#pauseMs = Math.max(RESTART_MS, lateMs);
+    this.#process?.kill();
+  }
+
   /** With two shards each seat serves one and stands by for the other; a lone one serves both. */
   #shards(): object {
     const { shards, seats } = this.#world;
@@ -66,6 +73,8 @@ export class Seat {
     const stopRequested = new Promise<Stop>((ok) => {
       this.#stop = ok;
     });
+    const repairs = repairsOf(world);
+    let code: string;
     try {
       const delivery = await startDelivery({
         stopRequested,
@@ -78,15 +87,26 @@ export class Seat {
       world.ledger.saw(`ended: ${why}`);
       if (why === 'drained') await delivery.drain({ waitMs: DRAIN_MS }).catch(unlessNotServing);
       await delivery.close();
+      code = why;
     } catch (e) {
-      const code = isPlane3Error(e) ? e.code : 'defect';
+      code = isPlane3Error(e) ? e.code : 'defect';
       if (code === 'lease-held') this.#pauseMs = AGAIN_MS;
       world.note(process, `refused: ${code} ${e instanceof Error ? e.message : String(e)}`);
       world.ledger.saw(`refused: ${code}`);
       if (code === 'defect') world.broke({ law: 'no defects', detail: String((e as Error).stack) });
     }
+    if (code === 'end-lost') await repairOnce(world, repairs);
     process.kill();
   }
+}
+
+const repairing = new WeakMap<World, Process>();
+
+/** One `cotal up` at a time, and for a refusal that nobody has answered yet. */
+async function repairOnce(world: World, repairs: number): Promise<void> {
+  if (repairing.get(world)?.isAlive === true || repairsOf(world) > repairs) return;
+  repairing.set(world, world.agenda.current);
+  await repair(world).catch(() => {}); // the broker is away: the next refusal tries again
 }
 
 function unlessNotServing(e: unknown): void {

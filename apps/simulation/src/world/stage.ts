@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createUser } from '@nats-io/nkeys';
+import type { RepairApis } from '@plane3/deliveryd';
 import { canonicalBytes, contractArtifacts, DELIVERY_COMMANDS, digestHex } from '@plane3/endpoint';
 import { contractSubject, type Lifecycle, type SpaceNames, spaceNames } from '@plane3/protocol';
 import {
@@ -54,6 +55,8 @@ export interface Stage {
   readonly posters: readonly Actor[];
   readonly operator: Actor;
   readonly author: Actor;
+  /** With which `cotal up` goes on behind a lost end. */
+  readonly repairers: Readonly<Record<keyof RepairApis, Actor>>;
   /** Whose timers the author asks for. */
   readonly flow: { readonly endpoint: string; readonly instanceId: string };
   /** What the first daemon of a space publishes about its endpoint, and each later one finds. */
@@ -103,12 +106,31 @@ export async function makeStage(): Promise<Stage> {
   const operator = actorOf(await mint({ trust, names, profile: 'operator', args: {} }));
   const flow = { endpoint: FLOW, instanceId: newUid() };
   const author = actorOf(await mint({ trust, names, profile: 'endpoint-author', args: flow }));
+  const repairer = async (profile: keyof RepairApis): Promise<Actor> =>
+    actorOf(await mint({ trust, names, profile, args: {} }));
+  const repairers = {
+    delivery: await repairer('delivery'),
+    'backup-vault': await repairer('backup-vault'),
+    provisioner: await repairer('provisioner'),
+  };
   const contracts = contractArtifacts(DELIVERY_COMMANDS).map(({ digest, document }) => ({
     subject: contractSubject(names.prefix, digestHex(digest)),
     body: Buffer.from(canonicalBytes(document)),
   }));
   const close = (): void => rmSync(root, { recursive: true, force: true });
-  return { root, trust, names, agents, posters, operator, author, flow, contracts, close };
+  return {
+    root,
+    trust,
+    names,
+    agents,
+    posters,
+    operator,
+    author,
+    repairers,
+    flow,
+    contracts,
+    close,
+  };
 }
 
 const TOKEN = /-----BEGIN NATS USER JWT-----\s*(\S+)/;

@@ -124,6 +124,9 @@ export class Workload {
   /** No more changes; everybody is there and wants to be where it is. */
   calm(): void {
     this.#isOver = true;
+    // A blackout may have taken the row that made one durable again.
+    for (const channel of this.#world.hasBlackouts ? DURABLE : [])
+      this.#world.write(this.#world.names.buckets.channels, channel, { deliveryClass: 'durable' });
     for (const person of this.people) if (person.process?.isAlive !== true) person.start();
   }
 

@@ -21,6 +21,7 @@ import { Chance } from '../host/chance.ts';
 import { useMachine } from '../host/host.ts';
 import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
+import { BlackoutLedger } from './blackout-ledger.ts';
 import { Ear } from './ear.ts';
 import { Ledger } from './ledger.ts';
 import { LossLedger } from './loss-ledger.ts';
@@ -29,6 +30,12 @@ import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } 
 import type { Violation } from './violation.ts';
 
 export const EPOCH_MS = Date.UTC(2030, 0, 1);
+
+/** In each seed that this divides, all streams lose their ends. */
+const BLACKOUT_EVERY_SEEDS = 8;
+/** Parts that such a run is without: its auditor does not know what they excuse. */
+const NOT_BESIDE_BLACKOUTS =
+  /( lies| leaves \w+)$|^(operator|retirement|timers|receipts|pauses|releases|direct messages)$/;
 
 export interface WorldOptions {
   readonly seed: number;
@@ -51,6 +58,7 @@ export class World {
   readonly seats: {
     readonly process: Process | undefined;
     stop(how: 'stopped' | 'drained'): void;
+    blackout(lateMs: number): void;
   }[] = [];
   readonly logLevel: 'debug' | 'warn';
   /** All parts of this run that could be left out. */
@@ -61,6 +69,7 @@ export class World {
   readonly shards: number;
   /** The broker plays three: streams have replicas, of which one may lag. */
   readonly isClustered: boolean;
+  readonly hasBlackouts: boolean;
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
   readonly #seesOthers: boolean;
   violation: Violation | undefined;
@@ -88,8 +97,9 @@ export class World {
     this.#conductor = new Process('conductor');
     this.agenda = new Agenda(this.#conductor);
     this.brokerProcess = new Process('broker');
-    this.settings = settingsOf(this.chanceOf('limits'));
-    this.ledger = new Ledger({
+    this.hasBlackouts = o.seed % BLACKOUT_EVERY_SEEDS === 0;
+    this.settings = settingsOf(this.chanceOf('limits'), this.hasBlackouts);
+    this.ledger = new (this.hasBlackouts ? BlackoutLedger : Ledger)({
       losses: new LossLedger(Number(this.settings.memberEntriesMax), () => this.agenda.nowMs),
       names: this.names,
       vault: o.stage.trust.accountKey('vault'),
@@ -148,6 +158,7 @@ export class World {
 
   /** Whether this part of the run takes place. */
   has(part: string): boolean {
+    if (this.hasBlackouts && NOT_BESIDE_BLACKOUTS.test(part)) return false;
     this.parts.push(part);
     return !this.#without.has(part);
   }
@@ -271,7 +282,8 @@ export class World {
     const { streams, prefix } = this.names;
     const entries = this.account('vault').jetstream.streams.get(streams.inbox)?.stream.shelf;
     return members.flatMap((member) => {
-      const stored = entries?.countOf(`${prefix}.dinbox.${member}`) ?? 0;
+      const kept = this.ledger.mayKeepEntries(member) ? undefined : entries;
+      const stored = kept?.countOf(`${prefix}.dinbox.${member}`) ?? 0;
       const copies = this.ledger.copies.countOn(`${prefix}.dlv.${member}`);
       return stored + copies === 0 ? [] : [`${stored} entries and ${copies} copies of ${member}`];
     });
@@ -314,7 +326,10 @@ export class World {
   }
 
   #provision(): void {
-    const settings = { leaseTtlMs: LEASE_TTL_MS, replicas: this.isClustered ? 3 : 1 };
+    // So that a term can outlast a blackout.
+    const isLong = this.hasBlackouts && this.chanceOf('lease').often(0.5);
+    const leaseTtlMs = LEASE_TTL_MS * (isLong ? 4 : 1);
+    const settings = { leaseTtlMs, replicas: this.isClustered ? 3 : 1 };
     for (const { account, config } of streamSpecs(this.names, settings))
       this.account(account).jetstream.add(config as unknown as StreamConfig).stream.shelf.removed =
         [];

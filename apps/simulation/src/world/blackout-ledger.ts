@@ -1,0 +1,195 @@
+import {
+  bucketStream,
+  bucketSubject,
+  HEADER,
+  type LifecycleKey,
+  lifecycleKey,
+  parseMemberSubject,
+  type SpaceNames,
+} from '@plane3/protocol';
+import type { Stored } from '../broker/shelf.ts';
+import { Ledger, type LedgerOptions } from './ledger.ts';
+import { isMentioned, type Post, postOf, textOf } from './post.ts';
+import { pair } from './rights-ledger.ts';
+import { broken, type Violation } from './violation.ts';
+
+/** A stream as a power cut leaves it. */
+export interface Left {
+  readonly messages: readonly Stored[];
+  readonly last: number;
+}
+
+/** A post, with its place among all that were ever made. */
+interface Made extends Post {
+  readonly n: number;
+  /** Once the channel stream has lost it: whose entries of it the member store has kept. */
+  keptFor?: Set<LifecycleKey>;
+}
+
+/** A row of a bucket, and how many posts had been made before it. */
+interface Row {
+  readonly seq: number;
+  readonly subject: string;
+  readonly behind: number;
+}
+
+/** Posts of a channel that are owed to nobody, by their places. */
+interface Unowed {
+  readonly channel: string;
+  readonly after: number;
+  upTo: number;
+}
+
+/**
+ * The auditor of a run in which all streams lose their ends. Sequences are given out again then, so from the first
+ * blackout on it knows a post by its text alone, and holds two laws: what is owed arrives, and nothing that was
+ * posted behind a leave. A join or leave binds as long as the broker has kept its row.
+ */
+export class BlackoutLedger extends Ledger {
+  readonly #names: SpaceNames;
+  readonly #onViolation: (v: Violation) => void;
+  /** By text. */
+  readonly #made = new Map<string, Made>();
+  /** By stream: of the memberships and of the channels. */
+  readonly #rows = new Map<string, Row[]>();
+  /** By member and channel: behind which post its join, or its leave, was answered. */
+  readonly #joinedBehind = new Map<string, number>();
+  readonly #leftBehind = new Map<string, number>();
+  readonly #unowed: Unowed[] = [];
+  readonly #mentionable = new Set<LifecycleKey>();
+  readonly #lostTheirRows = new Set<LifecycleKey>();
+  /** `<member> <text>`: surfaced or refused. */
+  readonly #settled = new Set<string>();
+
+  constructor(o: LedgerOptions) {
+    super(o);
+    this.#names = o.names;
+    this.#onViolation = o.onViolation;
+    for (const bucket of [o.names.buckets.members, o.names.buckets.channels])
+      this.#rows.set(bucketStream(bucket), []);
+  }
+
+  override joining(member: LifecycleKey, channel: string): void {
+    this.#leftBehind.delete(pair(member, channel));
+  }
+
+  override joined(...told: Parameters<Ledger['joined']>): void {
+    super.joined(...told);
+    const key = pair(told[0], told[1]);
+    if (!this.#joinedBehind.has(key)) this.#joinedBehind.set(key, this.#made.size);
+  }
+
+  override leaving(member: LifecycleKey, channel: string): void {
+    super.leaving(member, channel);
+    this.#joinedBehind.delete(pair(member, channel));
+  }
+
+  override left(member: LifecycleKey, channel: string, nextGeneration: number): void {
+    super.left(member, channel, nextGeneration);
+    const key = pair(member, channel);
+    if (!this.#leftBehind.has(key)) this.#leftBehind.set(key, this.#made.size);
+  }
+
+  override owedMentions(member: LifecycleKey): void {
+    super.owedMentions(member);
+    this.#mentionable.add(member);
+  }
+
+  override live(channel: string, frontier: number): (frontier: number) => void {
+    const end = super.live(channel, frontier);
+    this.#unowed.push({ channel, after: this.#made.size, upTo: Number.POSITIVE_INFINITY });
+    return (at) => {
+      end(at);
+      for (const u of this.#unowed)
+        if (u.channel === channel) u.upTo = Math.min(u.upTo, this.#made.size);
+    };
+  }
+
+  override shown(member: LifecycleKey, text: string): void {
+    this.#settled.add(`${member} ${text}`);
+    const post = this.#made.get(text);
+    const leftBehind = this.#leftBehind.get(pair(member, post?.channel ?? ''));
+    if (post !== undefined && leftBehind !== undefined && post.n > leftBehind)
+      this.#onViolation(broken('nothing after a leave', `"${text}" surfaced for ${member}`));
+  }
+
+  override stored(stream: string, m: Stored, account: string): void {
+    super.stored(stream, m, account);
+    const { streams, prefix } = this.#names;
+    const behind = this.#made.size;
+    // The other account has display copies under the same names.
+    if (this.isVault(account))
+      this.#rows.get(stream)?.push({ seq: m.seq, subject: m.subject, behind });
+    const post = stream === streams.chat ? postOf(prefix, m) : undefined;
+    for (const text of post?.texts ?? [])
+      this.#made.set(text, { ...(post as Post), n: behind + 1 });
+    const owner = stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject);
+    if (!owner) return;
+    const slot = `${lifecycleKey(owner)} ${textOf(m.body)}`;
+    // Kills come at random, so one entry may be in hand at each of them.
+    if (m.named.get(HEADER.reason) === 'crashed') this.#settled.add(slot);
+    if (!this.#settled.has(slot))
+      this.#onViolation(broken('only its own failures are charged', `${slot} is a dead letter`));
+  }
+
+  /** Before the streams become what is `left` of them; `lostPosts` are those that the channel stream loses. */
+  blackout(left: (stream: string) => Left, lostPosts: readonly Stored[]): void {
+    const { streams, buckets, prefix } = this.#names;
+    this.areSequencesReused = true;
+    for (const m of lostPosts) {
+      const post = this.#made.get(textOf(m.body));
+      if (post !== undefined) post.keptFor = new Set();
+    }
+    for (const post of this.#made.values()) post.keptFor?.clear();
+    for (const m of left(streams.inbox).messages) {
+      const member = parseMemberSubject(prefix, 'dinbox', m.subject);
+      if (member !== undefined) this.#made.get(textOf(m.body))?.keptFor?.add(lifecycleKey(member));
+    }
+    for (const { key } of this.#lostRows(buckets.members, left)) {
+      const [channel = '', member = ''] = key.split('/');
+      this.#lostTheirRows.add(member);
+      this.#joinedBehind.delete(pair(member, channel));
+      this.#leftBehind.delete(pair(member, channel));
+    }
+    for (const { key: channel, behind } of this.#lostRows(buckets.channels, left)) {
+      const subject = bucketSubject(buckets.channels, channel);
+      const rows = left(bucketStream(buckets.channels)).messages;
+      const isLive = rows.findLast((m) => m.subject === subject)?.body.includes('"live"');
+      const upTo = isLive ? Number.POSITIVE_INFINITY : this.#made.size;
+      this.#unowed.push({ channel, after: behind, upTo });
+    }
+  }
+
+  #lostRows(bucket: string, left: (stream: string) => Left): { key: string; behind: number }[] {
+    const stream = bucketStream(bucket);
+    const rows = this.#rows.get(stream) ?? [];
+    const last = left(stream).messages.at(-1)?.seq ?? 0;
+    const lost = rows.splice(rows.filter((row) => row.seq <= last).length);
+    const head = bucketSubject(bucket, '').length;
+    return lost.map(({ subject, behind }) => ({ key: subject.slice(head), behind }));
+  }
+
+  /** Entries of a membership that nobody knows any more are withheld until they expire. */
+  override mayKeepEntries(member: LifecycleKey): boolean {
+    return this.#lostTheirRows.has(member);
+  }
+
+  override missing(): string[] {
+    if (!this.areSequencesReused) return super.missing();
+    const owed: [LifecycleKey, (post: Made) => boolean][] = [];
+    for (const member of this.#mentionable) owed.push([member, (p) => isMentioned(member, p)]);
+    for (const [key, behind] of this.#joinedBehind) {
+      const [member = '', channel = ''] = key.split(' ');
+      const isUnowed = (n: number): boolean =>
+        this.#unowed.some((u) => u.channel === channel && n > u.after && n <= u.upTo);
+      owed.push([member, (p) => p.channel === channel && p.n > behind && !isUnowed(p.n)]);
+    }
+    return owed.flatMap(([member, isOwed]) =>
+      [...this.#made]
+        .filter(([, post]) => isOwed(post) && !member.startsWith(`${post.from}.`))
+        .filter(([, post]) => post.keptFor?.has(member) !== false)
+        .filter(([text]) => !this.#settled.has(`${member} ${text}`))
+        .map(([text, { seq, channel }]) => `"${text}" at ${seq} on ${channel} for ${member}`),
+    );
+  }
+}

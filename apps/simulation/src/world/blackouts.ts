@@ -1,0 +1,149 @@
+import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { earlierLivesOf, JetStreamApi, Link } from '@plane3/link';
+import { bucketStream } from '@plane3/protocol';
+import type { JetStream } from '../broker/jetstream.ts';
+import type { Shelf } from '../broker/shelf.ts';
+import type { Chance } from '../host/chance.ts';
+import type { BlackoutLedger, Left } from './blackout-ledger.ts';
+import { killBroker } from './faults.ts';
+import type { Inhabitant } from './person.ts';
+import { BROKER_URL, type Stage } from './stage.ts';
+import type { World } from './world.ts';
+
+/** So old is at most what the disk has of a stream. */
+const UNSYNCED_MS_MAX = 14_000;
+/** Less, and no machine has started again: the daemon tells old from new by that (ADR 91). */
+const BOOT_MS = 2_500;
+/** For so long senders may be back before a daemon is. */
+const DAEMON_LATE_MS_MAX = 12_000;
+
+/**
+ * The broker's machine loses power, once or twice. Each stream but that of the rights is left as it was at a moment
+ * of its own, or whole.
+ */
+export function planBlackouts(world: World, ledger: BlackoutLedger, people: readonly Inhabitant[]) {
+  const plan = (n: number): void => {
+    const part = `blackout ${n}`;
+    const chance = world.chanceOf(part);
+    if (!world.has(part) || (n > 1 && chance.often(0.6))) return;
+    const disks = noteDisks(world, chance);
+    const cut = (): void => {
+      if (world.network.brokerIsDown) {
+        world.later(100, cut);
+        return;
+      }
+      ledger.isDisturbed = true;
+      world.mark('blackout');
+      endProcesses(world, chance, people);
+      const lose = (): void => {
+        loseEnds(world, ledger, disks, chance);
+        if (n === 1) world.later(chance.next() * 6_000, () => plan(2));
+      };
+      killBroker(world, chance, lose, BOOT_MS);
+    };
+    world.later(UNSYNCED_MS_MAX, cut);
+  };
+  world.later(world.chanceOf('blackouts').between(500, 12_000), () => plan(1));
+}
+
+interface Disk {
+  readonly jetstream: JetStream;
+  readonly shelf: Shelf;
+  /** `undefined`: it has everything. */
+  synced?: Left;
+}
+
+/** By stream; each is filled in at its own moment. */
+function noteDisks(world: World, chance: Chance): Map<string, Disk> {
+  const { streams, buckets } = world.names;
+  const { members, channels, state, lease } = buckets;
+  const disks = new Map<string, Disk>();
+  const note = (name: string): void => {
+    const disk = disks.get(name) as Disk;
+    disk.synced = { messages: disk.shelf.all(), last: disk.shelf.last };
+  };
+  for (const [account, names] of [
+    ['space', [streams.chat, streams.dlv]],
+    [
+      'vault',
+      [streams.inbox, streams.dead, ...[members, channels, state, lease].map(bucketStream)],
+    ],
+  ] as const)
+    for (const name of names) {
+      const { jetstream } = world.account(account);
+      const shelf = jetstream.streams.get(name)?.stream.shelf as Shelf;
+      disks.set(name, { jetstream, shelf });
+      const [isLost, afterMs] = [chance.often(0.6), chance.next() * UNSYNCED_MS_MAX];
+      if (isLost && world.has(`${name} loses its end`)) world.later(afterMs, () => note(name));
+    }
+  if (chance.often(0.3) && world.has('a copy outlives its post and its cursor'))
+    world.later(chance.next() * UNSYNCED_MS_MAX, () =>
+      world.ambush(/\.chat\.local\./, () => {
+        note(streams.chat);
+        world.ambush(/\.dinbox\._cursor\./, () => note(streams.inbox));
+      }),
+    );
+  return disks;
+}
+
+function loseEnds(world: World, ledger: BlackoutLedger, disks: Map<string, Disk>, chance: Chance) {
+  const left = (name: string): Left => {
+    const { shelf, synced } = disks.get(name) as Disk;
+    return synced ?? { messages: shelf.all(), last: shelf.last };
+  };
+  const { chat } = world.names.streams;
+  const lostPosts =
+    disks
+      .get(chat)
+      ?.shelf.all()
+      .filter((m) => m.seq > left(chat).last) ?? [];
+  ledger.blackout(left, lostPosts);
+  if (lostPosts.length > 0) world.mark('posts lost their end');
+  for (const [name, { jetstream, shelf, synced }] of disks) {
+    if (synced === undefined) continue;
+    world.note(world.brokerProcess, `${name} goes back from ${shelf.last} to ${synced.last}`);
+    // Its consumers have files of their own, which may be newer.
+    if (chance.often(0.5)) jetstream.goBack(name, synced);
+    else shelf.goBack(synced);
+    ledger.wentBack(name, synced);
+  }
+}
+
+/** Whoever runs on that machine. A member that knows the wire alone asks again for what it wants only at its start. */
+function endProcesses(world: World, chance: Chance, people: readonly Inhabitant[]): void {
+  const lateMs = chance.often(0.5) ? BOOT_MS + chance.next() * DAEMON_LATE_MS_MAX : 0;
+  const areThere = chance.often(0.5);
+  for (const seat of world.seats) if (areThere) seat.blackout(lateMs);
+  for (const person of people) {
+    if (person.process?.isAlive !== true || (person.outlivesBroker && chance.often(0.5))) continue;
+    person.process.kill();
+    world.later(chance.between(BOOT_MS, 15_000), () => {
+      if (person.process?.isAlive !== true) person.start();
+    });
+  }
+}
+
+/** How many ends the channel stream is known to have lost. */
+export function repairsOf(world: World): number {
+  const kept = world.account('space').jetstream.streams.get(world.names.streams.chat);
+  return earlierLivesOf(kept?.stream as never).length;
+}
+
+/** What `cotal up` does for a daemon that has refused with `end-lost`. */
+export async function repair(world: World): Promise<void> {
+  const links: Link[] = [];
+  const apiOf = async (name: keyof Stage['repairers']): Promise<JetStreamApi> => {
+    const credentials = (): Uint8Array => world.stage.repairers[name].creds;
+    const transport = { kind: 'plain' } as const;
+    links.push(await Link.open({ name, servers: [BROKER_URL], transport, credentials }));
+    return new JetStreamApi(links.at(-1) as Link);
+  };
+  const apis = {
+    delivery: await apiOf('delivery'),
+    'backup-vault': await apiOf('backup-vault'),
+    provisioner: await apiOf('provisioner'),
+  };
+  const repaired = await goOnBehindLostEnd(apis, world.names);
+  if (repaired.kind === 'done') world.mark('went on behind a lost end');
+  await Promise.all(links.map((link) => link.close()));
+}
