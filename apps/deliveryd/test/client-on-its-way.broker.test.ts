@@ -266,7 +266,8 @@ test('no call that fails at once keeps a host that repeats it from its timers, t
   await letIn(member, relay);
   await member.close(); // its link is the host's, and stays
   expect(await member.list()).toMatchObject({ code: 'cancelled', outcome: 'not-executed' });
-  expect(await item?.confirm()).toMatchObject({ reason: 'offline' });
+  expect(await item?.confirm()).toMatchObject({ kind: 'unknown' });
+  calls['refuse'] = () => item?.refuse('no'); // of a direct message it fails only now
   expect(await starving()).toEqual([]);
 });
 

@@ -2,6 +2,7 @@ import type { JoinData, LeaveData, ListData } from '@plane3/endpoint';
 import type { Caller, CallFailure, CallResult } from '@plane3/endpoint/nats';
 import type { Link, LinkSubscription, Msg } from '@plane3/link';
 import { chatFilter, type Outcome } from '@plane3/protocol';
+import { CLOSED } from './closed.ts';
 import {
   initialJoin,
   type JoinDecision,
@@ -115,7 +116,7 @@ export class ChannelJoin {
 
   close(): void {
     this.#closed = true;
-    const reason = { code: 'closed', text: 'the member was closed' };
+    const reason = { code: 'closed', text: CLOSED };
     this.#state = { ...initialJoin(this.#state.channel), reason };
     clearTimeout(this.#timer);
     this.#offDenied();

@@ -1,6 +1,7 @@
 import type { LeaveData, ListData } from '@plane3/endpoint';
 import { done, isChannel, Plane3Error, refused, type SpaceNames, unknown } from '@plane3/protocol';
 import { ChannelJoin, type ChannelJoinPorts } from './channel-join.ts';
+import { CLOSED } from './closed.ts';
 import type { JoinReport } from './join-machine.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { LeaveOutcome, LeaveReport } from './model.ts';
@@ -88,7 +89,7 @@ export class Channels {
     if (!leave.isRepeated) this.#leaves.delete(channel);
     const { left, leaveFailure } = c;
     if (left !== undefined) return done(leaveReport(left));
-    if (leaveFailure === undefined) return unknown('the member was closed');
+    if (leaveFailure === undefined) return unknown(CLOSED);
     const { code, outcome, message } = leaveFailure;
     if (code === 'unavailable' && outcome === 'not-executed')
       return refused('not-serving', message);

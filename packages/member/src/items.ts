@@ -1,6 +1,7 @@
 import { paced } from '@plane3/link';
 import { done, type Outcome, unknown } from '@plane3/protocol';
 import type { Acknowledger } from './acknowledger.ts';
+import { CLOSED } from './closed.ts';
 import { confirmSeen, giveUpSeen, refuseSeen, type Seen } from './dedup.ts';
 import { lastTokens } from './direct-tokens.ts';
 import type { Held } from './held.ts';
@@ -22,6 +23,8 @@ export interface ItemsPorts {
   readonly mailbox: Mailbox;
   readonly acks: Acknowledger;
   readonly held: Held;
+  /** All was given back: what the host answers now reaches nobody. */
+  readonly isClosed: () => boolean;
 }
 
 /** What the host or its handler was given, and what it answers for it. */
@@ -49,7 +52,7 @@ export class Items {
         });
         return paced(confirming, isVain);
       },
-      refuse: (reason) => this.#refuse(item, w.seen, reason),
+      refuse: (reason) => paced(this.#refuse(item, w.seen, reason), isVain),
     };
     this.#given.set(item, w);
     this.#stuck.delete(w.seen);
@@ -125,6 +128,7 @@ export class Items {
   }
 
   async #refuse(item: Item, seen: Seen, reason: string): Promise<Confirmed> {
+    if (this.#p.isClosed()) return unknown(CLOSED);
     if (item.kind === 'direct') {
       this.#refuseDirect(item, seen, reason);
       return done(undefined);
@@ -146,6 +150,7 @@ export class Items {
 
   /** What could not be acknowledged stays with the post: a second confirm tries it again. */
   async #confirm(seen: Seen): Promise<Confirmed> {
+    if (this.#p.isClosed()) return unknown(CLOSED);
     this.#answered(seen);
     let worst: Confirmed =
       seen.stage === 'back' && seen.tokens.length === 0

@@ -1,5 +1,7 @@
 import type { ListData } from '@plane3/endpoint';
-import { done, type Outcome } from '@plane3/protocol';
+import { vainPause } from '@plane3/link';
+import { done, type Outcome, unknown } from '@plane3/protocol';
+import { CLOSED } from './closed.ts';
 import { lost, type Notice } from './notices.ts';
 
 type ListedGap = ListData['gaps'][number];
@@ -19,6 +21,7 @@ export interface LossPorts {
   readonly hearList: () => Promise<Outcome<void>>;
   /** Acknowledges every listed loss that ends at or before that sequence. */
   readonly acknowledge: (upTo: number) => Promise<Outcome<void>>;
+  readonly isClosed: () => boolean;
 }
 
 /**
@@ -57,6 +60,7 @@ export class Losses {
   }
 
   #confirm(key: string): Promise<Outcome<void>> {
+    if (this.#p.isClosed()) return vainPause().then(() => unknown(CLOSED));
     const known = this.#known.get(key);
     if (known === undefined) return Promise.resolve(done(undefined));
     known.confirmed = true;

@@ -19,6 +19,7 @@ import {
 } from '@plane3/protocol';
 import type { Attachment } from './attachment.ts';
 import { Channels, requireChannel } from './channels.ts';
+import { CLOSED } from './closed.ts';
 import { judgeLive } from './copies.ts';
 import { watchCredential, whyAway } from './credential-watch.ts';
 import type { DirectReceiver } from './direct-hand-over.ts';
@@ -89,6 +90,8 @@ export class Member {
   #announced = Promise.resolve(true);
   #handling: Handling | undefined;
   #closing: Promise<void> | undefined;
+  /** Not while it closes: a handler's last call may still ask. */
+  #isClosed = false;
 
   private constructor(o: MemberOptions, link: Link, caller: Caller, inbox: Inbox) {
     this.#o = o;
@@ -110,6 +113,7 @@ export class Member {
       tell,
       hearList: () => this.#paced(this.#listing.latest()).then(wasAnswered),
       acknowledge: (upTo) => caller.call('ack-gaps', { upTo }).then(wasAnswered),
+      isClosed: () => this.#isClosed,
     });
     this.#listing = new Listing(caller, (data, askedAtMs) => {
       this.#losses.listed(data.gaps);
@@ -267,8 +271,8 @@ export class Member {
    * is answered, and by `close`.
    */
   handle(handler: Handler, options: HandleOptions = {}): () => Promise<void> {
-    if (this.#handling !== undefined) throw new Plane3Error('usage', { detail: 'handled already' });
     if (this.#closing !== undefined) return async () => {};
+    if (this.#handling !== undefined) throw new Plane3Error('usage', { detail: 'handled already' });
     const handling = new Handling(this.#receiver.forHandling, handler, options);
     this.#handling = handling;
     return async () => {
@@ -283,6 +287,7 @@ export class Member {
     o: { readonly last?: number } = {},
   ): Promise<Outcome<History, HistoryRefusal>> {
     requireChannel(channel);
+    if (this.#isClosed) return this.#paced(Promise.resolve(unknown(CLOSED)));
     return this.#paced(this.#past.read(channel, o.last ?? HISTORY_DEFAULT));
   }
 
@@ -324,10 +329,10 @@ export class Member {
     const receiver = this.#receiver;
     const handOver = this.#attachment.state;
     return {
-      connected: this.#link.connected,
+      connected: this.#link.connected && !this.#isClosed,
       channels: this.#channels.reports,
       receiving: receivingState({
-        away: whyAway(this.#link),
+        away: this.#isClosed ? CLOSED : whyAway(this.#link),
         asked: receiver.asked,
         detached: handOver.mode === 'none' ? (handOver.reason ?? 'not attached') : undefined,
         held: receiver.held,
@@ -372,6 +377,7 @@ export class Member {
     const offline = this.#o.presence === false ? undefined : this.#beat.stop();
     if (isHeard) await offline;
     await this.#attachment.close();
+    this.#isClosed = true;
     this.#caller.close();
     this.#inbox.close();
     this.#publisher.close();

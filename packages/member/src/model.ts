@@ -43,7 +43,7 @@ export interface Item extends Shown {
   /**
    * The host cannot take it, for a reason that people will read. The daemon hands it over again
    * after a while that doubles, and puts it to the dead letters after its last attempt. To be busy
-   * is no reason: then simply do not confirm yet.
+   * is no reason: then simply do not confirm yet. After `close` it is `unknown`, and no attempt is counted.
    */
   refuse(reason: string): Promise<Outcome<void, ConfirmRefusal>>;
 }

@@ -45,7 +45,9 @@ export class PresenceBeat {
     await this.#write();
   }
 
+  /** `offline` is its last word. */
   async set(status: Presence['status']): Promise<void> {
+    if (this.#status === 'offline') return;
     this.#status = status;
     await this.#write();
   }

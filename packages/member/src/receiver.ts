@@ -7,6 +7,7 @@ import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import { Arrivals } from './arrivals.ts';
 import { type Asked, WINDOW, WINDOW_BYTES } from './attachment.ts';
 import { Backlog } from './backlog.ts';
+import { CLOSED } from './closed.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
@@ -86,7 +87,12 @@ export class Receiver {
     this.#p = ports;
     const { link, inbox, confirms: batch } = ports;
     this.#acks = new Acknowledger({ link, inbox, batch });
-    this.#items = new Items({ mailbox: ports.mailbox, acks: this.#acks, held: this.#held });
+    this.#items = new Items({
+      mailbox: ports.mailbox,
+      acks: this.#acks,
+      held: this.#held,
+      isClosed: () => this.#holdsNoMore,
+    });
     this.#slicer = new Slicer(ports.mailbox, this.#items);
     this.overtaking = new Overtaking({
       mailbox: ports.mailbox,
@@ -277,8 +283,7 @@ export class Receiver {
 
   /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */
   #afterClose(): Received {
-    const reason = 'the member was closed';
-    return { items: [], slice: undefined, notices: [], mail: 'unknown', reason, more: 0 };
+    return { items: [], slice: undefined, notices: [], mail: 'unknown', reason: CLOSED, more: 0 };
   }
 
   #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): void {

@@ -1,10 +1,11 @@
 import { JetStreamApi, type Link, type LinkEvent, Publisher } from '@plane3/link';
-import type { Member } from '@plane3/member';
+import type { Item, Member, MemberOptions, Notice } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
 import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   ALICE,
+  BOB,
   type Daemon,
   handOver,
   messageOf,
@@ -106,6 +107,88 @@ describe('a member that is closed', () => {
     const used = [vi.spyOn(link, 'subscribe'), vi.spyOn(link, 'publish')];
     await unread.receive();
     for (const spy of used) expect(spy).not.toHaveBeenCalled();
+  });
+
+  /** An item of each kind, a loss behind an unconfirmed one, and an item that is confirmed; then the close. */
+  async function closeWithAllInHand(over: Partial<MemberOptions>) {
+    await alice.close();
+    await daemon.server.stop();
+    const gaps = [1, 2].map((to) => ({ channel: 'team', from: to, to, reason: 'evicted' }));
+    const data = { memberships: [], gaps, channels: [] };
+    const list = () => Promise.resolve({ ok: true, data } as const);
+    daemon = await startDaemon(link, { frontier: 1, handlers: { list } });
+    alice = await openAlice(link, over);
+    await postAs(publisher, messageOf({}));
+    await alice.join('team', { history: 1 });
+    await postAs(publisher, messageOf({}));
+    for (const seq of [8, 9]) await handOver(link, messageOf({}), { seq });
+    const bob = await openAlice(link, { lifecycle: BOB });
+    await bob.direct(ALICE, 'hello').finally(() => bob.close());
+    const items: Item[] = [];
+    const notices: Notice[] = [];
+    while (items.length < 5) {
+      const read = await alice.receive({ waitMs: 20_000 });
+      items.push(...read.items);
+      notices.push(...read.notices);
+    }
+    const confirmed = items.findLast((i) => i.kind === 'durable');
+    await confirmed?.confirm();
+    alice.handle(() => {});
+    await alice.close();
+    const of = (kind: Item['kind']) => items.find((i) => i.kind === kind);
+    return { of, confirmed, loss: notices.findLast((n) => n.reason === 'lost') };
+  }
+
+  test.each(['its host', 'its own'])(
+    'claims nothing and sends nothing, whatever is called; the connection is %s',
+    async (whose) => {
+      const own = { name: 'own', servers: [broker.url], transport: { kind: 'plain' } } as const;
+      const had = await closeWithAllInHand(whose === 'its own' ? { link: own } : {});
+      const reason = 'the member was closed';
+      const closed = { kind: 'unknown', cause: reason };
+      const notJoined = { live: false, durable: false, reason: `closed: ${reason}` };
+      const notStored = { kind: whose === 'its own' ? 'refused' : 'unknown' };
+      const table: (readonly [string, () => unknown, unknown])[] = [
+        ['join', () => alice.join('team', { history: 1 }), notJoined],
+        ['join anew', () => alice.join('talk'), notJoined],
+        ['leave', () => alice.leave('team'), closed],
+        ['post', () => alice.post('team', 'x'), notStored],
+        ['direct', () => alice.direct(BOB, 'x'), notStored],
+        ['receive', () => alice.receive(), NOTHING],
+        ['handle', () => alice.handle(() => {})(), undefined],
+        ['history', () => alice.history('team'), closed],
+        ['list', () => alice.list(), { ok: false }],
+        ['receipt', () => alice.receipt('team', 1), { ok: false }],
+        ['health', () => alice.health(), { state: 'unknown' }],
+        ['backstop', () => alice.backstop('team'), { state: 'degraded' }],
+        ['setStatus', () => alice.setStatus('working'), undefined],
+        ['state', () => alice.state(), { connected: false, receiving: { state: 'stuck', reason } }],
+        ['confirm a loss', () => had.loss?.confirm(), closed],
+        ['confirm once more', () => had.confirmed?.confirm(), { kind: 'done' }],
+        ...(['direct', 'durable', 'live', 'history'] as const).flatMap((kind) => [
+          [`refuse ${kind}`, () => had.of(kind)?.refuse('no'), closed] as const,
+          [`confirm ${kind}`, () => had.of(kind)?.confirm(), closed] as const,
+        ]),
+      ];
+      await link.flush();
+      const sent = link.nc.stats().outMsgs;
+      for (const [name, call, answer] of table)
+        expect.soft({ answer: await call() }, name).toMatchObject({ answer });
+      expect(link.nc.stats().outMsgs).toBe(sent);
+    },
+  );
+
+  test('stays offline, whatever status is set while it closes', async () => {
+    await alice.close();
+    alice = await openAlice(link, { presence: true });
+    let isClosed = false;
+    void alice.close().then(() => {
+      isClosed = true;
+    });
+    while (!isClosed) await alice.setStatus('working');
+    const bob = await openAlice(link, { lifecycle: BOB });
+    const sent = await bob.direct(ALICE, 'hello').finally(() => bob.close());
+    expect(sent).toMatchObject({ value: { guarantee: 'no-active-recipient' } });
   });
 
   test('is not kept from closing by a host that reads in a loop', async () => {

@@ -81,7 +81,12 @@ function directMessages() {
   const mailbox = new Mailbox();
   const refused: string[] = [];
   const refuse = async (token: string) => void refused.push(token);
-  const items = new Items({ mailbox, held: new Held(), acks: { refuse } as never });
+  const items = new Items({
+    mailbox,
+    held: new Held(),
+    acks: { refuse } as never,
+    isClosed: () => false,
+  });
   const put = (n: number, redelivered: boolean): string => {
     const message = { id: `${n}`, parts: [], from: { name: 'eve' } };
     const rest = { from: 'local.eve', message, bytes: 9, seq: n, redelivered };

@@ -320,6 +320,7 @@ describe('losses', () => {
     const told: Lost[] = [];
     const acked: number[] = [];
     const losses = new Losses({
+      isClosed: () => false,
       tell: (n) => void told.push(n as Lost),
       hearList: async () => done(undefined),
       acknowledge: async (upTo) => {
@@ -375,7 +376,12 @@ describe('losses', () => {
     const told: Lost[] = [];
     const acknowledge = vi.fn(async () => unknown('timeout'));
     const hearList = vi.fn(async () => done(undefined));
-    const losses = new Losses({ tell: (n) => void told.push(n as Lost), hearList, acknowledge });
+    const losses = new Losses({
+      isClosed: () => false,
+      tell: (n) => void told.push(n as Lost),
+      hearList,
+      acknowledge,
+    });
     losses.listed([gap(5)]);
     hearList.mockImplementationOnce(async () => done(losses.listed([gap(5)]) as undefined));
     expect(await told[0]?.confirm()).toEqual(unknown('timeout'));
@@ -390,6 +396,7 @@ describe('losses', () => {
       let fate = 'confirm';
       const told: Lost[] = [];
       const losses = new Losses({
+        isClosed: () => false,
         tell: (n) => void told.push(n as Lost),
         hearList: async () => done(undefined),
         acknowledge: async (upTo) => {
