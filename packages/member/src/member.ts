@@ -1,11 +1,5 @@
 import type { ListData, ReceiptData } from '@plane3/endpoint';
-import {
-  Caller,
-  type CallResult,
-  Inbox,
-  NO_RESPONDERS_KIND,
-  watchConnection,
-} from '@plane3/endpoint/nats';
+import { Caller, type CallResult, Inbox, watchConnection } from '@plane3/endpoint/nats';
 import { type Link, type LinkOptions, openLink, Publisher, paced } from '@plane3/link';
 import {
   done,
@@ -21,7 +15,7 @@ import type { Attachment } from './attachment.ts';
 import { Channels, requireChannel } from './channels.ts';
 import { CLOSED } from './closed.ts';
 import { judgeLive } from './copies.ts';
-import { watchCredential, whyAway } from './credential-watch.ts';
+import { watchCredential } from './credential-watch.ts';
 import type { DirectReceiver } from './direct-hand-over.ts';
 import { type HandleOptions, type Handler, Handling } from './handling.ts';
 import { HistoryReader, type HistoryRefusal } from './history.ts';
@@ -51,12 +45,10 @@ import { Pulse } from './pulse.ts';
 import { askReceipt } from './receipt.ts';
 import { type Receiver, rawOf } from './receiver.ts';
 import { receiving } from './receiving.ts';
-import { backstopState, receivingState } from './standing.ts';
+import { askHealth, stateOf } from './self-report.ts';
+import { backstopState } from './standing.ts';
 
-/** A daemon that has not answered within this is not well. */
-const HEALTH_DEADLINE_MS = 1_000;
 const HISTORY_DEFAULT = 20;
-const STUCK_AFTER_MS = 60_000;
 
 const isLink = (x: Link | LinkOptions): x is Link => 'nc' in x;
 
@@ -303,18 +295,8 @@ export class Member {
   }
 
   /** Asks the daemon now; what it does not answer within a second is `unknown`. */
-  async health(): Promise<Health> {
-    const asked = this.#caller.call('health', {}, { deadlineMs: HEALTH_DEADLINE_MS });
-    const answer = await this.#paced(asked);
-    const askedAt = Date.now();
-    if (!answer.ok) {
-      const detail = `${answer.code}: ${answer.message}`;
-      const isAbsent = answer.details?.some((d) => d.kind === NO_RESPONDERS_KIND) === true;
-      const state = isAbsent ? 'absent' : 'unknown';
-      return { state, detail, incarnation: undefined, askedAt };
-    }
-    const { state: detail, incarnation } = answer.data;
-    return { state: detail === 'serving' ? 'serving' : 'degraded', detail, incarnation, askedAt };
+  health(): Promise<Health> {
+    return this.#paced(askHealth(this.#caller));
   }
 
   /** Asks now whether posts of the channel are held for this member; answers within two seconds. */
@@ -325,33 +307,17 @@ export class Member {
   }
 
   state(): MemberState {
-    const mailbox = this.#mailbox;
-    const receiver = this.#receiver;
-    const handOver = this.#attachment.state;
-    return {
-      connected: this.#link.connected && !this.#isClosed,
-      channels: this.#channels.reports,
-      receiving: receivingState({
-        away: this.#isClosed ? CLOSED : whyAway(this.#link),
-        asked: receiver.asked,
-        detached: handOver.mode === 'none' ? (handOver.reason ?? 'not attached') : undefined,
-        held: receiver.held,
-        unread: mailbox.waiting('durable') + mailbox.waiting('direct'),
-        behind: receiver.behind,
-        unreadMs: receiver.unreadMs,
-        nowMs: performance.now(),
-        stuckAfterMs: this.#o.stuckAfterMs ?? STUCK_AFTER_MS,
-      }),
-      waiting: {
-        direct: mailbox.waiting('direct'),
-        durable: mailbox.waiting('durable'),
-        live: mailbox.waiting('live') + mailbox.waiting('early') + mailbox.waiting('history'),
-      },
-      failed: this.#handling?.failed ?? [],
-      handOver,
-      direct: this.#direct && { ...this.#direct.counts },
-      counts: { ...mailbox.counts },
-    };
+    return stateOf({
+      link: this.#link,
+      isClosed: this.#isClosed,
+      channels: this.#channels,
+      mailbox: this.#mailbox,
+      receiver: this.#receiver,
+      attachment: this.#attachment,
+      direct: this.#direct,
+      handling: this.#handling,
+      stuckAfterMs: this.#o.stuckAfterMs,
+    });
   }
 
   /** What others see of it; `offline` is set by `close`. */
