@@ -28,6 +28,11 @@ const UNASKED_AFTER_MS = 10_000;
 const UNASKED_IN_BACKLOG_AFTER_MS = 300_000;
 /** What is due this soon gets no note: the next pass compares its request once more. */
 const SOON_MS = 60_000;
+/**
+ * A younger row may still be lost, and its sequence given to another, while the session goes on: as on a cluster.
+ * Brokers write to disk every two minutes.
+ */
+const ON_DISK_AFTER_MS = 600_000;
 
 export type SuspectReason =
   /** Nothing that is known fits to what stands on the armed subject. */
@@ -122,6 +127,8 @@ export class Comparison {
   isCut = false;
   /** Below the first checkpoint that waits and may still fire. */
   settledBelow: number | undefined;
+  /** The last checkpoint that is too old to be lost. */
+  onDiskUpTo: number | undefined;
   /** Requests above are to be compared once more; `undefined`: none of those that came. */
   askedUpTo: number | undefined;
   readonly #i: ComparisonInput;
@@ -157,6 +164,7 @@ export class Comparison {
     if (mark === undefined) this.#waiting.delete(key);
     else this.#waiting.set(key, mark);
     const { beganMs, hasBacklog = false } = this.#i;
+    if (r.storedMs < beganMs - ON_DISK_AFTER_MS) this.onDiskUpTo = r.seq;
     // After a month nobody can say whether it has fired.
     if (mark !== undefined && (status?.deadline ?? 0) > beganMs - TIMER_AHEAD_MS_MAX) {
       this.settledBelow ??= r.seq - 1;

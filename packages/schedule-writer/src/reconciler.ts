@@ -196,8 +196,7 @@ export class Reconciler {
     const unanswered = await this.#review(c);
     await this.#keepNotes(c);
     this.#repairsMs = clock.monotonicMs() - readMs;
-    const { created } = checkpoints.value;
-    memory.checkpoints = { created, seq: c.settledBelow ?? checkpoints.value.seq };
+    memory.checkpoints = readOnFrom(c, memory.checkpoints, checkpoints.value);
     // A timer that got no note is known by its request only, which is then read once more.
     // So is an unanswered one: its checkpoint may be yet to come.
     const seq = Math.min(c.askedUpTo ?? upToSeq, upTo.value.seq);
@@ -352,6 +351,13 @@ export class Reconciler {
       };
     });
   }
+}
+
+/** Where the next pass reads checkpoints: behind those that are settled, and that no lost end can take. */
+function readOnFrom(c: Comparison, before: Position | undefined, end: Position): Position {
+  const { created } = end;
+  const keptSeq = before?.created === created && before.seq <= end.seq ? before.seq : 0;
+  return { created, seq: Math.min(c.settledBelow ?? end.seq, c.onDiskUpTo ?? keptSeq) };
 }
 
 const isArmed = (s: Settled): boolean => s.kind === 'armed' || s.kind === 'fired-now';

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Comparison } from '../src/comparison.ts';
 import { RUN, request, subject, timer, waiting } from './support/facts.ts';
 import { rig, settle } from './support/rig.ts';
@@ -138,9 +138,12 @@ describe('behind a power cut, which ends the session', () => {
     const r = await armed({ t1: 1_000 }, RUN);
     await r.pass(2_000);
     r.world.setStatus('flow', 't1', { ...waiting(0), state: 'expired' });
-    await r.pass(2 * MINUTE);
+    await r.pass(12 * MINUTE); // a younger one is read again anyway
     r.world.loseAll();
     r.world.setStatus('flow', 't2', { ...waiting(r.timers.wallMs()), ...RUN });
+    // It has grown past its old end.
+    for (let n = 0; n < 9; n++)
+      r.world.setStatus('flow', 't1', { ...waiting(0), state: 'expired' });
     endSession(r);
     await r.pass(2 * MINUTE);
     expect(firesOf(r, 't2')).toEqual([1]);
@@ -154,6 +157,34 @@ describe('behind a power cut, which ends the session', () => {
     endSession(r);
     await r.pass(MINUTE);
     expect(firesOf(r, 't1')).toEqual([1]);
+  });
+});
+
+describe('behind a lost end on a cluster, where the session goes on', () => {
+  it.each([1, 2])('a checkpoint is read though %d was read before as a sequence', async (seq) => {
+    const r = await armed({});
+    const expired = { ...waiting(0), state: 'expired' } as const;
+    r.world.setStatus('flow', 't1', expired);
+    r.world.request(request('t1')); // stands for any row behind the last checkpoint
+    await r.pass(5 * MINUTE);
+    r.world.loseAll();
+    if (seq === 2) r.world.setStatus('flow', 't1', expired);
+    r.world.setStatus('flow', 't2', { ...waiting(r.timers.wallMs()), ...RUN });
+    r.world.setStatus('flow', 't3', expired); // it has grown past its old end
+    await r.pass(2 * MINUTE);
+    expect([firesOf(r, 't2'), r.world.opens]).toEqual([[1], 1]);
+  });
+
+  it('what is settled is read no more once it is too old to be lost', async () => {
+    const rows = vi.spyOn(Comparison.prototype, 'checkpoint');
+    onTestFinished(() => rows.mockRestore());
+    const r = await armed({});
+    r.world.setStatus('flow', 't1', { ...waiting(0), state: 'expired' });
+    await r.pass(12 * MINUTE);
+    expect(rows).toHaveBeenCalled();
+    rows.mockClear();
+    await r.pass(5 * MINUTE);
+    expect(rows).not.toHaveBeenCalled();
   });
 });
 
