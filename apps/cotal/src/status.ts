@@ -1,7 +1,7 @@
 import { runningOf } from '@plane3/broker';
 import { LODGERS } from '@plane3/deliveryd';
 import type { StatusData, StatusPart } from '@plane3/endpoint';
-import { accountStorage, JetStreamApi } from '@plane3/link';
+import { accountStorage, JetStreamApi, type Link } from '@plane3/link';
 import { ERRORS, isPlane3Error } from '@plane3/protocol';
 import type { MeshRecord } from '@plane3/space';
 import { type BrokerPart, brokerPart } from './broker-look.ts';
@@ -19,7 +19,7 @@ import { type ShardReport, shardReport } from './shards.ts';
 import { fullnessText, isFull, roomsOf, type StoreRoom } from './store-room.ts';
 import { table } from './table.ts';
 import { unconfirmedLines, undelivered, undeliveredLines } from './undelivered.ts';
-import { type WaitingMember, waitingMembers } from './waiting.ts';
+import { type WaitingMember, type WaitingReport, waitingMembers } from './waiting.ts';
 
 type Light = 'serving' | 'degraded' | 'down' | 'unknown';
 
@@ -34,16 +34,16 @@ export async function status(mesh: MeshContext): Promise<number> {
   const agent = soleAgent(mesh);
   if (agent !== undefined) return peerStatus(mesh, agent);
   const asOf = Date.now();
-  const [alive, full, manager, process, answer, files, backstop, supervised] = await Promise.all([
+  const [alive, asked, manager, process, answer, files, supervised] = await Promise.all([
     brokerPart(mesh),
-    fullAccount(mesh),
+    askBroker(mesh),
     managerPart(mesh),
     daemonProcess(mesh),
     daemonAnswer(mesh),
     credentialsPart(mesh, asOf),
-    waitingMembers(mesh),
     supervision(mesh),
   ]);
+  const { full, backstop } = asked;
   const broker: BrokerPart =
     alive.state === 'serving' && full !== undefined
       ? { ...alive, state: 'degraded', since: null, reason: `${fullnessText(full)}: cotal doctor` }
@@ -100,17 +100,27 @@ export const overall = (states: readonly string[]): Light => {
   return states.every((s) => s === 'serving' || s === 'unknown') ? 'unknown' : 'degraded';
 };
 
-/** In a full one the broker refuses posts, of which no daemon hears. Who cannot ask is told so by the other parts. */
-async function fullAccount(mesh: MeshContext): Promise<StoreRoom | undefined> {
-  if (mesh.record.mode === 'open') return undefined;
+/** What needs no daemon, on one connection. */
+async function askBroker(
+  mesh: MeshContext,
+): Promise<{ readonly full?: StoreRoom | undefined; readonly backstop: WaitingReport }> {
+  if (mesh.record.mode === 'open')
+    return { backstop: { waiting: [], reason: 'open mode is live only' } };
   try {
     const { link } = await openStanding(mesh, 'operator');
-    const agents = await accountStorage(new JetStreamApi(link)).finally(() => link.close());
-    return agents.kind === 'done' ? roomsOf(mesh, agents.value, undefined).find(isFull) : undefined;
+    const asked = Promise.all([fullAccount(mesh, link), waitingMembers(mesh, link)]);
+    const [full, backstop] = await asked.finally(() => link.close());
+    return { full, backstop };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
-    return undefined;
+    return { backstop: { waiting: null, reason: `${e.code}: ${e.message}` } };
   }
+}
+
+/** In a full one the broker refuses posts, of which no daemon hears. Who cannot ask is told so by the other parts. */
+async function fullAccount(mesh: MeshContext, link: Link): Promise<StoreRoom | undefined> {
+  const agents = await accountStorage(new JetStreamApi(link));
+  return agents.kind === 'done' ? roomsOf(mesh, agents.value, undefined).find(isFull) : undefined;
 }
 
 interface Answer {

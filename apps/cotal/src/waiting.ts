@@ -1,7 +1,6 @@
-import { readBucket } from '@plane3/link';
+import { type Link, readBucket } from '@plane3/link';
 import {
   isChannel,
-  isPlane3Error,
   isUid,
   PRESENCE_WAITING_MAX,
   type Presence,
@@ -9,7 +8,7 @@ import {
   parseRecord,
   presenceSchema,
 } from '@plane3/protocol';
-import { type MeshContext, openStanding } from './context.ts';
+import type { MeshContext } from './context.ts';
 
 /** A member that is joined live and wants a backstop that it cannot get. */
 export interface WaitingMember {
@@ -26,21 +25,14 @@ export interface WaitingReport {
 }
 
 /** Who waits for its backstop since when, as members say it themselves: needs no daemon. */
-export async function waitingMembers(mesh: MeshContext): Promise<WaitingReport> {
-  if (mesh.record.mode === 'open') return { waiting: [], reason: 'open mode is live only' };
-  try {
-    const { link } = await openStanding(mesh, 'operator');
-    const read = await readBucket(link, mesh.names.buckets.presence, {
-      parse: (bytes) => parseRecord(presenceSchema, bytes),
-    }).finally(() => link.close());
-    if (read.kind !== 'done')
-      return { waiting: null, reason: read.kind === 'unknown' ? read.cause : read.detail };
-    const rows = [...read.value].flatMap(([key, { value }]) => waitingOf(key, value));
-    return { waiting: rows.sort((a, b) => (a.since < b.since ? -1 : 1)), reason: null };
-  } catch (e) {
-    if (!isPlane3Error(e)) throw e;
-    return { waiting: null, reason: `${e.code}: ${e.message}` };
-  }
+export async function waitingMembers(mesh: MeshContext, link: Link): Promise<WaitingReport> {
+  const read = await readBucket(link, mesh.names.buckets.presence, {
+    parse: (bytes) => parseRecord(presenceSchema, bytes),
+  });
+  if (read.kind !== 'done')
+    return { waiting: null, reason: read.kind === 'unknown' ? read.cause : read.detail };
+  const rows = [...read.value].flatMap(([key, { value }]) => waitingOf(key, value));
+  return { waiting: rows.sort((a, b) => (a.since < b.since ? -1 : 1)), reason: null };
 }
 
 /** Agents write these records: what is not of the right shape says nothing. */
