@@ -23,7 +23,7 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
-import { isCopyOfLostPost } from './lost-places.ts';
+import { isCopyOfLostPost, isYoungerUpTo } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -62,7 +62,7 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
 
 /** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
 function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPorts['isEndLost']> {
-  return async (latest) => {
+  return async ({ latest, gone }) => {
     const hasDecided = n.decided();
     if (hasDecided !== undefined)
       for (const ask of [
@@ -73,7 +73,11 @@ function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPor
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
         if (kept.kind !== 'done') return kept;
       }
-    if (latest === undefined) return done(false);
+    const isLost =
+      gone === undefined
+        ? done(false)
+        : await isYoungerUpTo(n.chat, names.streams.chat, gone.seq, gone.postAtMs);
+    if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
     return isCopyOfLostPost({ space: n.chat, vault: n.inbox, names }, latest);
   };
 }

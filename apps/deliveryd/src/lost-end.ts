@@ -6,6 +6,7 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { done, type Outcome, type SpaceNames, streamIncarnation } from '@plane3/protocol';
+import { isYoungerUpTo } from './lost-places.ts';
 import { type Cursor, cursorsOf } from './stored-cursor.ts';
 
 /** Each on a connection with the credential of that profile: no daemon may change a stream. */
@@ -70,8 +71,13 @@ async function lastLeft(
     const there = await posts.atSeq(config.name, copied);
     if (there.kind !== 'done') return there;
     // What is gone came behind it.
-    if (postAtMs === undefined || there.value === undefined) return done(copied);
-    if (Date.parse(there.value.time) === postAtMs) return done(copied);
+    if (postAtMs === undefined) return done(copied);
+    const isAnother =
+      there.value === undefined
+        ? await isYoungerUpTo(posts, config.name, copied, postAtMs)
+        : done(Date.parse(there.value.time) !== postAtMs);
+    if (isAnother.kind !== 'done') return isAnother;
+    if (!isAnother.value) return done(copied);
   }
   // Nobody can tell old from new: better once more than never.
   if (postAtMs === undefined) return done(0);

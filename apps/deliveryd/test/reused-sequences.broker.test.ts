@@ -41,6 +41,12 @@ async function untilNewTerm({ relay, log }: RunningDaemon): Promise<void> {
   await eventually(() => terms() > before);
 }
 
+const repairApis = async ({ links }: World) => ({
+  delivery: new JetStreamApi(await links.get('delivery')),
+  'backup-vault': new JetStreamApi(await links.get('backup-vault')),
+  provisioner: new JetStreamApi(await links.get('provisioner')),
+});
+
 /** Confirms whatever comes, until that has. Answers the texts. */
 async function readUntil(member: ForeignAgent, last: string): Promise<string[]> {
   const texts: string[] = [];
@@ -176,6 +182,34 @@ test.each(['a copy', 'a join'])(
   },
 );
 
+test('a lost end is noticed though the new post at the cursor is pushed out, and only then', async () => {
+  const { world, daemon, mia, post } = await scene();
+  const quiet = await world.foreign(mia);
+  const keepLastOfEach = async (): Promise<void> => {
+    const { provisioner } = await repairApis(world);
+    const { config } = must(await provisioner.streamInfo(chat));
+    for (const to of [{ ...config, max_msgs_per_subject: 1 }, config])
+      must(await provisioner.call(`STREAM.UPDATE.${chat}`, to));
+  };
+  await quiet.post('team', 'kept');
+  await post('pushed out');
+  await world.fannedOut(2);
+  await daemon.stop();
+  await post('kept too');
+  await keepLastOfEach();
+  const next = await world.daemon();
+  const cutPower = world.synced(chat);
+  await post('old 1', 'old 2');
+  await world.fannedOut(5);
+  await next.stop();
+  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await eventually(() => quiet.post('team', 'owed'));
+  await post('at the cursor', 'behind it');
+  await keepLastOfEach();
+  await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
+  expect(must(await goOnBehindLostEnd(await repairApis(world), NAMES)).left).toBeLessThan(4);
+});
+
 test('the repair goes by the shard that has seen the loss, though another one has come further since', async () => {
   const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(0, 'mia').next().value);
   await world.joinAs(mia, 'team');
@@ -190,11 +224,7 @@ test('the repair goes by the shard that has seen the loss, though another one ha
   await cutPower();
   const second = await world.daemon({ shards: 2, shard: [1] });
   await post('new 1', 'new 2', 'new 3');
-  const apis = {
-    delivery: new JetStreamApi(await world.links.get('delivery')),
-    'backup-vault': new JetStreamApi(await world.links.get('backup-vault')),
-    provisioner: new JetStreamApi(await world.links.get('provisioner')),
-  };
+  const apis = await repairApis(world);
   await eventually(async () =>
     must(await cursorsOf(apis['backup-vault'], NAMES)).some((c) => c.seq === 4),
   );

@@ -25,10 +25,18 @@ export interface FanOutPorts {
   /** Asked for a member at its limit: so much does not count against it. */
   readonly confirmedOf?: ConfirmedOf;
   /**
-   * Asked at each recovery, with the copy of the latest post above the cursor: whether the channel stream has lost its
-   * end there, where the cursor cannot show it, and has grown past it again. Without this only a shorter stream is noticed.
+   * Asked at each recovery: whether the channel stream has lost its end and grown past it again, where the post at the
+   * cursor cannot show it. Without this only a shorter stream is noticed then.
    */
-  readonly isEndLost?: (latest: ScannedCopy | undefined) => Promise<Outcome<boolean>>;
+  readonly isEndLost?: (signs: EndSigns) => Promise<Outcome<boolean>>;
+}
+
+/** Of the present incarnation of the channel stream. */
+export interface EndSigns {
+  /** The copy of the latest post above the cursor. */
+  readonly latest: ScannedCopy | undefined;
+  /** The post at the cursor, if the stream has it no more. */
+  readonly gone: { readonly seq: number; readonly postAtMs: number } | undefined;
 }
 
 export interface FanOutSettings {

@@ -1,4 +1,5 @@
 export type {
+  EndSigns,
   FanOutEvent,
   FanOutPorts,
   FanOutSettings,

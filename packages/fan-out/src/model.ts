@@ -349,7 +349,7 @@ export interface FoundSource extends SourceState {
   readonly cursorPostAtMs?: number;
   /** The last post of which the store holds a copy. */
   readonly copiedThrough?: number;
-  /** Above the cursor a post is another one than was copied, or than somebody joined behind. */
+  /** By other signs than the post at the cursor. */
   readonly isEndLost?: boolean;
 }
 

@@ -40,10 +40,11 @@ export async function readForRecovery(
   if (cursor.kind !== 'done') return failed('cursor', cursor);
 
   const at = cursor.value;
-  const cursorPost =
+  const noted =
     at?.postAtMs !== undefined && at.incarnation === incarnation
-      ? await source.storedAt(at.seq)
-      : done(undefined);
+      ? { seq: at.seq, postAtMs: at.postAtMs }
+      : undefined;
+  const cursorPost = noted === undefined ? done(undefined) : await source.storedAt(noted.seq);
   if (cursorPost.kind !== 'done') return failed('source', cursorPost);
 
   const slots = new Map<string, FoundCopy[]>();
@@ -65,7 +66,8 @@ export async function readForRecovery(
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = latest?.seq ?? 0;
-  const isLost = (await isEndLost?.(latest)) ?? done(false);
+  const gone = cursorPost.value === undefined ? noted : undefined;
+  const isLost = (await isEndLost?.({ latest, gone })) ?? done(false);
   if (isLost.kind !== 'done') return failed('end', isLost);
 
   const level = await store.levels();
