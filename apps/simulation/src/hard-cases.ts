@@ -51,6 +51,7 @@ export const HARD_CASES = [
   'dlv lost its tail',
   'posts lost their end',
   'went on behind a lost end',
+  'refused: rights-lost',
   'bucket put back',
   'consumer deleted',
   'hand-over stream made anew',

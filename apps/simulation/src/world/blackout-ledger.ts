@@ -11,6 +11,7 @@ import type { Stored } from '../broker/shelf.ts';
 import { Ledger, type LedgerOptions } from './ledger.ts';
 import { isMentioned, type Post, postOf, textOf } from './post.ts';
 import { pair } from './rights-ledger.ts';
+import { LIVE } from './stage.ts';
 import { broken, type Violation } from './violation.ts';
 
 /** A stream as a power cut leaves it. */
@@ -42,19 +43,21 @@ interface Unowed {
 
 /**
  * The auditor of a run in which all streams lose their ends. Sequences are given out again then, so from the first
- * blackout on it knows a post by its text alone, and holds two laws: what is owed arrives, and nothing that was
- * posted behind a leave. A join or leave binds as long as the broker has kept its row.
+ * blackout on it knows a post by its text alone, and holds fewer laws: what is owed arrives, and nothing that was
+ * posted behind a leave or without a right. A join or leave binds as long as the broker has kept its row.
  */
 export class BlackoutLedger extends Ledger {
   readonly #names: SpaceNames;
   readonly #onViolation: (v: Violation) => void;
   /** By text. */
   readonly #made = new Map<string, Made>();
-  /** By stream: of the memberships and of the channels. */
+  /** By stream: of memberships, channels and rights. */
   readonly #rows = new Map<string, Row[]>();
   /** By member and channel: behind which post its join, or its leave, was answered. */
   readonly #joinedBehind = new Map<string, number>();
   readonly #leftBehind = new Map<string, number>();
+  /** By member and channel: the row that took the right, and behind which post that was said to be in force. */
+  readonly #away = new Map<string, { readonly revision: number; behind?: number }>();
   readonly #unowed: Unowed[] = [];
   readonly #mentionable = new Set<LifecycleKey>();
   readonly #lostTheirRows = new Set<LifecycleKey>();
@@ -65,7 +68,7 @@ export class BlackoutLedger extends Ledger {
     super(o);
     this.#names = o.names;
     this.#onViolation = o.onViolation;
-    for (const bucket of [o.names.buckets.members, o.names.buckets.channels])
+    for (const bucket of [o.names.buckets.members, o.names.buckets.channels, o.names.buckets.acl])
       this.#rows.set(bucketStream(bucket), []);
   }
 
@@ -105,12 +108,34 @@ export class BlackoutLedger extends Ledger {
     };
   }
 
-  override shown(member: LifecycleKey, text: string): void {
+  override shown(member: LifecycleKey, text: string, by: 'daemon' | 'broker'): void {
     this.#settled.add(`${member} ${text}`);
     const post = this.#made.get(text);
     const leftBehind = this.#leftBehind.get(pair(member, post?.channel ?? ''));
     if (post !== undefined && leftBehind !== undefined && post.n > leftBehind)
       this.#onViolation(broken('nothing after a leave', `"${text}" surfaced for ${member}`));
+    // No credential is narrowed here, so live copies go on.
+    const awayBehind = this.#away.get(pair(member, post?.channel ?? ''))?.behind;
+    if (post !== undefined && by === 'daemon' && awayBehind !== undefined && post.n > awayBehind)
+      this.#onViolation(broken('nothing without a right', `"${text}" surfaced for ${member}`));
+  }
+
+  override narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
+    super.narrowing(member, channel, nowMs);
+    if (channel === LIVE) this.#mentionable.delete(member);
+    const revision = this.#rows.get(bucketStream(this.#names.buckets.acl))?.at(-1)?.seq ?? 0;
+    this.#away.set(pair(member, channel), { revision });
+  }
+
+  override narrowed(member: LifecycleKey, channel: string): void {
+    super.narrowed(member, channel);
+    const away = this.#away.get(pair(member, channel));
+    if (away !== undefined) away.behind = this.#made.size;
+  }
+
+  override widened(member: LifecycleKey, channel: string): void {
+    super.widened(member, channel);
+    this.#away.delete(pair(member, channel));
   }
 
   override stored(stream: string, m: Stored, account: string): void {
@@ -158,6 +183,19 @@ export class BlackoutLedger extends Ledger {
       const upTo = isLive ? Number.POSITIVE_INFINITY : this.#made.size;
       this.#unowed.push({ channel, after: behind, upTo });
     }
+    this.#rightsWentBack(left);
+  }
+
+  /** A right that was taken away stays away if the broker has kept its row, or each witness's note of it (ADR 48). */
+  #rightsWentBack(left: (stream: string) => Left): void {
+    const { acl, state } = this.#names.buckets;
+    for (const { key } of this.#lostRows(acl, left)) this.#mentionable.delete(key);
+    const noted = left(bucketStream(state))
+      .messages.filter((m) => m.subject.endsWith('.seen'))
+      .map((m) => (JSON.parse(m.body.toString()) as { revision: number }).revision);
+    const kept = left(bucketStream(acl)).messages.at(-1)?.seq ?? 0;
+    const known = Math.max(kept, noted.length === 0 ? 0 : Math.min(...noted));
+    for (const [key, { revision }] of this.#away) if (revision > known) this.#away.delete(key);
   }
 
   #lostRows(bucket: string, left: (stream: string) => Left): { key: string; behind: number }[] {

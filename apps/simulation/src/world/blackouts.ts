@@ -18,7 +18,7 @@ const BOOT_MS = 2_500;
 const DAEMON_LATE_MS_MAX = 12_000;
 
 /**
- * The broker's machine loses power, once or twice. Each stream but that of the rights is left as it was at a moment
+ * The broker's machine loses power, once or twice. Each stream is left as it was at a moment
  * of its own, or whole.
  */
 export function planBlackouts(world: World, ledger: BlackoutLedger, people: readonly Inhabitant[]) {
@@ -56,7 +56,7 @@ interface Disk {
 /** By stream; each is filled in at its own moment. */
 function noteDisks(world: World, chance: Chance): Map<string, Disk> {
   const { streams, buckets } = world.names;
-  const { members, channels, state, lease } = buckets;
+  const { members, channels, acl, state, lease } = buckets;
   const disks = new Map<string, Disk>();
   const note = (name: string): void => {
     const disk = disks.get(name) as Disk;
@@ -66,7 +66,7 @@ function noteDisks(world: World, chance: Chance): Map<string, Disk> {
     ['space', [streams.chat, streams.dlv]],
     [
       'vault',
-      [streams.inbox, streams.dead, ...[members, channels, state, lease].map(bucketStream)],
+      [streams.inbox, streams.dead, ...[members, channels, acl, state, lease].map(bucketStream)],
     ],
   ] as const)
     for (const name of names) {
@@ -102,10 +102,11 @@ function loseEnds(world: World, ledger: BlackoutLedger, disks: Map<string, Disk>
   for (const [name, { jetstream, shelf, synced }] of disks) {
     if (synced === undefined) continue;
     world.note(world.brokerProcess, `${name} goes back from ${shelf.last} to ${synced.last}`);
-    // Its consumers have files of their own, which may be newer.
-    if (chance.often(0.5)) jetstream.goBack(name, synced);
-    else shelf.goBack(synced);
-    ledger.wentBack(name, synced);
+    // Its index and its consumers have files of their own, which may be newer. Then lost sequences stay used.
+    const disk = chance.often(0.2) ? { ...synced, last: shelf.last } : synced;
+    if (chance.often(0.5)) jetstream.goBack(name, disk);
+    else shelf.goBack(disk);
+    ledger.wentBack(name, disk);
   }
 }
 

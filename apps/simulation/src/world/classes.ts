@@ -25,10 +25,12 @@ export async function changeClasses(
     world.write(names.buckets.channels, channel, { deliveryClass: 'live' });
     ledger.saw('class changed');
     await sleep(chance.next() * 4_000);
-    const write = (): number =>
-      world.write(names.buckets.channels, channel, { deliveryClass: 'durable' });
-    for (let revision = write(); !(await operator.settled('channels', revision)); await sleep(50))
-      if (world.hasBlackouts) revision = write(); // it may be lost
+    for (let revision = 0; ; await sleep(50)) {
+      const isKept = (): boolean => world.isKept(names.buckets.channels, channel, revision);
+      if (!isKept())
+        revision = world.write(names.buckets.channels, channel, { deliveryClass: 'durable' });
+      if ((await operator.settled('channels', revision)) && isKept()) break;
+    }
     durableAgain(world.frontier());
     o.open.delete(channel);
   }

@@ -150,7 +150,8 @@ export class ClientPerson implements Inhabitant {
       for (const item of items)
         if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
         else this.#world.ledger.surfacedByText(this.member, item.text);
-      for (const item of all) this.#world.ledger.shown(this.member, item.text);
+      for (const { text, kind } of all)
+        this.#world.ledger.shown(this.member, text, kind === 'durable' ? 'daemon' : 'broker');
       for (const n of notices)
         if (n.reason === 'lost') {
           this.#world.ledger.losses.told(this.member, {

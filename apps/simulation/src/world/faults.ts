@@ -296,6 +296,11 @@ const BESIDE_BLACKOUTS = [
   'partition',
   'broker killed',
   'store full',
+  'answers lost',
+  'requests lost',
+  'messages lost',
+  'consumer deleted',
+  'clock jumped',
 ];
 
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */

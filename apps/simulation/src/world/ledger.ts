@@ -123,8 +123,8 @@ export class Ledger {
 
   /** It is about to ask for that. */
   joining(_member: LifecycleKey, _channel: string): void {}
-  /** It has surfaced or refused the post with that text, by whichever way that came. */
-  shown(_member: LifecycleKey, _text: string): void {}
+  /** It has surfaced or refused the post with that text. */
+  shown(_member: LifecycleKey, _text: string, _by: 'daemon' | 'broker'): void {}
 
   /** When all is confirmed. */
   mayKeepEntries(_member: LifecycleKey): boolean {
@@ -195,6 +195,14 @@ export class Ledger {
   narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
     this.rights.narrowing(member, channel, nowMs);
     if (channel === LIVE) this.#mentionable.delete(member);
+  }
+
+  /** The daemons said that it is in force. */
+  narrowed(member: LifecycleKey, channel: string): void {
+    this.rights.narrowed(member, channel, this.#frontier);
+  }
+  widened(member: LifecycleKey, channel: string): void {
+    this.rights.widened(member, channel);
   }
 
   retiring(member: LifecycleKey): void {

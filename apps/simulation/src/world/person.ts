@@ -247,7 +247,7 @@ export class Person implements Inhabitant {
       client.publish(m.reply, this.#chance.pick(BUSY));
       return;
     }
-    this.#world.ledger.shown(this.member, textOf(m.body));
+    this.#world.ledger.shown(this.member, textOf(m.body), 'daemon');
     if (this.#refuses(seq)) {
       client.publish(m.reply, '+TERM not this one');
       return;

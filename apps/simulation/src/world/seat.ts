@@ -21,6 +21,7 @@ export class Seat {
   #process: Process | undefined;
   readonly #chance: Chance;
   #starts = 0;
+  #acceptsLosses = false;
   #pauseMs = RESTART_MS;
   #stop: (how: Stop) => void = () => {};
 
@@ -68,7 +69,8 @@ export class Seat {
   async #run(process: Process): Promise<void> {
     const world = this.#world;
     const { stage, logLevel, settings } = world;
-    const flags = { ...settings, root: stage.root, logLevel, ...this.#shards() };
+    const accepts = this.#acceptsLosses ? { onRecreated: 'restart' } : {};
+    const flags = { ...settings, ...accepts, root: stage.root, logLevel, ...this.#shards() };
     const write = (line: string): void => world.logged(process, line);
     const stopRequested = new Promise<Stop>((ok) => {
       this.#stop = ok;
@@ -82,6 +84,7 @@ export class Seat {
         log: createLogger({ space: SPACE, level: world.logLevel, destination: { write } }),
       });
       world.note(process, 'serves');
+      this.#acceptsLosses = false;
       const why = await Promise.race([delivery.ended.then((e) => e.code), stopRequested]);
       world.note(process, `ended: ${why}`);
       world.ledger.saw(`ended: ${why}`);
@@ -94,6 +97,10 @@ export class Seat {
       world.note(process, `refused: ${code} ${e instanceof Error ? e.message : String(e)}`);
       world.ledger.saw(`refused: ${code}`);
       if (code === 'defect') world.broke({ law: 'no defects', detail: String((e as Error).stack) });
+    }
+    if (code === 'rights-lost' && world.hasBlackouts) {
+      world.grantAgain();
+      this.#acceptsLosses = true;
     }
     if (code === 'end-lost') await repairOnce(world, repairs);
     process.kill();

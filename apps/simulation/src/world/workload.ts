@@ -124,9 +124,13 @@ export class Workload {
   /** No more changes; everybody is there and wants to be where it is. */
   calm(): void {
     this.#isOver = true;
-    // A blackout may have taken the row that made one durable again.
-    for (const channel of this.#world.hasBlackouts ? DURABLE : [])
-      this.#world.write(this.#world.names.buckets.channels, channel, { deliveryClass: 'durable' });
+    if (this.#world.hasBlackouts) {
+      // It may have taken the row that made a channel durable again, or gave a right back.
+      const { channels } = this.#world.names.buckets;
+      for (const channel of DURABLE)
+        this.#world.write(channels, channel, { deliveryClass: 'durable' });
+      this.#world.grantAgain();
+    }
     for (const person of this.people) if (person.process?.isAlive !== true) person.start();
   }
 
@@ -255,11 +259,11 @@ export class Workload {
       const settled = operator.settled('acl', revision);
       if (letIn !== undefined) void Promise.race([settled, sleep(CREDENTIAL_HELD_MS)]).then(letIn);
       if (await settled) {
-        ledger.rights.narrowed(member, channel, this.#world.frontier());
+        ledger.narrowed(member, channel);
         ledger.saw(byCeiling ? 'ceiling lowered' : 'right taken away');
         await sleep(chance.between(500, 5_000));
       }
-      ledger.rights.widened(member, channel);
+      ledger.widened(member, channel);
       if (!this.#retired.has(member)) this.#world.grant(actor);
       this.#busy.delete(actor);
     }

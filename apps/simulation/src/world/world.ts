@@ -35,7 +35,7 @@ export const EPOCH_MS = Date.UTC(2030, 0, 1);
 const BLACKOUT_EVERY_SEEDS = 8;
 /** Parts that such a run is without: its auditor does not know what they excuse. */
 const NOT_BESIDE_BLACKOUTS =
-  /( lies| leaves \w+)$|^(operator|retirement|timers|receipts|pauses|releases|direct messages)$/;
+  /( lies| leaves \w+)$|^(retirement|timers|receipts|pauses|releases|direct messages)$/;
 
 export interface WorldOptions {
   readonly seed: number;
@@ -77,6 +77,7 @@ export class World {
   torn: ((bytes: Buffer) => Buffer) | undefined;
   /** What the disk had of a store when the power went last. */
   readonly #lastLoss = new Map<string, { readonly messages: Stored[]; readonly last: number }>();
+  readonly #granted = new Map<Actor, Partial<RightsRow>>();
   readonly #ambushes = new Set<{ readonly at: RegExp; run(line: Line | undefined): void }>();
   readonly #ear: Ear;
   readonly #seed: number;
@@ -206,9 +207,21 @@ export class World {
     return vault.jetstream.streams.get(bucketStream(bucket))?.stream.shelf.last ?? 0;
   }
 
+  /** Whoever has written a row looks whether it is there: a blackout may have taken it. */
+  isKept(bucket: string, key: string, revision: number): boolean {
+    const shelf = this.account('vault').jetstream.streams.get(bucketStream(bucket))?.stream.shelf;
+    return shelf?.lastOf(bucketSubject(bucket, key))?.seq === revision;
+  }
+
+  /** An operator who is told of `rights-lost` makes all of them as they were meant. */
+  grantAgain(): void {
+    for (const [actor, but] of this.#granted) this.grant(actor, but);
+  }
+
   /** Writes a rights row: all channels, but for what is named. Answers its revision. */
   grant(actor: Actor, but: Partial<RightsRow> = {}): number {
     const { actor: name } = actor.lifecycle;
+    this.#granted.set(actor, but);
     return this.write(this.names.buckets.acl, lifecycleKey(actor.lifecycle), {
       name,
       allowSubscribe: CHANNELS,
