@@ -58,6 +58,8 @@ export class BlackoutLedger extends Ledger {
   readonly #leftBehind = new Map<string, number>();
   /** By member and channel: the row that took the right, and behind which post that was said to be in force. */
   readonly #away = new Map<string, { readonly revision: number; behind?: number }>();
+  /** By member and channel: from its last leave to its next join. */
+  readonly #wasOut = new Map<string, Unowed>();
   readonly #unowed: Unowed[] = [];
   readonly #mentionable = new Set<LifecycleKey>();
   readonly #lostTheirRows = new Set<LifecycleKey>();
@@ -73,7 +75,10 @@ export class BlackoutLedger extends Ledger {
   }
 
   override joining(member: LifecycleKey, channel: string): void {
-    this.#leftBehind.delete(pair(member, channel));
+    const key = pair(member, channel);
+    const after = this.#leftBehind.get(key);
+    this.#leftBehind.delete(key);
+    if (after !== undefined) this.#wasOut.set(key, { channel, after, upTo: this.#made.size });
   }
 
   override joined(...told: Parameters<Ledger['joined']>): void {
@@ -114,6 +119,11 @@ export class BlackoutLedger extends Ledger {
     const leftBehind = this.#leftBehind.get(pair(member, post?.channel ?? ''));
     if (post !== undefined && leftBehind !== undefined && post.n > leftBehind)
       this.#onViolation(broken('nothing after a leave', `"${text}" surfaced for ${member}`));
+    const out = this.#wasOut.get(pair(member, post?.channel ?? ''));
+    // The repair may move a join back (ADR 34).
+    if (post !== undefined && out !== undefined && !this.sometimes.has('went on behind a lost end'))
+      if (by === 'daemon' && post.n > out.after && post.n <= out.upTo)
+        this.#onViolation(broken('nothing from before a join', `"${text}" surfaced for ${member}`));
     // No credential is narrowed here, so live copies go on.
     const awayBehind = this.#away.get(pair(member, post?.channel ?? ''))?.behind;
     if (post !== undefined && by === 'daemon' && awayBehind !== undefined && post.n > awayBehind)
@@ -173,6 +183,7 @@ export class BlackoutLedger extends Ledger {
     for (const { key } of this.#lostRows(buckets.members, left)) {
       const [channel = '', member = ''] = key.split('/');
       this.#lostTheirRows.add(member);
+      this.#wasOut.delete(pair(member, channel));
       this.#joinedBehind.delete(pair(member, channel));
       this.#leftBehind.delete(pair(member, channel));
     }
