@@ -30,9 +30,9 @@ export interface ChannelJoinPorts {
   readonly onListening: () => void;
   /**
    * A daemon has answered a leave: copies up to that sequence are over, and what it hands over beyond
-   * is owed. `generation`: of the membership that it has ended, if this process held it.
+   * is owed.
    */
-  readonly onLeft: (leaveCursor: number, generation: number | undefined) => void;
+  readonly onLeft: (leaveCursor: number) => void;
   /** A daemon has confirmed the membership: what lies behind that sequence is owed. */
   readonly onJoined: (joinCursor: number) => void;
   /** Nothing is left of it: it can be forgotten. */
@@ -243,7 +243,7 @@ export class ChannelJoin {
       if (answer.code !== 'not-found')
         return { type: 'leave-failed', reason: { code: answer.code, text: answer.message } };
     } else this.#left = answer.data;
-    this.#ports.onLeft(answer.ok ? answer.data.leaveCursor : 0, generation);
+    this.#ports.onLeft(answer.ok ? answer.data.leaveCursor : 0);
     return { type: 'left' };
   }
 }

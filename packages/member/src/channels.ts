@@ -5,7 +5,6 @@ import { CLOSED } from './closed.ts';
 import type { JoinReport } from './join-machine.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { LeaveOutcome, LeaveReport } from './model.ts';
-import { RecentLeaves } from './recent-leaves.ts';
 
 /**
  * What was joined is looked at again within this, and sooner after a loss of the connection: the
@@ -13,8 +12,6 @@ import { RecentLeaves } from './recent-leaves.ts';
  */
 const LOOK_WITHIN_MS = 600_000;
 const LOOK_SOON_MS = 60_000;
-/** Few members have just left something, and their other channels may stand still until they look. */
-const LOOK_BEHIND_LEAVE_MS = 5_000;
 
 export interface ChannelsPorts
   extends Omit<ChannelJoinPorts, 'prefix' | 'onLeft' | 'onJoined' | 'onGone'> {
@@ -41,7 +38,6 @@ export class Channels {
   readonly #leaves = new Map<string, Leave>();
   /** Time without a connection, of those that had a backstop as far as was known; until a list proves it. */
   readonly #awayMs = new Map<string, number>();
-  readonly #recent = new RecentLeaves();
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
 
@@ -70,7 +66,6 @@ export class Channels {
     const leave = this.#leaves.get(channel);
     if (leave !== undefined)
       return leave.answered.then(() => (leave.isRepeated ? leave.of.report : this.join(channel)));
-    this.#recent.joining(channel);
     this.#p.mailbox.joined(channel);
     if (this.#timer === undefined) this.#look(LOOK_WITHIN_MS);
     return this.#of(channel).join();
@@ -107,8 +102,7 @@ export class Channels {
       else if (live) this.#awayMs.set(channel, (this.#awayMs.get(channel) ?? 0) + awayMs);
       c.hurry();
     }
-    this.#recent.doubt(performance.now() - awayMs);
-    this.#lookSoon();
+    this.#look(LOOK_SOON_MS);
   }
 
   /** A list was answered, to whoever has asked, and when. */
@@ -124,8 +118,6 @@ export class Channels {
         this.#p.mailbox.gap(channel, awayMs);
     }
     this.#awayMs.clear();
-    for (const channel of this.#recent.undoneBy(data.memberships))
-      if (!this.#joins.has(channel)) void this.leave(channel);
   }
 
   close(): void {
@@ -134,17 +126,13 @@ export class Channels {
     for (const c of this.#joins.values()) c.close();
   }
 
-  #lookSoon(): void {
-    this.#look(this.#recent.areInDoubt ? LOOK_BEHIND_LEAVE_MS : LOOK_SOON_MS);
-  }
-
   /** At a moment of its own, so that many members do not come at one instant. */
   #look(withinMs: number): void {
     if (this.#closed) return;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(
       () => {
-        if (this.#joins.size > 0 || this.#recent.areInDoubt) void this.#list();
+        if (this.#joins.size > 0) void this.#list();
         this.#look(LOOK_WITHIN_MS);
       },
       withinMs * (1 - this.#p.random()),
@@ -154,18 +142,14 @@ export class Channels {
 
   /** After a power cut the broker is back before the daemon, and the membership may be gone. */
   async #list(): Promise<void> {
-    if (!(await this.#p.list()).ok) this.#lookSoon();
+    if (!(await this.#p.list()).ok) this.#look(LOOK_SOON_MS);
   }
 
   #of(channel: string): ChannelJoin {
     const known = this.#joins.get(channel);
     if (known !== undefined) return known;
     const { mailbox, names } = this.#p;
-    const onLeft = (leaveCursor: number, generation: number | undefined): void => {
-      this.#p.leftUpTo(channel, leaveCursor);
-      if (generation !== undefined && mailbox.hasLeft(channel))
-        this.#recent.left(channel, { generation, leaveCursor }, performance.now());
-    };
+    const onLeft = (leaveCursor: number): void => this.#p.leftUpTo(channel, leaveCursor);
     const onJoined = (joinCursor: number): void => mailbox.joinedAt(channel, joinCursor);
     const onGone = (): void => {
       this.#joins.delete(channel);

@@ -10,6 +10,8 @@ import { World, type WorldOptions } from './world.ts';
 const RESTLESS_MS = 55_000;
 const LOOK_EVERY_MS = 500;
 const SETTLE_MAX_MS = 60_000;
+/** For so long our client holds off the copies of a membership whose leave a blackout has taken (ADR 92). */
+const HELD_OFF_MS = 120_000;
 
 export interface RunResult {
   readonly seed: number;
@@ -49,7 +51,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
   if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload.people);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();
-  const endMs = agenda.nowMs + SETTLE_MAX_MS;
+  const endMs = agenda.nowMs + SETTLE_MAX_MS + (world.hasBlackouts ? HELD_OFF_MS : 0);
   while (world.violation === undefined) {
     await agenda.run(agenda.nowMs + LOOK_EVERY_MS).catch(uncaught);
     const open = [
