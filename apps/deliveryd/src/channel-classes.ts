@@ -135,16 +135,22 @@ export class ChannelClasses {
     return isLiveThroughout(this.#rows.get(channel)?.row, defaults, range);
   }
 
-  /** The posts that are given lost sequences would meet a class of before. */
+  /** The posts that are given lost sequences would meet a class of before. Refuses with `end-lost` or `row-lost`. */
   async requirePlaces(incarnation: string): Promise<Outcome<void>> {
-    let [seq, key] = [0, ''];
-    for (const [of, { row }] of this.#rows)
-      if (lastSeen(row, incarnation) > seq) [seq, key] = [lastSeen(row, incarnation), of];
+    let [seq, key, revision] = [0, '', 0];
+    for (const [of, kept] of this.#rows)
+      if (lastSeen(kept.row, incarnation) > seq)
+        [seq, key, revision] = [lastSeen(kept.row, incarnation), of, kept.revision];
     const last = await this.#p.frontier();
     if (last.kind !== 'done') return last;
     if (seq > last.value)
       return refused('end-lost', `it ends at ${last.value}, and ${seq} was seen`);
-    const readRow = () => this.#bucket.get(stateKey(key));
+    const readRow = async () => {
+      const row = await this.#bucket.get(stateKey(key));
+      // The time of an older one says nothing of that place.
+      const isOlder = row.kind === 'done' && (row.value?.revision ?? 0) < revision;
+      return isOlder ? refused('row-lost', `${stateKey(key)} is older than was written`) : row;
+    };
     const isLost = await this.#p.isPlaceLost({ incarnation, seq, readRow });
     if (isLost.kind !== 'done') return isLost;
     return isLost.value

@@ -61,7 +61,10 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
 }
 
 /** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
-function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPorts['isEndLost']> {
+function endJudge(
+  { names, connections, onFenceLost }: EngineParts,
+  n: FanOutNeeds,
+): NonNullable<FanOutPorts['isEndLost']> {
   return async ({ latest, gone }) => {
     const hasDecided = n.decided();
     if (hasDecided !== undefined)
@@ -71,6 +74,7 @@ function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPor
       ]) {
         const kept = await ask();
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
+        if (kept.kind === 'refused' && kept.reason === 'row-lost') onFenceLost(kept.detail);
         if (kept.kind !== 'done') return kept;
       }
     const isLost =
@@ -78,7 +82,11 @@ function endJudge({ names }: EngineParts, n: FanOutNeeds): NonNullable<FanOutPor
         ? done(false)
         : await isYoungerUpTo(n.chat, names.streams.chat, gone.seq, gone.postAtMs);
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
-    return isCopyOfLostPost({ space: n.chat, vault: n.inbox, names }, latest);
+    return isCopyOfLostPost(
+      { space: n.chat, vault: n.inbox, names },
+      latest,
+      !connections.vault.isClustered,
+    );
   };
 }
 

@@ -68,10 +68,11 @@ export async function isYoungerUpTo(
   return done(last !== undefined && Date.parse(last.time) - atMs >= YOUNGER_BY_MS_MIN);
 }
 
-/** Whether the post in its place is another one than was copied: the copy would stand in for it. No clock has a say. */
+/** Whether the post in its place is another one than was copied: the copy would stand in for it. */
 export async function isCopyOfLostPost(
   { space, vault, names }: Streams,
   copy: ScannedCopy,
+  hasOneClock: boolean,
 ): Promise<Outcome<boolean>> {
   const entry = await vault.atSeq(names.streams.inbox, copy.storeSeq);
   if (entry.kind !== 'done') return entry;
@@ -82,5 +83,8 @@ export async function isCopyOfLostPost(
   if (parseEntryId(storedEntryId((name) => stored.header(name)) ?? '')?.seq !== copy.seq)
     return done(false);
   const channel = parseChat(names.prefix, there.subject)?.channel ?? '';
-  return done(Buffer.compare(encodeFrame(channel, there.body), stored.body) !== 0);
+  if (Buffer.compare(encodeFrame(channel, there.body), stored.body) !== 0) return done(true);
+  // Its sender may have repeated it. The clocks of a cluster get no say: each recovery under load asks this.
+  const youngerByMs = Date.parse(there.time) - Date.parse(stored.time);
+  return done(hasOneClock && youngerByMs >= YOUNGER_BY_MS_MIN);
 }

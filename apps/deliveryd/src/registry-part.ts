@@ -3,6 +3,7 @@ import { Bucket, brokerTimeOf, type JetStreamApi } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { Disposing, Reader } from '@plane3/reader';
 import {
+  decodeRow,
   type ForgottenLeaves,
   membershipKey,
   Registry,
@@ -61,7 +62,13 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
         n.isPlaceLost({
           incarnation: row.incarnation,
           seq: row.joinCursor,
-          readRow: () => members.get(membershipKey(row.channel, row.member)),
+          readRow: async () => {
+            const stored = await members.get(membershipKey(row.channel, row.member));
+            if (stored.kind !== 'done' || stored.value === undefined) return stored;
+            // An older one is back, which ends the term: its time says nothing of that place.
+            const { value, key } = stored.value;
+            return decodeRow(key, value)?.generation === row.generation ? stored : done(undefined);
+          },
         }),
       ...p.time,
       report: (r) => {

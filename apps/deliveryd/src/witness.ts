@@ -30,8 +30,8 @@ const NOTE_WAIT_MS = 1_000;
 const NOTE_AGAIN_MS = 2_000;
 /** More than the clocks of operator, broker and daemon differ. */
 const CLOCKS_APART_MS = 86_400_000;
-/** Of so many revisions the rows are noted: a power cut takes the last ones. */
-const RECENT_REVISIONS = 64;
+/** So many of the rows that were written last are noted: a power cut takes those. */
+const RECENT_ROWS = 64;
 
 const seenSchema = z.looseObject({
   v: z.literal(1),
@@ -188,9 +188,11 @@ export class Witness {
     let updatedAt = 0;
     let last: Seen['last'];
     const recent: Record<string, number> = {};
+    const revisions = Float64Array.from(rights.entries(), ([, row]) => row.revision).sort();
+    const recentFrom = revisions.at(-RECENT_ROWS) ?? 0;
     for (const [key, { value, revision }] of rights.entries()) {
       updatedAt = Math.max(updatedAt, value.updatedAt);
-      if (revision > rights.revision - RECENT_REVISIONS) recent[key] = revision;
+      if (revision >= recentFrom) recent[key] = revision;
       const { goesAt } = value;
       if (revision === rights.revision)
         last = typeof goesAt === 'number' ? { key, goesAt } : { key };
@@ -260,7 +262,8 @@ export async function areRightsMissed(
 const isNoted = (seen: Seen, noted: Seen | undefined): boolean =>
   seen.revision === noted?.revision &&
   seen.members === noted.members &&
-  seen.last?.key === noted.last?.key;
+  seen.last?.key === noted.last?.key &&
+  noted.recent !== undefined;
 
 /** One that was put back from a copy has another time of creation too, but its rows. */
 const remakeOf = ({ members }: Seen, now: ReadBucket): string | undefined =>

@@ -85,7 +85,8 @@ test('also where the row that was last has been written past the old end', async
     must(await world.agents.set(nora.lifecycle, { read: [channel] })).revision;
   const cutPower = world.synced(ACL);
   await takeRightAway();
-  const lost = await change('a');
+  let lost = 0;
+  for (let n = 0; n < 70; n++) lost = await change(`a${n}`);
   await world.settled(lost);
   await daemon.stop();
   await cutPower();

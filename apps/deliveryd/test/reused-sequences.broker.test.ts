@@ -165,22 +165,38 @@ test.each(['a copy', 'a join'])(
   'nor one that outlasts the power cut, where %s lies beyond its cursor',
   async (what) => {
     const { world, daemon, mia, post } = await scene();
-    if (what === 'a copy') await world.joinAs(mia, 'team');
+    const isJoin = what === 'a join';
+    if (!isJoin) await world.joinAs(mia, 'team');
     await post('kept');
     await world.fannedOut(1);
     const cutPower = world.synced(chat);
-    await world.limitInbox(what === 'a copy' ? 1 : 0); // no room for a cursor
+    await world.limitInbox(isJoin ? 0 : 1); // no room for a cursor
     await post('old');
-    if (what === 'a copy') await expect.poll(() => world.pending(mia)).toBe(2);
-    else await world.joinAs(mia, 'team');
+    if (isJoin) await world.joinAs(mia, 'team');
+    else await expect.poll(() => world.pending(mia)).toBe(2);
     keepAway(daemon);
-    await Promise.all([cutPower(), sleep(what === 'a join' ? YOUNGER_BY_MS_MIN + 100 : 0)]);
+    await Promise.all([cutPower(), sleep(isJoin ? YOUNGER_BY_MS_MIN + 100 : 0)]);
     await post('new 1', 'new 2');
     await world.limitInbox(undefined);
     daemon.relay.refuse(false);
     expect(await daemon.delivery.ended).toMatchObject({ code: 'end-lost' });
   },
 );
+
+test('where only the note of a class beyond the cursor is lost, another term begins', async () => {
+  const { world, daemon, post } = await scene();
+  await world.channel('other', 'live');
+  await post('kept');
+  await Promise.all([world.fannedOut(1), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  const cutPower = world.synced(state);
+  await world.limitInbox(0);
+  await post('waits');
+  await world.channel('other', 'durable');
+  keepAway(daemon);
+  await cutPower();
+  await world.limitInbox(undefined);
+  await untilNewTerm(daemon);
+});
 
 test('a lost end is noticed though the new post at the cursor is pushed out, and only then', async () => {
   const { world, daemon, mia, post } = await scene();
@@ -250,7 +266,7 @@ test('the failures and the dead letter of a lost post are not those of the new o
   await refuse('old');
   await expect.poll(letters).toBe(1);
   keepAway(daemon);
-  await cutPower();
+  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
   await post('new');
   await untilNewTerm(daemon);
   await refuse('new');
@@ -266,25 +282,6 @@ test('a member whose membership is lost is told that posts may be missing', asyn
   await cutPower();
   const told = async () => (await member.receive({ waitMs: 500 })).notices[0];
   expect(await eventually(told)).toMatchObject({ reason: 'live-gap', channel: 'team' });
-});
-
-test('our client leaves again where its leave is lost', async () => {
-  const { world, mia } = await scene();
-  const member = await world.member(mia, { random: () => 0.9 });
-  onTestFinished(() => member.close());
-  await member.join('team');
-  const cutPower = world.synced(members);
-  await member.leave('team');
-  await cutPower();
-  const row = async () => {
-    const bucket = new Bucket(
-      await world.links.get('delivery-vault'),
-      undefined,
-      NAMES.buckets.members,
-    );
-    return Buffer.from(must(await bucket.get(`team/${lifecycleKey(mia.lifecycle)}`))?.value ?? '');
-  };
-  await eventually(async () => (await row()).includes('"closed"'));
 });
 
 test('who leaves and joins again behind a reconnect is told of no gap', async () => {

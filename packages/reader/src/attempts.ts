@@ -1,6 +1,6 @@
 import { passOver, restart, unqueue } from './backlog.ts';
 import type { Decision, EntryFacts, FailureReason, Limits, MemberState } from './model.ts';
-import { isStoredSince } from './stored-since.ts';
+import { isOfOlderEntry } from './stored-since.ts';
 import { leave } from './window.ts';
 
 /**
@@ -47,7 +47,7 @@ export function charge(
 
 /** Whether the entry may be tried now, as far as its own failures go; if not it is dealt with. */
 export function mayTry(s: MemberState, facts: EntryFacts, nowMs: number, out: Decision[]): boolean {
-  if (isStoredSince(facts, s.charges.get(facts.entryId)?.storedAt)) s.charges.delete(facts.entryId);
+  if (isOfOlderEntry(s.charges.get(facts.entryId), facts)) s.charges.delete(facts.entryId);
   const known = s.charges.get(facts.entryId);
   if (known === undefined) {
     if (s.charges.size < s.limits.refusedMax) return true;

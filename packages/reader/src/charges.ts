@@ -4,7 +4,7 @@ import { pause, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Decision, EntryFacts, FailureReason, MemberState } from './model.ts';
 import type { Charge, StoreRefusal } from './ports.ts';
-import { isStoredSince } from './stored-since.ts';
+import { isOfOlderEntry } from './stored-since.ts';
 
 /** A row of so many failures is written at most once in as many ms: a member may refuse everything. */
 const PACED_FROM = 64;
@@ -52,7 +52,7 @@ export class Charges {
 
   get(facts: EntryFacts): Charge | undefined {
     const charge = this.#rows.get(facts.entry.member)?.get(facts.entryId);
-    return isStoredSince(facts, charge?.storedAt) ? undefined : charge;
+    return isOfOlderEntry(charge, facts) ? undefined : charge;
   }
 
   /** That copy or a later one of the entry was refused: had it been confirmed, none would have followed. */

@@ -4,7 +4,7 @@ import type { Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
 import { readEntry } from './reading.ts';
-import { isStoredSince } from './stored-since.ts';
+import { isOfOlderEntry } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
@@ -30,7 +30,7 @@ async function reckonMember(
   const condemned: EntryFacts[] = [];
   const walked = await walk(term, member, (e) => {
     const charge = missing.get(e.entryId);
-    if (charge !== undefined && !isStoredSince(e, charge.storedAt)) {
+    if (charge !== undefined && !isOfOlderEntry(charge, e)) {
       missing.delete(e.entryId);
       if (charges.isCondemned(charge)) condemned.push(factsOf(e));
     }
