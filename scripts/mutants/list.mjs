@@ -127,6 +127,13 @@ export const MUTANTS = [
       '',
     ],
   ]),
+  ...of('fan-out', 'recovery.ts', [
+    ['only the loss of its own life counts', 'Math.min(leftSeq, life.lastSeq)', 'life.lastSeq'],
+    ['other signs of a lost end are not heard', 'source.isEndLost === true', 'false'],
+  ]),
+  ...of('reader', 'reckoning.ts', [
+    ["a lost post's verdict holds for the new one", '!isOfOlderEntry(charge, e)', 'true'],
+  ]),
   ...of('fan-out', 'ending.ts', [
     ['a new run begins beside open writes', 'if (writesOpen(s) > 0) return;', ''],
   ]),

@@ -25,7 +25,7 @@ export interface LostEnd {
 }
 
 /**
- * The answer to `end-lost`, as `cotal up` gives it; once for each refusal (ADR 34). A machine that loses power may keep
+ * The answer to `end-lost`, as `cotal up` gives it; one at a time (ADR 34). A machine that loses power may keep
  * the copies of its last posts, and not the posts. Their sequences go to other posts then, which by the old cursor
  * would be owed to nobody. Behind what is left the stream counts as another one from here on, so that nothing more
  * is lost and nobody gets again what was copied.

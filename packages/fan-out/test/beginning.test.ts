@@ -20,3 +20,11 @@ test.each([
     from === undefined ? { kind: 'refused' } : { kind: 'from', seq: from },
   );
 });
+
+test('a lost end that only others can see is refused, though the cursor fits', () => {
+  const source = { incarnation: 'd', firstSeq: 1, lastSeq: 40, isEndLost: true };
+  expect(beginning(cursorIn('d'), source, OPTIONS)).toMatchObject({
+    kind: 'refused',
+    recreated: { why: 'replaced' },
+  });
+});

@@ -396,3 +396,21 @@ test('a letter that is retried has a clean record, also where the last daemon ha
   await w.time.advance(1_000);
   expect([ids(bob).includes(dead.entryId), w.dead.of(bob)]).toEqual([true, []]);
 });
+
+test.each([
+  { olderByMs: 2_500, letters: 0 },
+  { olderByMs: 1_500, letters: 1 },
+])(
+  'a verdict on an entry of that id that is $olderByMs ms older makes $letters dead letters',
+  async ({ olderByMs, letters }) => {
+    const { entryId, storedAt } = w.put(bob);
+    const failed = { attempts: 9, reason: 'refused', detail: '', firstAt: 0, lastAt: 0 } as const;
+    w.charges.rows.set(bob, [
+      { ...failed, entryId, condemned: true, storedAt: storedAt - olderByMs },
+    ]);
+    await w.boot();
+    await w.attach(bob);
+    expect(w.dead.of(bob)).toHaveLength(letters);
+    expect(ids(bob)).toHaveLength(1 - letters);
+  },
+);

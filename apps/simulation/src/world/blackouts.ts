@@ -1,9 +1,10 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { earlierLivesOf, JetStreamApi, Link } from '@plane3/link';
+import { JetStreamApi, Link } from '@plane3/link';
 import { bucketStream } from '@plane3/protocol';
 import type { JetStream } from '../broker/jetstream.ts';
 import type { Shelf } from '../broker/shelf.ts';
 import type { Chance } from '../host/chance.ts';
+import type { Process } from '../host/process.ts';
 import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
@@ -124,14 +125,12 @@ function endProcesses(world: World, chance: Chance, people: readonly Inhabitant[
   }
 }
 
-/** How many ends the channel stream is known to have lost. */
-export function repairsOf(world: World): number {
-  const kept = world.account('space').jetstream.streams.get(world.names.streams.chat);
-  return earlierLivesOf(kept?.stream as never).length;
-}
+const repairing = new WeakMap<World, Process>();
 
-/** What `cotal up` does for a daemon that has refused with `end-lost`. */
+/** What `cotal up` does for a daemon that has refused with `end-lost`: one at a time, but perhaps for the same loss again. */
 export async function repair(world: World): Promise<void> {
+  if (repairing.get(world)?.isAlive === true) return;
+  repairing.set(world, world.agenda.current);
   const links: Link[] = [];
   const apiOf = async (name: keyof Stage['repairers']): Promise<JetStreamApi> => {
     const credentials = (): Uint8Array => world.stage.repairers[name].creds;

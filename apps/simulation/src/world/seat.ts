@@ -2,7 +2,7 @@ import { createLogger, resolveSettings, startDelivery } from '@plane3/deliveryd'
 import { isPlane3Error } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import { repair, repairsOf } from './blackouts.ts';
+import { repair } from './blackouts.ts';
 import { SPACE } from './stage.ts';
 import type { World } from './world.ts';
 
@@ -75,7 +75,6 @@ export class Seat {
     const stopRequested = new Promise<Stop>((ok) => {
       this.#stop = ok;
     });
-    const repairs = repairsOf(world);
     let code: string;
     try {
       const delivery = await startDelivery({
@@ -102,18 +101,9 @@ export class Seat {
       world.grantAgain();
       this.#acceptsLosses = true;
     }
-    if (code === 'end-lost') await repairOnce(world, repairs);
+    if (code === 'end-lost') await repair(world).catch(() => {}); // else the next refusal does
     process.kill();
   }
-}
-
-const repairing = new WeakMap<World, Process>();
-
-/** One `cotal up` at a time, and for a refusal that nobody has answered yet. */
-async function repairOnce(world: World, repairs: number): Promise<void> {
-  if (repairing.get(world)?.isAlive === true || repairsOf(world) > repairs) return;
-  repairing.set(world, world.agenda.current);
-  await repair(world).catch(() => {}); // the broker is away: the next refusal tries again
 }
 
 function unlessNotServing(e: unknown): void {
