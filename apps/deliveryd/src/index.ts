@@ -7,7 +7,12 @@ export { logLink } from './link-log.ts';
 export { type LiveSubscriptions, liveMembers } from './live-members.ts';
 export { createFileLogger, createLogger, type Logger } from './log.ts';
 export { LOG_EVENTS } from './log-events.ts';
-export { goOnBehindLostEnd, type LostEnd, type RepairApis } from './lost-end.ts';
+export {
+  goOnBehindLostEnd,
+  type LostEnd,
+  type RepairLinks,
+  type RepairProfile,
+} from './lost-end.ts';
 export { fileCredential, type Mesh, resolveMesh } from './mesh.ts';
 export { type DaemonRecord, recordedDaemons } from './process-record.ts';
 export { RenewalLease } from './renewal-lease.ts';

@@ -1,7 +1,8 @@
 import {
   earlierLivesOf,
   incarnationOf,
-  type JetStreamApi,
+  JetStreamApi,
+  type Link,
   newLifeMark,
   type StreamInfo,
 } from '@plane3/link';
@@ -9,11 +10,13 @@ import { done, type Outcome, type SpaceNames, streamIncarnation } from '@plane3/
 import { isYoungerUpTo } from './lost-places.ts';
 import { type Cursor, cursorsOf } from './stored-cursor.ts';
 
-/** Each on a connection with the credential of that profile: no daemon may change a stream. */
-export interface RepairApis {
-  readonly delivery: JetStreamApi;
-  readonly 'backup-vault': JetStreamApi;
-  readonly provisioner: JetStreamApi;
+export type RepairProfile = 'delivery' | 'backup-vault' | 'provisioner';
+
+/** As `AdminLinks` of `@plane3/space/nats` is: no daemon may change a stream. */
+export interface RepairLinks {
+  readonly names: SpaceNames;
+  /** A connection with a credential of that profile; the caller closes it. */
+  get(profile: RepairProfile): Promise<Link>;
 }
 
 /** Sequences of the channel stream. */
@@ -28,17 +31,17 @@ export interface LostEnd {
  * The answer to `end-lost`, as `cotal up` gives it; one at a time (ADR 34). A machine that loses power may keep
  * the copies of its last posts, and not the posts. Their sequences go to other posts then, which by the old cursor
  * would be owed to nobody. Behind what is left the stream counts as another one from here on, so that nothing more
- * is lost and nobody gets again what was copied.
+ * is lost and nobody gets again what was copied. Throws only what `links.get` throws.
  */
-export async function goOnBehindLostEnd(
-  apis: RepairApis,
-  names: SpaceNames,
-): Promise<Outcome<LostEnd>> {
+export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<LostEnd>> {
+  const { names } = links;
+  const apiOf = async (profile: RepairProfile) => new JetStreamApi(await links.get(profile));
+  const posts = await apiOf('delivery');
   const { chat } = names.streams;
-  const info = await apis.delivery.streamInfo(chat);
+  const info = await posts.streamInfo(chat);
   if (info.kind !== 'done') return info;
   const incarnation = incarnationOf(info.value);
-  const all = await cursorsOf(apis['backup-vault'], names);
+  const all = await cursorsOf(await apiOf('backup-vault'), names);
   if (all.kind !== 'done') return all;
   const cursors = all.value.filter((c) => c.incarnation === incarnation);
   const earlier = earlierLivesOf(info.value);
@@ -47,14 +50,14 @@ export async function goOnBehindLostEnd(
   let copied = 0;
   // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now.
   for (const cursor of cursors) {
-    const left = await lastLeft(apis.delivery, info.value, cursor);
+    const left = await lastLeft(posts, info.value, cursor);
     if (left.kind !== 'done') return left;
     if (left.value < lastSeq) [lastSeq, copied] = [left.value, cursor.seq];
   }
   const next = streamIncarnation(new Date().toISOString());
   const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlier);
   const { config } = info.value;
-  const updated = await apis.provisioner.call(`STREAM.UPDATE.${chat}`, {
+  const updated = await (await apiOf('provisioner')).call(`STREAM.UPDATE.${chat}`, {
     ...config,
     metadata: { ...config.metadata, ...mark },
   });

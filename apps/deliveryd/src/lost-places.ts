@@ -1,5 +1,5 @@
 import type { ScannedCopy } from '@plane3/fan-out';
-import type { JetStreamApi, StoredMessage } from '@plane3/link';
+import type { JetStreamApi } from '@plane3/link';
 import {
   done,
   encodeFrame,
@@ -49,23 +49,20 @@ export async function isPlaceLost(
   return isYoungerUpTo(o.space, o.names.streams.chat, place.seq, Date.parse(row.value.time));
 }
 
-/** Whether the post at `seq`, or where that is gone the last one before it, was stored clearly after that moment. */
+/** Whether the post at `seq`, or where that is gone one before it, was stored clearly after that moment. */
 export async function isYoungerUpTo(
   posts: JetStreamApi,
   stream: string,
   seq: number,
   atMs: number,
 ): Promise<Outcome<boolean>> {
-  let last: StoredMessage | undefined;
-  // None is kept from `none` up to `seq`. The first look is at `seq` itself, and mostly the only one.
-  for (let [from, none] = [seq, seq + 1]; none - (last?.seq ?? 0) > 1; ) {
-    const next = await posts.nextOf(stream, '>', from);
-    if (next.kind !== 'done') return next;
-    if (next.value !== undefined && next.value.seq <= seq) last = next.value;
-    else none = from;
-    from = Math.floor(((last?.seq ?? 0) + none) / 2);
-  }
-  return done(last !== undefined && Date.parse(last.time) - atMs >= YOUNGER_BY_MS_MIN);
+  const sinceMs = atMs + YOUNGER_BY_MS_MIN;
+  const there = await posts.atSeq(stream, seq);
+  const isGone = there.kind === 'done' && there.value === undefined;
+  const post = isGone ? await posts.firstSince(stream, sinceMs) : there;
+  if (post.kind !== 'done') return post;
+  const m = post.value;
+  return done(m !== undefined && m.seq <= seq && Date.parse(m.time) >= sinceMs);
 }
 
 /** Whether the post in its place is another one than was copied: the copy would stand in for it. */

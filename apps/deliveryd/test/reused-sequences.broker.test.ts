@@ -41,12 +41,6 @@ async function untilNewTerm({ relay, log }: RunningDaemon): Promise<void> {
   await eventually(() => terms() > before);
 }
 
-const repairApis = async ({ links }: World) => ({
-  delivery: new JetStreamApi(await links.get('delivery')),
-  'backup-vault': new JetStreamApi(await links.get('backup-vault')),
-  provisioner: new JetStreamApi(await links.get('provisioner')),
-});
-
 /** Confirms whatever comes, until that has. Answers the texts. */
 async function readUntil(member: ForeignAgent, last: string): Promise<string[]> {
   const texts: string[] = [];
@@ -202,7 +196,7 @@ test('a lost end is noticed though the new post at the cursor is pushed out, and
   const { world, daemon, mia, post } = await scene();
   const quiet = await world.foreign(mia);
   const keepLastOfEach = async (): Promise<void> => {
-    const { provisioner } = await repairApis(world);
+    const provisioner = new JetStreamApi(await world.links.get('provisioner'));
     const { config } = must(await provisioner.streamInfo(chat));
     for (const to of [{ ...config, max_msgs_per_subject: 1 }, config])
       must(await provisioner.call(`STREAM.UPDATE.${chat}`, to));
@@ -223,7 +217,7 @@ test('a lost end is noticed though the new post at the cursor is pushed out, and
   await post('at the cursor', 'behind it');
   await keepLastOfEach();
   await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
-  expect(must(await goOnBehindLostEnd(await repairApis(world), NAMES)).left).toBeLessThan(4);
+  expect(must(await goOnBehindLostEnd(world.links)).left).toBeLessThan(4);
 });
 
 test('the repair goes by the shard that has seen the loss, though another one has come further since', async () => {
@@ -240,12 +234,10 @@ test('the repair goes by the shard that has seen the loss, though another one ha
   await cutPower();
   const second = await world.daemon({ shards: 2, shard: [1] });
   await post('new 1', 'new 2', 'new 3');
-  const apis = await repairApis(world);
-  await eventually(async () =>
-    must(await cursorsOf(apis['backup-vault'], NAMES)).some((c) => c.seq === 4),
-  );
+  const vault = new JetStreamApi(await world.links.get('backup-vault'));
+  await eventually(async () => must(await cursorsOf(vault, NAMES)).some((c) => c.seq === 4));
   await second.stop();
-  expect(must(await goOnBehindLostEnd(apis, NAMES))).toEqual({ copied: 3, left: 1 });
+  expect(must(await goOnBehindLostEnd(world.links))).toEqual({ copied: 3, left: 1 });
 });
 
 test('the failures and the dead letter of a lost post are not those of the new one', async () => {

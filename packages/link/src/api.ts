@@ -123,6 +123,14 @@ export class JetStreamApi implements ReplySink<Settle> {
     return this.#read(stream, { seq: Math.max(fromSeq, 1), next_by_subj: subject });
   }
 
+  /** The first message that was stored at that moment or later, ms since the epoch; the broker takes times to be in order. */
+  firstSince(
+    stream: string,
+    atMs: number,
+  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+    return this.#read(stream, { start_time: new Date(atMs).toISOString(), next_by_subj: '>' });
+  }
+
   /**
    * A consumer counts and reads what its own broker has, which may lag. Whether the leader has more of
    * `subject` behind `readSeq`, up to `endSeq`.

@@ -173,6 +173,8 @@ function find({ stream }: Kept, q: Query): Stored | undefined {
     const seq = stream.shelf.lastPerSubject(new Filter([last])).at(-1);
     return seq === undefined ? undefined : stream.shelf.get(seq);
   }
+  const since = text(q['start_time']);
+  if (since !== undefined) return stream.shelf.all().find((m) => m.ms >= Date.parse(since));
   const next = text(q['next_by_subj']);
   const seq = number(q['seq']) ?? 1;
   return next === undefined ? stream.shelf.get(seq) : stream.shelf.next(new Filter([next]), seq);

@@ -1,5 +1,5 @@
-import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { JetStreamApi, Link } from '@plane3/link';
+import { goOnBehindLostEnd, type RepairProfile } from '@plane3/deliveryd';
+import { Link } from '@plane3/link';
 import { bucketStream } from '@plane3/protocol';
 import type { JetStream } from '../broker/jetstream.ts';
 import type { Shelf } from '../broker/shelf.ts';
@@ -8,7 +8,7 @@ import type { Process } from '../host/process.ts';
 import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
-import { BROKER_URL, type Stage } from './stage.ts';
+import { BROKER_URL } from './stage.ts';
 import type { World } from './world.ts';
 
 /** So old is at most what the disk has of a stream. */
@@ -132,18 +132,14 @@ export async function repair(world: World): Promise<void> {
   if (repairing.get(world)?.isAlive === true) return;
   repairing.set(world, world.agenda.current);
   const links: Link[] = [];
-  const apiOf = async (name: keyof Stage['repairers']): Promise<JetStreamApi> => {
+  const get = async (name: RepairProfile): Promise<Link> => {
     const credentials = (): Uint8Array => world.stage.repairers[name].creds;
     const transport = { kind: 'plain' } as const;
-    links.push(await Link.open({ name, servers: [BROKER_URL], transport, credentials }));
-    return new JetStreamApi(links.at(-1) as Link);
+    const link = await Link.open({ name, servers: [BROKER_URL], transport, credentials });
+    links.push(link);
+    return link;
   };
-  const apis = {
-    delivery: await apiOf('delivery'),
-    'backup-vault': await apiOf('backup-vault'),
-    provisioner: await apiOf('provisioner'),
-  };
-  const repaired = await goOnBehindLostEnd(apis, world.names);
+  const repaired = await goOnBehindLostEnd({ names: world.names, get });
   if (repaired.kind === 'done') world.mark('went on behind a lost end');
   await Promise.all(links.map((link) => link.close()));
 }

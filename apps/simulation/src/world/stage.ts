@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createUser } from '@nats-io/nkeys';
-import type { RepairApis } from '@plane3/deliveryd';
+import type { RepairProfile } from '@plane3/deliveryd';
 import { canonicalBytes, contractArtifacts, DELIVERY_COMMANDS, digestHex } from '@plane3/endpoint';
 import { contractSubject, type Lifecycle, type SpaceNames, spaceNames } from '@plane3/protocol';
 import {
@@ -56,7 +56,7 @@ export interface Stage {
   readonly operator: Actor;
   readonly author: Actor;
   /** With which `cotal up` goes on behind a lost end. */
-  readonly repairers: Readonly<Record<keyof RepairApis, Actor>>;
+  readonly repairers: Readonly<Record<RepairProfile, Actor>>;
   /** Whose timers the author asks for. */
   readonly flow: { readonly endpoint: string; readonly instanceId: string };
   /** What the first daemon of a space publishes about its endpoint, and each later one finds. */
@@ -106,7 +106,7 @@ export async function makeStage(): Promise<Stage> {
   const operator = actorOf(await mint({ trust, names, profile: 'operator', args: {} }));
   const flow = { endpoint: FLOW, instanceId: newUid() };
   const author = actorOf(await mint({ trust, names, profile: 'endpoint-author', args: flow }));
-  const repairer = async (profile: keyof RepairApis): Promise<Actor> =>
+  const repairer = async (profile: RepairProfile): Promise<Actor> =>
     actorOf(await mint({ trust, names, profile, args: {} }));
   const repairers = {
     delivery: await repairer('delivery'),
