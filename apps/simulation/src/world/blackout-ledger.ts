@@ -121,7 +121,7 @@ export class BlackoutLedger extends Ledger {
       this.#onViolation(broken('nothing after a leave', `"${text}" surfaced for ${member}`));
     const out = this.#wasOut.get(pair(member, post?.channel ?? ''));
     // The repair may move a join back (ADR 34).
-    if (post !== undefined && out !== undefined && !this.sometimes.has('went on behind a lost end'))
+    if (post !== undefined && out !== undefined && !this.sometimes.has('repair asked for'))
       if (by === 'daemon' && post.n > out.after && post.n <= out.upTo)
         this.#onViolation(broken('nothing from before a join', `"${text}" surfaced for ${member}`));
     // No credential is narrowed here, so live copies go on.

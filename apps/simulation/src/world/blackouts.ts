@@ -131,6 +131,7 @@ const repairing = new WeakMap<World, Process>();
 export async function repair(world: World): Promise<void> {
   if (repairing.get(world)?.isAlive === true) return;
   repairing.set(world, world.agenda.current);
+  world.mark('repair asked for');
   const links: Link[] = [];
   const get = async (name: RepairProfile): Promise<Link> => {
     const credentials = (): Uint8Array => world.stage.repairers[name].creds;

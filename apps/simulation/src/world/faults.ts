@@ -250,6 +250,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     ] as const);
     const stream = world.account(account).jetstream.streams.get(name)?.stream;
     if (stream === undefined) return;
+    world.note(world.brokerProcess, `${name} is full`);
     stream.isFull = true;
     world.later(chance.next() * 8_000, () => {
       stream.isFull = false;

@@ -97,6 +97,7 @@ export class Ledger {
   readonly #leftMentions = new Set<string>();
   #paused: Hold | undefined;
   #frontier = 0;
+  #leaveNotesRefused = 0;
   readonly #acked = new Set<string>();
   readonly #seqOfText = new Map<string, number>();
   /** The frontier when a leave was answered. */
@@ -171,8 +172,10 @@ export class Ledger {
     this.#mentionable.delete(member);
     const stored = this.entries.stored();
     const waiting = [...stored].filter(([id]) => id.endsWith(`.${member}.0`));
+    const refusedBefore = this.#leaveNotesRefused;
     return () => {
       this.mentionLeaves++;
+      if (this.#leaveNotesRefused > refusedBefore) return; // ADR 73 (seed 100420877)
       for (const [id, seq] of waiting) if (stored.get(id) === seq) this.#leftMentions.add(id);
     };
   }
@@ -266,7 +269,8 @@ export class Ledger {
     } else if (stream === streams.dlv) this.judge(this.#copyFault(m));
   }
 
-  refused(stream: string, _: Message, error: ApiError): void {
+  refused(stream: string, m: Message, error: ApiError): void {
+    if (m.subject.includes('.left.')) this.#leaveNotesRefused++;
     const { inbox, dlv } = this.#names.streams;
     if (error.err_code === WRONG_LAST_ID) this.saw('run of copies ended early');
     if (error.err_code !== WRONG_SEQUENCE) return;
