@@ -11,7 +11,6 @@ import type { Stored } from '../broker/shelf.ts';
 import { Ledger, type LedgerOptions } from './ledger.ts';
 import { isMentioned, type Post, postOf, textOf } from './post.ts';
 import { pair } from './rights-ledger.ts';
-import { LIVE } from './stage.ts';
 import { broken, type Violation } from './violation.ts';
 
 /** A stream as a power cut leaves it. */
@@ -61,7 +60,6 @@ export class BlackoutLedger extends Ledger {
   /** By member and channel: from its last leave to its next join. */
   readonly #wasOut = new Map<string, Unowed>();
   readonly #unowed: Unowed[] = [];
-  readonly #mentionable = new Set<LifecycleKey>();
   readonly #lostTheirRows = new Set<LifecycleKey>();
   /** `<member> <text>`: surfaced or refused. */
   readonly #settled = new Set<string>();
@@ -98,11 +96,6 @@ export class BlackoutLedger extends Ledger {
     if (!this.#leftBehind.has(key)) this.#leftBehind.set(key, this.#made.size);
   }
 
-  override owedMentions(member: LifecycleKey): void {
-    super.owedMentions(member);
-    this.#mentionable.add(member);
-  }
-
   override live(channel: string, frontier: number): (frontier: number) => void {
     const end = super.live(channel, frontier);
     this.#unowed.push({ channel, after: this.#made.size, upTo: Number.POSITIVE_INFINITY });
@@ -132,7 +125,6 @@ export class BlackoutLedger extends Ledger {
 
   override narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
     super.narrowing(member, channel, nowMs);
-    if (channel === LIVE) this.#mentionable.delete(member);
     const revision = this.#rows.get(bucketStream(this.#names.buckets.acl))?.at(-1)?.seq ?? 0;
     this.#away.set(pair(member, channel), { revision });
   }
@@ -200,7 +192,7 @@ export class BlackoutLedger extends Ledger {
   /** A right that was taken away stays away if the broker has kept its row, or each witness's note of it (ADR 48). */
   #rightsWentBack(left: (stream: string) => Left): void {
     const { acl, state } = this.#names.buckets;
-    for (const { key } of this.#lostRows(acl, left)) this.#mentionable.delete(key);
+    for (const { key } of this.#lostRows(acl, left)) this.mentions.owedTo.delete(key);
     const noted = left(bucketStream(state))
       .messages.filter((m) => m.subject.endsWith('.seen'))
       .map((m) => (JSON.parse(m.body.toString()) as { revision: number }).revision);
@@ -226,7 +218,7 @@ export class BlackoutLedger extends Ledger {
   override missing(): string[] {
     if (!this.areSequencesReused) return super.missing();
     const owed: [LifecycleKey, (post: Made) => boolean][] = [];
-    for (const member of this.#mentionable) owed.push([member, (p) => isMentioned(member, p)]);
+    for (const member of this.mentions.owedTo) owed.push([member, (p) => isMentioned(member, p)]);
     for (const [key, behind] of this.#joinedBehind) {
       const [member = '', channel = ''] = key.split(' ');
       const isUnowed = (n: number): boolean =>

@@ -18,6 +18,7 @@ import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
 import type { LossLedger, Told } from './loss-ledger.ts';
+import { MentionLedger } from './mention-ledger.ts';
 import { OrderLedger } from './order-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
 import { pair, RightsLedger } from './rights-ledger.ts';
@@ -73,8 +74,7 @@ export class Ledger {
   readonly losses: LossLedger;
   readonly leases = new LeaseLedger();
   readonly rights = new RightsLedger();
-  /** Leaves of the live channel that were answered. */
-  mentionLeaves = 0;
+  readonly mentions = new MentionLedger();
   /** There was a fault, a refusal, or a release by an operator. Order and exact counts are promised until then. */
   isDisturbed = false;
   /** By a blackout: no law that knows a post by its sequence holds any more. */
@@ -91,13 +91,8 @@ export class Ledger {
   readonly #intervals = new IntervalLedger();
   readonly #retiring = new Set<LifecycleKey>();
   readonly #retired = new Set<LifecycleKey>();
-  /** Members that are owed each mention of them. */
-  readonly #mentionable = new Set<LifecycleKey>();
-  /** Store ids of mentions that a leave has taken. */
-  readonly #leftMentions = new Set<string>();
   #paused: Hold | undefined;
   #frontier = 0;
-  #leaveNotesRefused = 0;
   readonly #acked = new Set<string>();
   readonly #seqOfText = new Map<string, number>();
   /** The frontier when a leave was answered. */
@@ -162,24 +157,6 @@ export class Ledger {
     if (this.#memberships.delete(key)) this.#intervals.ended(key, this.#leaving.get(key) ?? 0);
   }
 
-  /** Its name is its alone, and has been from the first post on. */
-  owedMentions(member: LifecycleKey): void {
-    this.#mentionable.add(member);
-  }
-
-  /** It asks to leave the live channel. Answers what to call when it was told that it has. */
-  leavingMentions(member: LifecycleKey): () => void {
-    this.#mentionable.delete(member);
-    const stored = this.entries.stored();
-    const waiting = [...stored].filter(([id]) => id.endsWith(`.${member}.0`));
-    const refusedBefore = this.#leaveNotesRefused;
-    return () => {
-      this.mentionLeaves++;
-      if (this.#leaveNotesRefused > refusedBefore) return; // ADR 73 (seed 100420877)
-      for (const [id, seq] of waiting) if (stored.get(id) === seq) this.#leftMentions.add(id);
-    };
-  }
-
   /** The daemon said that the member, or that channel of it, is on hold; `undefined`: nobody is. */
   paused(what: Hold | undefined): void {
     this.#paused = what;
@@ -197,7 +174,7 @@ export class Ledger {
   /** A right is being taken away. Without one for the live channel, mentions are passed over. */
   narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
     this.rights.narrowing(member, channel, nowMs);
-    if (channel === LIVE) this.#mentionable.delete(member);
+    if (channel === LIVE) this.mentions.owedTo.delete(member);
   }
 
   /** The daemons said that it is in force. */
@@ -270,7 +247,7 @@ export class Ledger {
   }
 
   refused(stream: string, m: Message, error: ApiError): void {
-    if (m.subject.includes('.left.')) this.#leaveNotesRefused++;
+    if (m.subject.includes('.left.')) this.mentions.notesRefused++;
     const { inbox, dlv } = this.#names.streams;
     if (error.err_code === WRONG_LAST_ID) this.saw('run of copies ended early');
     if (error.err_code !== WRONG_SEQUENCE) return;
@@ -298,7 +275,7 @@ export class Ledger {
   #isOwed(id: string, channel: string): boolean {
     const entry = parseEntryId(id);
     if (entry === undefined || this.isAcked(id) || this.#retiring.has(entry.member)) return false;
-    if (channel === LIVE) return this.#mentionable.has(entry.member);
+    if (channel === LIVE) return this.mentions.owedTo.has(entry.member);
     const key = pair(entry.member, channel);
     return this.#memberships.get(key)?.generation === entry.generation && !this.#leaving.has(key);
   }
@@ -323,7 +300,7 @@ export class Ledger {
     const id = idOf(m);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject)) {
       this.saw(
-        this.#leftMentions.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
+        this.mentions.left.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
       );
       this.entries.entryBack(id, m.seq);
       this.losses.entryStored(id);
@@ -376,7 +353,7 @@ export class Ledger {
     if (this.#retired.has(member)) return broken('nothing after a retirement', what);
     if (this.#paused?.member === member && (this.#paused.channel ?? post.channel) === post.channel)
       return broken('nothing on hold', what);
-    if (generation > 0 ? generation < (this.#leftBelow.get(key) ?? 0) : this.#leftMentions.has(id))
+    if (generation > 0 ? generation < (this.#leftBelow.get(key) ?? 0) : this.mentions.left.has(id))
       return broken('nothing after a leave', what);
     if (generation === 0 && !isMentioned(member, post))
       return broken('nothing without a mention', what);
@@ -414,7 +391,7 @@ export class Ledger {
       );
     }
     // Nobody can be told of a mention that nobody has read.
-    for (const member of this.#mentionable)
+    for (const member of this.mentions.owedTo)
       look(member, (post) => isMentioned(member, post) && !this.losses.trimmed.has(post.seq));
     return missing;
   }

@@ -188,7 +188,8 @@ export class Person implements Inhabitant {
   async #leaveLive(calls: Calls): Promise<void> {
     for (;;) {
       await sleep(this.#chance.next() * 10_000);
-      const left = this.#world.ledger.leavingMentions(this.member);
+      const { mentions, entries } = this.#world.ledger;
+      const left = mentions.leaving(this.member, entries.stored());
       if ((await calls.call('leave', { channel: LIVE })).kind === 'yes') left();
     }
   }

@@ -64,7 +64,7 @@ export class Workload {
     for (const actor of [...actors, ...stage.posters]) this.#admit(actor);
     const withClient = this.#chance.often(0.4) ? actors.at(-1) : undefined;
     for (const actor of actors) this.#settle(actor, actor === withClient);
-    for (const { member } of this.people) this.#world.ledger.owedMentions(member);
+    for (const { member } of this.people) this.#world.ledger.mentions.owedTo.add(member);
     for (const actor of [...stage.posters, actors[0] as Actor])
       this.#run(`${actor.lifecycle.actor}'s posts`, (c) => this.#post(actor, actors, c));
     if (withClient !== undefined && this.people.at(-1) instanceof ClientPerson) {

@@ -252,7 +252,7 @@ export class World {
         this.nextGeneration(),
         this.#lastRight(),
         ledger.entries.lettersGone,
-        ledger.mentionLeaves,
+        ledger.mentions.leaves,
       ].join();
     const before = rows();
     const lossBefore = this.#lastLoss.get(name);
