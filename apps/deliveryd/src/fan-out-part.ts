@@ -23,7 +23,7 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
-import { isCopyOfLostPost, isYoungerUpTo } from './lost-places.ts';
+import { isCopyOfLostPost, isYoungerBefore } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -66,11 +66,11 @@ function endJudge(
   n: FanOutNeeds,
 ): NonNullable<FanOutPorts['isEndLost']> {
   return async ({ latest, gone }) => {
-    const hasDecided = n.decided();
-    if (hasDecided !== undefined)
+    const decided = n.decided();
+    if (decided !== undefined)
       for (const ask of [
         () => n.registry.requirePlaces(),
-        () => n.classes.requirePlaces(hasDecided.incarnation),
+        () => n.classes.requirePlaces(decided.incarnation),
       ]) {
         const kept = await ask();
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
@@ -80,7 +80,7 @@ function endJudge(
     const isLost =
       gone === undefined
         ? done(false)
-        : await isYoungerUpTo(n.chat, names.streams.chat, gone.seq, gone.postAtMs);
+        : await isYoungerBefore(n.chat, names.streams.chat, gone.seq, gone.postAtMs);
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
     return isCopyOfLostPost(
       { space: n.chat, vault: n.inbox, names },

@@ -7,7 +7,7 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { done, type Outcome, type SpaceNames, streamIncarnation } from '@plane3/protocol';
-import { isYoungerUpTo } from './lost-places.ts';
+import { isYoungerBefore } from './lost-places.ts';
 import { type Cursor, cursorsOf } from './stored-cursor.ts';
 
 export type RepairProfile = 'delivery' | 'backup-vault' | 'provisioner';
@@ -77,7 +77,7 @@ async function lastLeft(
     if (postAtMs === undefined) return done(copied);
     const isAnother =
       there.value === undefined
-        ? await isYoungerUpTo(posts, config.name, copied, postAtMs)
+        ? await isYoungerBefore(posts, config.name, copied, postAtMs)
         : done(Date.parse(there.value.time) !== postAtMs);
     if (isAnother.kind !== 'done') return isAnother;
     if (!isAnother.value) return done(copied);

@@ -1,5 +1,5 @@
 import type { ScannedCopy } from '@plane3/fan-out';
-import type { JetStreamApi } from '@plane3/link';
+import type { JetStreamApi, StoredMessage } from '@plane3/link';
 import {
   done,
   encodeFrame,
@@ -46,23 +46,28 @@ export async function isPlaceLost(
   const row = await place.readRow();
   if (row.kind !== 'done') return row;
   if (row.value === undefined) return done(false);
-  return isYoungerUpTo(o.space, o.names.streams.chat, place.seq, Date.parse(row.value.time));
+  const { chat } = o.names.streams;
+  const atMs = Date.parse(row.value.time);
+  const post = await o.space.atSeq(chat, place.seq);
+  if (post.kind !== 'done') return post;
+  if (post.value === undefined) return isYoungerBefore(o.space, chat, place.seq, atMs);
+  return done(isYounger(post.value, atMs));
 }
 
-/** Whether the post at `seq`, or where that is gone one before it, was stored clearly after that moment. */
-export async function isYoungerUpTo(
+const isYounger = (m: StoredMessage, atMs: number): boolean =>
+  Date.parse(m.time) - atMs >= YOUNGER_BY_MS_MIN;
+
+/** Where the post at `goneSeq` is gone: whether one before it was stored clearly after that moment. */
+export async function isYoungerBefore(
   posts: JetStreamApi,
   stream: string,
-  seq: number,
+  goneSeq: number,
   atMs: number,
 ): Promise<Outcome<boolean>> {
-  const sinceMs = atMs + YOUNGER_BY_MS_MIN;
-  const there = await posts.atSeq(stream, seq);
-  const isGone = there.kind === 'done' && there.value === undefined;
-  const post = isGone ? await posts.firstSince(stream, sinceMs) : there;
+  const post = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
   if (post.kind !== 'done') return post;
   const m = post.value;
-  return done(m !== undefined && m.seq <= seq && Date.parse(m.time) >= sinceMs);
+  return done(m !== undefined && m.seq <= goneSeq && isYounger(m, atMs));
 }
 
 /** Whether the post in its place is another one than was copied: the copy would stand in for it. */
@@ -82,6 +87,5 @@ export async function isCopyOfLostPost(
   const channel = parseChat(names.prefix, there.subject)?.channel ?? '';
   if (Buffer.compare(encodeFrame(channel, there.body), stored.body) !== 0) return done(true);
   // Its sender may have repeated it. The clocks of a cluster get no say: each recovery under load asks this.
-  const youngerByMs = Date.parse(there.time) - Date.parse(stored.time);
-  return done(hasOneClock && youngerByMs >= YOUNGER_BY_MS_MIN);
+  return done(hasOneClock && isYounger(there, Date.parse(stored.time)));
 }

@@ -51,9 +51,9 @@ export async function cursorMessages(
   const info = await vault.streamInfo(inbox, { subjectsFilter: inboxCursorFilter(prefix) });
   if (info.kind === 'refused' && info.reason === 'not-found') return done([]);
   if (info.kind !== 'done') return info;
+  const subjects = Object.keys(info.value.state.subjects ?? {});
   const messages: StoredMessage[] = [];
-  for (const subject of Object.keys(info.value.state.subjects ?? {})) {
-    const newest = await newestCursor(vault, inbox, subject);
+  for (const newest of await Promise.all(subjects.map((s) => newestCursor(vault, inbox, s)))) {
     if (newest.kind !== 'done') return newest;
     if (newest.value !== undefined) messages.push(newest.value);
   }
