@@ -109,18 +109,19 @@ export class BlackoutLedger extends Ledger {
   override shown(member: LifecycleKey, text: string, by: 'daemon' | 'broker'): void {
     this.#settled.add(`${member} ${text}`);
     const post = this.#made.get(text);
-    const leftBehind = this.#leftBehind.get(pair(member, post?.channel ?? ''));
-    if (post !== undefined && leftBehind !== undefined && post.n > leftBehind)
-      this.#onViolation(broken('nothing after a leave', `"${text}" surfaced for ${member}`));
-    const out = this.#wasOut.get(pair(member, post?.channel ?? ''));
-    // The repair may move a join back (ADR 34).
-    if (post !== undefined && out !== undefined && !this.sometimes.has('repair asked for'))
-      if (by === 'daemon' && post.n > out.after && post.n <= out.upTo)
-        this.#onViolation(broken('nothing from before a join', `"${text}" surfaced for ${member}`));
+    if (post === undefined) return;
+    const key = pair(member, post.channel);
+    const isBehind = (n: number | undefined): boolean => n !== undefined && post.n > n;
+    const breaks = (law: string): void =>
+      this.#onViolation(broken(law, `"${text}" surfaced for ${member}`));
+    if (isBehind(this.#leftBehind.get(key))) breaks('nothing after a leave');
     // No credential is narrowed here, so live copies go on.
-    const awayBehind = this.#away.get(pair(member, post?.channel ?? ''))?.behind;
-    if (post !== undefined && by === 'daemon' && awayBehind !== undefined && post.n > awayBehind)
-      this.#onViolation(broken('nothing without a right', `"${text}" surfaced for ${member}`));
+    if (by === 'broker') return;
+    const out = this.#wasOut.get(key);
+    // The repair may move a join back (ADR 34).
+    if (isBehind(out?.after) && !isBehind(out?.upTo) && !this.sometimes.has('repair asked for'))
+      breaks('nothing from before a join');
+    if (isBehind(this.#away.get(key)?.behind)) breaks('nothing without a right');
   }
 
   override narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
