@@ -72,11 +72,12 @@ export class BlackoutLedger extends Ledger {
       this.#rows.set(bucketStream(bucket), []);
   }
 
-  override joining(member: LifecycleKey, channel: string): void {
+  override joining(member: LifecycleKey, channel: string, lies = false): void {
     const key = pair(member, channel);
     const after = this.#leftBehind.get(key);
     this.#leftBehind.delete(key);
-    if (after !== undefined) this.#wasOut.set(key, { channel, after, upTo: this.#made.size });
+    if (after !== undefined && !lies)
+      this.#wasOut.set(key, { channel, after, upTo: this.#made.size });
   }
 
   override joined(...told: Parameters<Ledger['joined']>): void {
@@ -226,12 +227,14 @@ export class BlackoutLedger extends Ledger {
         this.#unowed.some((u) => u.channel === channel && n > u.after && n <= u.upTo);
       owed.push([member, (p) => p.channel === channel && p.n > behind && !isUnowed(p.n)]);
     }
-    return owed.flatMap(([member, isOwed]) =>
-      [...this.#made]
-        .filter(([, post]) => isOwed(post) && !member.startsWith(`${post.from}.`))
-        .filter(([, post]) => post.keptFor?.has(member) !== false)
-        .filter(([text]) => !this.#settled.has(`${member} ${text}`))
-        .map(([text, { seq, channel }]) => `"${text}" at ${seq} on ${channel} for ${member}`),
-    );
+    return owed
+      .filter(([member]) => !this.isRetiring(member))
+      .flatMap(([member, isOwed]) =>
+        [...this.#made]
+          .filter(([, post]) => isOwed(post) && !member.startsWith(`${post.from}.`))
+          .filter(([, post]) => post.keptFor?.has(member) !== false)
+          .filter(([text]) => !this.#settled.has(`${member} ${text}`))
+          .map(([text, { seq, channel }]) => `"${text}" at ${seq} on ${channel} for ${member}`),
+      );
   }
 }

@@ -57,18 +57,16 @@ interface Disk {
 /** By stream; each is filled in at its own moment. */
 function noteDisks(world: World, chance: Chance): Map<string, Disk> {
   const { streams, buckets } = world.names;
-  const { members, channels, acl, state, lease } = buckets;
+  const { members, channels, acl, state, lease, records } = buckets;
+  const rows = [members, channels, acl, state, lease, records].map(bucketStream);
   const disks = new Map<string, Disk>();
   const note = (name: string): void => {
     const disk = disks.get(name) as Disk;
     disk.synced = { messages: disk.shelf.all(), last: disk.shelf.last };
   };
   for (const [account, names] of [
-    ['space', [streams.chat, streams.dlv]],
-    [
-      'vault',
-      [streams.inbox, streams.dead, ...[members, channels, acl, state, lease].map(bucketStream)],
-    ],
+    ['space', [streams.chat, streams.dlv, streams.dm, streams.timers, streams.timerRequests]],
+    ['vault', [streams.inbox, streams.dead, ...rows]],
   ] as const)
     for (const name of names) {
       const { jetstream } = world.account(account);
@@ -105,7 +103,9 @@ function loseEnds(world: World, ledger: BlackoutLedger, disks: Map<string, Disk>
     world.note(world.brokerProcess, `${name} goes back from ${shelf.last} to ${synced.last}`);
     // Its index and its consumers have files of their own, which may be newer. Then lost sequences stay used.
     const disk = chance.often(0.2) ? { ...synced, last: shelf.last } : synced;
-    if (chance.often(0.5)) jetstream.goBack(name, disk);
+    // A broker arms its schedules anew from what it has.
+    const { dm, timers } = world.names.streams;
+    if (chance.often(0.5) || name === dm || name === timers) jetstream.goBack(name, disk);
     else shelf.goBack(disk);
     ledger.wentBack(name, disk);
   }

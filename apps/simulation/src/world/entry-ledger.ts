@@ -31,12 +31,6 @@ export class EntryLedger {
     return [...this.#letters.keys()];
   }
 
-  /** Store ids of the member's dead letters. */
-  lettersOf(member: string): string[] {
-    const ids = [...this.#letters.values()].map((l) => l.id);
-    return ids.filter((id) => parseEntryId(id)?.member === member);
-  }
-
   refusing(member: string, seq: number): void {
     this.#refused.add(`${seq} ${member}`);
   }

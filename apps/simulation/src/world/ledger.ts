@@ -117,8 +117,8 @@ export class Ledger {
     this.sometimes.set(what, (this.sometimes.get(what) ?? 0) + count);
   }
 
-  /** It is about to ask for that. */
-  joining(_member: LifecycleKey, _channel: string): void {}
+  /** It is about to ask for that. Whoever `lies` claims an earlier place, which it may be given. */
+  joining(_member: LifecycleKey, _channel: string, _lies = false): void {}
   /** It has surfaced or refused the post with that text. */
   shown(_member: LifecycleKey, _text: string, _by: 'daemon' | 'broker'): void {}
 
@@ -188,8 +188,11 @@ export class Ledger {
   retiring(member: LifecycleKey): void {
     this.#retiring.add(member);
   }
-  lettersOfRetired(): string[] {
-    return [...this.#retired].flatMap((member) => this.entries.lettersOf(member));
+  protected isRetiring(member: LifecycleKey): boolean {
+    return this.#retiring.has(member);
+  }
+  get allRetired(): LifecycleKey[] {
+    return [...this.#retired];
   }
   retired(member: LifecycleKey): void {
     this.#retired.add(member);
@@ -236,7 +239,7 @@ export class Ledger {
     else if (stream === streams.dm) this.direct.stored(m);
     else if (stream === bucketStream(buckets.lease) && this.isVault(account) && m.body.length > 0)
       this.leases.stored(m.subject);
-    else if (stream === streams.timers) this.judge(this.timers.stored(m));
+    else if (stream === streams.timers) this.#report(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.judge(this.#entryFault(m));
     else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject)) {
@@ -282,7 +285,11 @@ export class Ledger {
 
   /** A power loss took what a stream had stored last, and brought back what had been removed. */
   wentBack(stream: string, then: { readonly messages: readonly Stored[]; readonly last: number }) {
-    const { inbox, dlv } = this.#names.streams;
+    const { inbox, dlv, dm, timers } = this.#names.streams;
+    if (stream === dm) this.direct.wentBack(then.messages.at(-1)?.seq ?? 0);
+    if (stream === timers) this.timers.wentBack(then.messages);
+    if (stream === bucketStream(this.#names.buckets.records))
+      this.timers.checkpointsWentBack(then.messages);
     if (stream === inbox)
       this.entries.wentBack(
         then.messages.map((m) => [idOf(m), m.seq]),
@@ -320,7 +327,7 @@ export class Ledger {
   }
 
   acknowledged(stream: string, m: Stored): void {
-    if (stream === this.#names.streams.dm) this.judge(this.direct.acknowledged(m));
+    if (stream === this.#names.streams.dm) this.#report(this.direct.acknowledged(m));
   }
 
   acted(by: Process, subject: string, atMs: number): void {
@@ -401,8 +408,13 @@ export class Ledger {
     return entry !== undefined && this.#acked.has(`${entry.seq} ${entry.member}`);
   }
 
+  /** By a law that knows a post by its sequence. */
   judge(v: Violation | undefined): void {
-    if (v !== undefined && !this.areSequencesReused) this.#onViolation(v);
+    if (!this.areSequencesReused) this.#report(v);
+  }
+
+  #report(v: Violation | undefined): void {
+    if (v !== undefined) this.#onViolation(v);
   }
 
   #posted(m: Stored): void {

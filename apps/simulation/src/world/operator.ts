@@ -64,9 +64,11 @@ export class Operator {
     const { ledger } = this.#world;
     /** A `hold` without an answer may still be carried out. */
     const inDoubt: Hold[] = [];
+    const all: Hold[] = [];
     while (!isOver()) {
       const member = lifecycleKey(chance.pick(actors).lifecycle);
       const args = chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) };
+      all.push(args);
       if ((await this.#calls.call('hold', args)).kind === 'yes') {
         ledger.paused(args);
         ledger.saw('member paused');
@@ -76,6 +78,8 @@ export class Operator {
       await this.#resume(args);
       await sleep(chance.between(1_000, 8_000));
     }
+    // A blackout may have taken a `resume`.
+    if (this.#world.hasBlackouts) for (const args of all) await this.#resume(args);
     for (; inDoubt.length > 0; await sleep(2_000))
       for (const args of inDoubt) await this.#resume(args);
   }

@@ -146,7 +146,7 @@ export class Person implements Inhabitant {
       ? this.#chance.pick([0, this.#chance.below(frontier + 1), frontier + 1_000])
       : (this.#claims.get(channel) ?? frontier);
     this.#claims.set(channel, claim);
-    ledger.joining(this.member, channel);
+    ledger.joining(this.member, channel, this.#lies);
     const answer = await calls.call('join', { channel, joinCursor: claim });
     if (answer.kind !== 'yes') return false;
     this.#claims.delete(channel);

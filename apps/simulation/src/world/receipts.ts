@@ -42,7 +42,7 @@ export async function askForReceipts(world: World, actor: Actor, chance: Chance)
     const isShort = stored < before && world.shards === 1 && !ledger.isDisturbed;
     const isOver = confirmed > acked && !ledger.sometimes.has('inbox lost its tail');
     if (isShort || isOver)
-      world.broke(
+      ledger.judge(
         broken('a receipt is true', `${seq}: ${confirmed} of ${stored}, not ${acked} of ${before}`),
       );
   }

@@ -4,7 +4,7 @@ import { planFaults } from './faults.ts';
 import { Seat } from './seat.ts';
 import type { Violation } from './violation.ts';
 import { Workload } from './workload.ts';
-import { World, type WorldOptions } from './world.ts';
+import { EPOCH_MS, World, type WorldOptions } from './world.ts';
 
 /** Faults and changes happen for so long; then everything has to come right. */
 const RESTLESS_MS = 55_000;
@@ -59,8 +59,8 @@ export async function play(o: RunOptions): Promise<RunResult> {
       ['what is owed arrives', ledger.missing()],
       ['every direct message arrives', ledger.direct.missing()],
       ['what is confirmed goes', world.leftovers(workload.people.map((p) => p.member))],
-      ['the retired have no letters', ledger.lettersOfRetired()],
-      ['every timer fires', ledger.timers.missing()],
+      ['the retired have no letters', world.lettersOf(ledger.allRetired)],
+      ['every timer fires', ledger.timers.missing(EPOCH_MS + endMs)],
       ['what is answered is disarmed', ledger.timers.leftovers()],
     ] as const;
     const [law, left] = open.find(([, list]) => list.length > 0) ?? [];

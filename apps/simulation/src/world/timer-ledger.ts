@@ -6,11 +6,16 @@ interface Timer {
   /** By generation. */
   readonly deadlinesMs: Map<number, number>;
   readonly fired: Set<number>;
-  /** The generation that its checkpoint waits in; `undefined`: it was answered. */
-  waitsIn: number | undefined;
-  /** Where its schedule lies. */
-  armedAt: number | undefined;
+  /** The generation that its checkpoint waits in. Of one that is `lost` the schedule may stay. */
+  waitsIn: number | 'answered' | 'lost';
+  /** Its checkpoint has gone back, perhaps behind a fire that a later one has replaced. */
+  mayRepeat: boolean;
+  /** Its schedule. */
+  armed: { readonly seq: number; readonly generation: number } | undefined;
 }
+
+const generationOf = (m: Stored): number =>
+  (JSON.parse(m.body.toString()) as { generation: number }).generation;
 
 /**
  * What was asked of the schedule writer, and what fired. A deadline that was moved or answered may
@@ -29,8 +34,9 @@ export class TimerLedger {
     const timer = this.#timers.get(timerId) ?? {
       deadlinesMs: new Map(),
       fired: new Set(),
-      waitsIn: undefined,
-      armedAt: undefined,
+      waitsIn: generation,
+      mayRepeat: false,
+      armed: undefined,
     };
     this.#timers.set(timerId, timer);
     timer.deadlinesMs.set(generation, deadlineMs);
@@ -39,7 +45,7 @@ export class TimerLedger {
 
   answered(timerId: string): void {
     const timer = this.#timers.get(timerId);
-    if (timer !== undefined) timer.waitsIn = undefined;
+    if (timer !== undefined) timer.waitsIn = 'answered';
   }
 
   /** Something came into the stream of timers. */
@@ -48,14 +54,20 @@ export class TimerLedger {
     if (at === undefined) return undefined;
     const timer = this.#timers.get(at.timerId);
     if (timer === undefined) return broken('nothing is made up', m.subject);
-    if (at.verb === 'armed') timer.armedAt = m.named.has('Nats-Schedule') ? m.seq : undefined;
+    if (at.verb === 'armed')
+      timer.armed = m.named.has('Nats-Schedule')
+        ? { seq: m.seq, generation: generationOf(m) }
+        : undefined;
     if (at.verb !== 'fire') return undefined;
-    const { generation } = JSON.parse(m.body.toString()) as { generation: number };
+    const generation = generationOf(m);
     const deadlineMs = timer.deadlinesMs.get(generation);
     const what = `${at.timerId} in generation ${generation}`;
     if (deadlineMs === undefined) return broken('nothing is made up', `${what} fired`);
     if (m.ms < deadlineMs) return broken('no timer is early', `${what} at ${m.ms}`);
-    if (timer.fired.has(generation)) return broken('a timer fires once', what);
+    if (timer.fired.has(generation)) {
+      if (!timer.mayRepeat) return broken('a timer fires once', what);
+      timer.mayRepeat = false;
+    }
     timer.fired.add(generation);
     return undefined;
   }
@@ -64,27 +76,43 @@ export class TimerLedger {
   wentBack(messages: readonly Stored[]): void {
     for (const timer of this.#timers.values()) {
       timer.fired.clear();
-      timer.armedAt = undefined;
+      timer.armed = undefined;
     }
     for (const m of messages) this.stored(m);
   }
 
-  removed(m: Stored): void {
-    for (const timer of this.#timers.values())
-      if (timer.armedAt === m.seq) timer.armedAt = undefined;
+  /** The same of their checkpoints: each waits as its last row says. */
+  checkpointsWentBack(rows: readonly Stored[]): void {
+    for (const [id, timer] of this.#timers) {
+      const row = rows.findLast((m) => m.subject.split('.').includes(id));
+      const status = row && JSON.parse(row.body.toString());
+      const ended = row === undefined ? 'lost' : 'answered';
+      const waitsIn = status?.state === 'waiting' ? status.deadlineGeneration : ended;
+      timer.mayRepeat ||= waitsIn !== timer.waitsIn;
+      timer.waitsIn = waitsIn;
+    }
   }
 
-  /** Those that wait and have not fired. */
-  missing(): string[] {
+  removed(m: Stored): void {
+    for (const timer of this.#timers.values())
+      if (timer.armed?.seq === m.seq) timer.armed = undefined;
+  }
+
+  /** Those that wait and have not fired; one that is due after `farMs` only has to be armed. */
+  missing(farMs: number): string[] {
+    const isOpen = ({ waitsIn, fired, deadlinesMs, armed }: Timer): boolean => {
+      if (typeof waitsIn !== 'number' || fired.has(waitsIn)) return false;
+      return (deadlinesMs.get(waitsIn) ?? 0) <= farMs || armed?.generation !== waitsIn;
+    };
     return [...this.#timers]
-      .filter(([, t]) => t.waitsIn !== undefined && !t.fired.has(t.waitsIn))
+      .filter(([, t]) => isOpen(t))
       .map(([id, t]) => `${id} in generation ${t.waitsIn}`);
   }
 
   /** Those that were answered and are armed still. */
   leftovers(): string[] {
     return [...this.#timers]
-      .filter(([, t]) => t.waitsIn === undefined && t.armedAt !== undefined)
+      .filter(([, t]) => t.waitsIn === 'answered' && t.armed !== undefined)
       .map(([id]) => id);
   }
 }

@@ -33,9 +33,8 @@ export const EPOCH_MS = Date.UTC(2030, 0, 1);
 
 /** In each seed that this divides, all streams lose their ends. */
 const BLACKOUT_EVERY_SEEDS = 8;
-/** Parts that such a run is without: its auditor does not know what they excuse. */
-const NOT_BESIDE_BLACKOUTS =
-  /( lies| leaves \w+)$|^(retirement|timers|receipts|pauses|releases|direct messages)$/;
+/** Smaller cuts, which such a run is without: each would undo what the other has noted of a disk. */
+const NOT_BESIDE_BLACKOUTS = /^power cuts? behind /;
 
 export interface WorldOptions {
   readonly seed: number;
@@ -300,6 +299,12 @@ export class World {
       const copies = this.ledger.copies.countOn(`${prefix}.dlv.${member}`);
       return stored + copies === 0 ? [] : [`${stored} entries and ${copies} copies of ${member}`];
     });
+  }
+
+  lettersOf(members: readonly LifecycleKey[]): string[] {
+    const { streams, prefix } = this.names;
+    const letters = this.account('vault').jetstream.streams.get(streams.dead)?.stream.shelf;
+    return members.filter((member) => letters?.countOf(`${prefix}.dead.${member}`));
   }
 
   broke(v: Violation): void {
