@@ -26,6 +26,7 @@ import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { storeSettings } from './store-room.ts';
 import { removePlanted } from './stored-consumers.ts';
+import { noteUnsynced, requireClockBeyondStore } from './unsynced.ts';
 
 export interface UpFlags {
   readonly open?: boolean;
@@ -234,6 +235,7 @@ export async function ensureBroker(
   }
   requireOwnMesh(ctx.paths.jetStreamFolder);
   await requireCertificate(wanted);
+  await requireClockBeyondStore(ctx);
   const host = wanted.listen ?? HOST;
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
@@ -252,6 +254,7 @@ export async function ensureBroker(
   const binary = await locateBroker({ log: (line) => ctx.out.note(line) });
   // Should this be interrupted, the next one takes the broker over by what stands there.
   if (!isNew) writeMeshRecord(ctx.root, wanted);
+  await noteUnsynced(ctx, wanted.mode === 'auth' && wanted.sync === 'interval');
   const running = await startBroker({
     bin: binary.bin,
     configFile: ctx.paths.brokerConfig,

@@ -13,6 +13,7 @@ import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
 import { type Context, openMeshContext } from './context.ts';
 import { inTurn } from './mesh-lock.ts';
+import { noteUnsynced } from './unsynced.ts';
 
 /** The daemon takes copies back and releases its lease in this time, or is killed. */
 const DAEMON_GRACE_MS = 6_000;
@@ -84,6 +85,7 @@ export async function stopAll(
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';
   else if (!o.keepBroker) broker = await stopBroker(paths.brokerPid);
+  if (broker === 'stopped') await noteUnsynced({ paths }, false);
   return { daemon, manager, broker };
 }
 

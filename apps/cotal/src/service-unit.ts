@@ -62,7 +62,9 @@ export function unitText(f: UnitFacts): string {
   const lines = [
     '[Unit]',
     `Description=${plain(`Agent mesh of space ${f.space}`)}`,
-    ...(isSystem ? ['After=network-online.target', 'Wants=network-online.target'] : []),
+    ...(isSystem
+      ? ['After=network-online.target time-sync.target', 'Wants=network-online.target']
+      : []),
     // What keeps the mesh from starting, as a broker elsewhere that is away, may last for hours.
     'StartLimitIntervalSec=0',
     '',

@@ -34,6 +34,14 @@ export function bytesBelow(...names: string[]): number {
   return bytes;
 }
 
+/** Milliseconds since the epoch; 0 if nothing is there. */
+export function lastWrittenAtMs(folder: string): number {
+  let atMs = 0;
+  for (const [, found] of below(inside(folder)))
+    if (found.isFile()) atMs = Math.max(atMs, found.mtimeMs);
+  return atMs;
+}
+
 /** A broker does not sync what it unpacks of a copy, whatever its `sync_interval`, nor when it ends. */
 export function syncBelow(folder: string): void {
   for (const [place, found] of below(inside(folder))) {

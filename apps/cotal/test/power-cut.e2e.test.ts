@@ -1,10 +1,18 @@
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
-import { startBroker } from '@plane3/broker';
+import { findBroker, startBroker } from '@plane3/broker';
 import { bucketStream, spaceNames } from '@plane3/protocol';
 import { readMeshRecord, spacePaths } from '@plane3/space';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Mesh } from './cli.ts';
+import { killRecorded, Mesh } from './cli.ts';
 
 const { streams, buckets } = spaceNames('main');
 
@@ -138,4 +146,59 @@ it('who is to repair lost rights is told to look at them first, by a restore too
   await mesh.ok('evict', 'bob', '--revoke');
   expect((await mesh.run('history', 'other', '--as', 'bob')).code).toBe(7);
   expect((await mesh.run('doctor')).stdout).not.toContain('[key-unrecorded]');
+});
+
+/** The machine goes down under its broker, and comes back with a clock that is so far behind the store's last write. */
+async function bootBehind(behindMs: number): Promise<{ writtenAtMs: number; note: string }> {
+  const paths = spacePaths(mesh.root, 'main');
+  for (const file of [paths.deliveryPid, paths.managerPid, paths.brokerPid])
+    await killRecorded(file);
+  // The records of processes go, as at a container's start.
+  await mesh.ok('down');
+  const note = path.join(paths.brokerFolder, 'unsynced');
+  writeFileSync(note, readFileSync(note, 'utf8').replace('"boot":"', '"boot":"earlier'));
+  return { writtenAtMs: lastWrittenIn(behindMs), note };
+}
+
+function lastWrittenIn(ms: number): number {
+  const store = spacePaths(mesh.root, 'main').jetStreamFolder;
+  const files = readdirSync(store, { recursive: true, encoding: 'utf8' });
+  const block = files.find((f) => f.includes(streams.chat) && f.endsWith('.blk')) ?? '?';
+  const at = new Date(Date.now() + ms);
+  utimesSync(path.join(store, block), at, at);
+  return at.getTime();
+}
+
+it('no broker starts behind a power cut while the clock is behind its store: new posts would pass for old ones', async () => {
+  await post('one');
+  const { note } = await bootBehind(3_600_000);
+  // A service tries again and again, and each try ends by stopping all.
+  for (const flags of [['--foreground'], ['--foreground'], []])
+    expect(await mesh.run('up', ...flags)).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/\[clock-behind\][\s\S]*remove \S+unsynced/),
+    });
+  expect((await findBroker(spacePaths(mesh.root, 'main').brokerPid)).kind).toBe('absent');
+  rmSync(note);
+  await mesh.ok('up');
+  await waits('bob', 1);
+  // Nothing is lost by an orderly end, whatever the clock says afterwards.
+  await mesh.ok('down');
+  expect(existsSync(note)).toBe(false);
+});
+
+it('a clock that is only seconds behind is waited for', async () => {
+  await post('one');
+  const { writtenAtMs } = await bootBehind(3_000);
+  await mesh.ok('up');
+  const found = await findBroker(spacePaths(mesh.root, 'main').brokerPid);
+  expect(found.kind === 'running' && found.record.startedAtMs).toBeGreaterThan(writtenAtMs + 1_900);
+});
+
+it('a broker that was only killed has lost nothing, and starts by any clock', async () => {
+  await post('one');
+  await killRecorded(spacePaths(mesh.root, 'main').brokerPid);
+  await mesh.ok('down');
+  lastWrittenIn(3_600_000);
+  await mesh.ok('up');
 });

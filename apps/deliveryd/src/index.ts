@@ -13,6 +13,7 @@ export {
   type RepairLinks,
   type RepairProfile,
 } from './lost-end.ts';
+export { YOUNGER_BY_MS_MIN } from './lost-places.ts';
 export { fileCredential, type Mesh, resolveMesh } from './mesh.ts';
 export { type DaemonRecord, recordedDaemons } from './process-record.ts';
 export { RenewalLease } from './renewal-lease.ts';

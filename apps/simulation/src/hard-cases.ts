@@ -73,6 +73,8 @@ export const HARD_CASES = [
   'partition',
   'slow network',
   'clock jumped',
+  "broker's clock stepped",
+  'booted with a clock that is behind',
   'credentials torn',
   'ended: lease-lost',
   'refused: lease-held',

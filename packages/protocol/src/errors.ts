@@ -388,6 +388,13 @@ export const ERRORS = {
     'a process that is not provably ours stands in the way',
     'stop it by hand',
   ),
+  'clock-behind': e(
+    'local',
+    'retry',
+    3,
+    'the machine went down under its broker, and its clock is behind the store',
+    'set the clock, then: cotal up',
+  ),
   'timed-out': e('local', 'retry', 124, 'the time given ran out', 'give it more time'),
   defect: e('local', 'defect', 70, 'this should not have happened', 'report it with the log'),
 } as const satisfies Record<string, ErrorEntry>;

@@ -17,10 +17,12 @@ export class Schedules {
     const when = /^@at (.+)$/.exec(m?.named.get('Nats-Schedule') ?? '');
     const target = m?.named.get('Nats-Schedule-Target');
     if (m === undefined || when === null || target === undefined) return;
-    const waitMs = Math.max(0, Date.parse(when[1] as string) - this.#clock.wallMs());
-    this.#clock.after(waitMs, () => {
+    const dueMs = Date.parse(when[1] as string);
+    this.#clock.after(Math.max(0, dueMs - this.#clock.wallMs()), () => {
       // Whatever came after it on its subject has taken its place.
       if (stream.shelf.lastOf(m.subject) !== m) return;
+      // The clock was set back meanwhile.
+      if (this.#clock.wallMs() < dueMs) return this.stored(stream, seq);
       stream.shelf.remove(seq);
       const lines: [string, string][] = [
         ['Nats-Scheduler', m.subject],

@@ -9,7 +9,7 @@ import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
 import { BROKER_URL } from './stage.ts';
-import type { World } from './world.ts';
+import { EPOCH_MS, type World } from './world.ts';
 
 /** So old is at most what the disk has of a stream. */
 const UNSYNCED_MS_MAX = 14_000;
@@ -17,6 +17,7 @@ const UNSYNCED_MS_MAX = 14_000;
 const BOOT_MS = 2_500;
 /** For so long senders may be back before a daemon is. */
 const DAEMON_LATE_MS_MAX = 12_000;
+const CLOCK_UNSET_MS_MAX = 30_000;
 
 /**
  * The broker's machine loses power, once or twice. Each stream is left as it was at a moment
@@ -38,6 +39,8 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, people: read
       endProcesses(world, chance, people);
       const lose = (): void => {
         loseEnds(world, ledger, disks, chance);
+        const clock = world.chanceOf(`clock at ${part}`);
+        if (clock.often(0.4) && world.has(`clock at ${part}`)) bootBehind(world, disks, clock);
         if (n === 1) world.later(chance.next() * 6_000, () => plan(2));
       };
       killBroker(world, chance, lose, BOOT_MS);
@@ -109,6 +112,15 @@ function loseEnds(world: World, ledger: BlackoutLedger, disks: Map<string, Disk>
     else shelf.goBack(disk);
     ledger.wentBack(name, disk);
   }
+}
+
+/** Its clock has no battery: it goes on behind what the disk has, as `cotal up` sees to (ADR 93), until it is set. */
+function bootBehind(world: World, disks: Map<string, Disk>, chance: Chance): void {
+  const times = [...disks.values()].flatMap(({ shelf }) => shelf.all().map((m) => m.ms));
+  const bootMs = Math.max(EPOCH_MS, ...times) + BOOT_MS;
+  world.stepBrokerClock(bootMs - EPOCH_MS - world.agenda.nowMs);
+  world.mark('booted with a clock that is behind');
+  world.later(chance.next() * CLOCK_UNSET_MS_MAX, () => world.stepBrokerClock(0));
 }
 
 /** Whoever runs on that machine. A member that knows the wire alone asks again for what it wants only at its start. */

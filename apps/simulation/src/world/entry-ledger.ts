@@ -26,6 +26,8 @@ export class EntryLedger {
   readonly #repeats = new Map<string, number>();
   /** Letters that were taken away. */
   lettersGone = 0;
+  /** The broker's. A letter that seems older than its entry is taken for another one's then (ADR 92). */
+  wasClockSetBack = false;
 
   letters(): number[] {
     return [...this.#letters.keys()];
@@ -69,7 +71,8 @@ export class EntryLedger {
     const storeSeq = this.#inStore.get(id);
     const isTwice = [...this.#letters.values()].some((l) => l.id === id && l.storeSeq === storeSeq);
     this.#letters.set(seq, { id, storeSeq });
-    if (isTwice && !this.#back.has(id)) return broken('one letter for a death', id);
+    if (isTwice && !this.#back.has(id) && !this.wasClockSetBack)
+      return broken('one letter for a death', id);
     // Kills come at random, so one entry may be in hand at each of them.
     if (reason === 'crashed' || this.#refused.has(slotOf(id))) return undefined;
     return broken('only its own failures are charged', `${id} died as ${reason}`);

@@ -206,6 +206,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'clock jumped': (_, chance, { process }) => {
     if (process !== undefined) process.wallSkewMs = chance.between(-3_000, 3_000);
   },
+  "broker's clock stepped": (world, chance) =>
+    world.stepBrokerClock(chance.between(-10_000, 10_000)),
   'credentials torn': (world, chance, { line }) => {
     const left = chance.next();
     world.torn = (bytes) => bytes.subarray(0, Math.floor(bytes.length * left));

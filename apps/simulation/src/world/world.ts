@@ -113,7 +113,7 @@ export class World {
     const queues = this.chanceOf('queues');
     this.broker = new Broker({
       clock: {
-        wallMs: () => Math.floor(EPOCH_MS + this.agenda.nowMs),
+        wallMs: () => Math.floor(EPOCH_MS + this.agenda.nowMs + this.brokerProcess.wallSkewMs),
         after: (ms, run) => {
           const turn = this.agenda.at(this.agenda.nowMs + ms, this.brokerProcess, run);
           return () => {
@@ -139,7 +139,10 @@ export class World {
       procFile: (path) => this.#procFile(path),
       torn: (path, bytes) => (path.endsWith('.creds') ? (this.torn?.(bytes) ?? bytes) : bytes),
     });
+    // The space was made an hour ago: no clock is set back behind that.
+    brokerProcess.wallSkewMs = -3_600_000;
     this.#provision();
+    brokerProcess.wallSkewMs = 0;
   }
 
   /** Incarnation that the lease row of a shard names. */
@@ -273,6 +276,12 @@ export class World {
     const account = bucket === 'presence' ? 'space' : 'vault';
     this.account(account).jetstream.putBack(bucketStream(this.names.buckets[bucket]));
     this.broker.flush();
+  }
+
+  stepBrokerClock(skewMs: number): void {
+    if (skewMs < this.brokerProcess.wallSkewMs) this.ledger.entries.wasClockSetBack = true;
+    this.brokerProcess.wallSkewMs = skewMs;
+    this.note(this.brokerProcess, `clock is off by ${Math.round(skewMs)} ms`);
   }
 
   /** The last post's sequence. */
