@@ -290,7 +290,7 @@ const HINDER_ANSWERS = [
   'last words late',
 ];
 
-/** Those that take nothing out of a store, and bring no request late. */
+/** Those that take nothing out of a store, and leave the broker's clock alone. */
 const BESIDE_BLACKOUTS = [
   'daemon killed',
   'daemon stopped',
@@ -304,6 +304,14 @@ const BESIDE_BLACKOUTS = [
   'messages lost',
   'consumer deleted',
   'clock jumped',
+  'old connection late',
+  'last words late',
+  'answers late',
+  'slow network',
+  'answers twice',
+  'acks forged',
+  'credentials torn',
+  'replica lags',
 ];
 
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */

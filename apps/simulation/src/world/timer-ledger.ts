@@ -9,6 +9,8 @@ interface Timer {
   /** The generation that its checkpoint waits in. Of one that is `lost` the schedule may stay. */
   waitsIn: number | 'answered' | 'lost';
   /** Its checkpoint has gone back, perhaps behind a fire that a later one has replaced. */
+  hasGoneBack: boolean;
+  /** Once for each power cut since. */
   mayRepeat: boolean;
   /** Its schedule. */
   armed: { readonly seq: number; readonly generation: number } | undefined;
@@ -35,6 +37,7 @@ export class TimerLedger {
       deadlinesMs: new Map(),
       fired: new Set(),
       waitsIn: generation,
+      hasGoneBack: false,
       mayRepeat: false,
       armed: undefined,
     };
@@ -76,6 +79,7 @@ export class TimerLedger {
   wentBack(messages: readonly Stored[]): void {
     for (const timer of this.#timers.values()) {
       timer.fired.clear();
+      timer.mayRepeat = timer.hasGoneBack;
       timer.armed = undefined;
     }
     for (const m of messages) this.stored(m);
@@ -88,7 +92,7 @@ export class TimerLedger {
       const status = row && JSON.parse(row.body.toString());
       const ended = row === undefined ? 'lost' : 'answered';
       const waitsIn = status?.state === 'waiting' ? status.deadlineGeneration : ended;
-      timer.mayRepeat ||= waitsIn !== timer.waitsIn;
+      if (waitsIn !== timer.waitsIn) [timer.hasGoneBack, timer.mayRepeat] = [true, true];
       timer.waitsIn = waitsIn;
     }
   }
