@@ -22,7 +22,7 @@ import {
   lastSeen,
   type Place,
 } from './class-history.ts';
-import type { PlaceJudge } from './lost-places.ts';
+import type { NamedPlace, PlaceJudge } from './lost-places.ts';
 
 /** Keys of the daemon's state bucket. */
 const PREFIX = 'class.';
@@ -44,7 +44,9 @@ export interface ClassParts {
   readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
-  readonly isPlaceLost: PlaceJudge;
+  readonly isAnyPlaceLost: PlaceJudge;
+  /** A row, or the posts that it names, are lost: the term has to end, and the next start tells which. */
+  readonly onRowLost: (why: string) => void;
 }
 
 /** Of a key that said nothing yet: its first word is a change too. */
@@ -135,27 +137,35 @@ export class ChannelClasses {
     return isLiveThroughout(this.#rows.get(channel)?.row, defaults, range);
   }
 
-  /** The posts that are given lost sequences would meet a class of before. Refuses with `end-lost` or `row-lost`. */
-  async requirePlaces(incarnation: string): Promise<Outcome<void>> {
-    let [seq, key, revision] = [0, '', 0];
-    for (const [of, kept] of this.#rows)
-      if (lastSeen(kept.row, incarnation) > seq)
-        [seq, key, revision] = [lastSeen(kept.row, incarnation), of, kept.revision];
+  /** The posts that are given lost sequences would meet a class of before. Answers the last post; refuses with `end-lost` or `row-lost`. */
+  async requirePlaces(
+    incarnation: string,
+    keys: Iterable<string> = this.#rows.keys(),
+  ): Promise<Outcome<number>> {
+    const places = [...keys].flatMap((key) => this.#placeOf(key, incarnation) ?? []);
+    const seq = places.reduce((most, place) => Math.max(most, place.seq), 0);
     const last = await this.#p.frontier();
     if (last.kind !== 'done') return last;
     if (seq > last.value)
       return refused('end-lost', `it ends at ${last.value}, and ${seq} was seen`);
+    const isLost = await this.#p.isAnyPlaceLost(incarnation, places);
+    if (isLost.kind !== 'done') return isLost;
+    return isLost.value
+      ? refused('end-lost', 'it has other posts than a change of class has seen')
+      : last;
+  }
+
+  #placeOf(key: string, incarnation: string): NamedPlace | undefined {
+    const kept = this.#rows.get(key);
+    if (kept === undefined) return undefined;
+    const { revision } = kept;
     const readRow = async () => {
       const row = await this.#bucket.get(stateKey(key));
       // The time of an older one says nothing of that place.
       const isOlder = row.kind === 'done' && (row.value?.revision ?? 0) < revision;
       return isOlder ? refused('row-lost', `${stateKey(key)} is older than was written`) : row;
     };
-    const isLost = await this.#p.isPlaceLost({ incarnation, seq, readRow });
-    if (isLost.kind !== 'done') return isLost;
-    return isLost.value
-      ? refused('end-lost', `it has another post at ${seq} than was seen`)
-      : done(undefined);
+    return { seq: lastSeen(kept.row, incarnation), revision, readRow };
   }
 
   #keys(): Set<string> {
@@ -228,7 +238,10 @@ export class ChannelClasses {
     // After a start on another stream the cursor is the old one's until the first new one is stored.
     if (decided?.incarnation !== incarnation)
       return refused('not-current', 'fan-out has no cursor yet');
-    const last = await this.#p.frontier();
+    // Written anew, the row would no longer show that it is older than the posts that it names.
+    const last = await this.requirePlaces(incarnation, [key]);
+    if (last.kind === 'refused' && ['end-lost', 'row-lost'].includes(last.reason))
+      this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
     const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });

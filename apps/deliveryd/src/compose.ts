@@ -86,7 +86,8 @@ class DeliveryEngine implements Engine {
       channels: stores.channels,
       decided: () => this.#progress.decided(),
       frontier: stores.stream.frontier,
-      isPlaceLost: stores.isPlaceLost,
+      isAnyPlaceLost: stores.isAnyPlaceLost,
+      onRowLost: p.onFenceLost,
     });
     const holdsFence = () => holdsStoreFence(p, stores.inbox);
     this.#registry = registryOf(p, {

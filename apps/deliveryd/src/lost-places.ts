@@ -1,5 +1,5 @@
 import type { ScannedCopy } from '@plane3/fan-out';
-import type { JetStreamApi, StoredMessage } from '@plane3/link';
+import type { JetStreamApi, KvEntry, StoredMessage } from '@plane3/link';
 import {
   done,
   encodeFrame,
@@ -15,11 +15,12 @@ import { storedCursor } from './stored-cursor.ts';
 export const YOUNGER_BY_MS_MIN = 2_000;
 
 /** A post of the channel stream behind which a membership began, or a class changed. */
-interface NamedPlace {
-  readonly incarnation: string;
+export interface NamedPlace {
   readonly seq: number;
-  /** The row that says so, with the broker's time of it. */
-  readRow(): Promise<Outcome<{ readonly time: string } | undefined, string>>;
+  /** Of the row that says so. */
+  readonly revision: number;
+  /** That row as the broker has it now, with its time. */
+  readRow(): Promise<Outcome<Pick<KvEntry, 'time' | 'revision'> | undefined, string>>;
 }
 
 interface Streams {
@@ -28,30 +29,54 @@ interface Streams {
   readonly names: SpaceNames;
 }
 
-export type PlaceJudge = (place: NamedPlace) => Promise<Outcome<boolean, string>>;
+/** `places`: named by the rows of one bucket. */
+export type PlaceJudge = (
+  incarnation: string,
+  places: readonly NamedPlace[],
+) => Promise<Outcome<boolean, string>>;
 
 /**
- * Whether the post in that place is younger than the row that names it: then the stream has lost its end and grown past
- * it again, and the new posts up to there would be owed to nobody (ADR 91). Up to the cursor fan-out looks for itself.
+ * Whether the post in one of the places is younger than the row that names it: then the stream has lost its end and grown
+ * past it again, and the new posts up to there would be owed to nobody (ADR 91). Up to the cursor fan-out looks for itself.
+ * A later row may be of after the cut, and says nothing of an earlier one; but one question answers for all rows of 2 s.
  */
-export async function isPlaceLost(
-  o: Streams & { readonly shard: number },
-  place: NamedPlace,
-): Promise<Outcome<boolean, string>> {
-  if (place.seq === 0) return done(false);
-  const cursor = await storedCursor(o.vault, o.names, o.shard);
-  if (cursor.kind !== 'done') return cursor;
-  const at = cursor.value?.noted;
-  if (at?.incarnation === place.incarnation && at.seq >= place.seq) return done(false);
-  const row = await place.readRow();
-  if (row.kind !== 'done') return row;
-  if (row.value === undefined) return done(false);
-  const { chat } = o.names.streams;
-  const atMs = Date.parse(row.value.time);
-  const post = await o.space.atSeq(chat, place.seq);
+export const placeJudge =
+  (o: Streams & { readonly shard: number }): PlaceJudge =>
+  async (incarnation, places) => {
+    if (places.every(({ seq }) => seq === 0)) return done(false);
+    const cursor = await storedCursor(o.vault, o.names, o.shard);
+    if (cursor.kind !== 'done') return cursor;
+    const at = cursor.value?.noted;
+    let soundUpTo = at?.incarnation === incarnation ? at.seq : 0;
+    const beyond = places.filter(({ seq }) => seq > soundUpTo);
+    for (const place of beyond.sort((a, b) => a.revision - b.revision)) {
+      if (place.seq <= soundUpTo) continue;
+      const row = await place.readRow();
+      if (row.kind !== 'done') return row;
+      if (row.value === undefined) continue;
+      const old = await oldUpTo(o, place.seq, Date.parse(row.value.time));
+      if (old.kind !== 'done') return old;
+      if (old.value < place.seq) return done(true);
+      // Written again meanwhile, it is younger than those that follow here.
+      if (row.value.revision === place.revision) soundUpTo = old.value;
+    }
+    return done(false);
+  };
+
+/** Up to where no post was stored clearly after that moment; `seq` at least, if the post there was not. */
+async function oldUpTo(
+  { space, names }: Streams,
+  seq: number,
+  atMs: number,
+): Promise<Outcome<number>> {
+  const young = await space.firstSince(names.streams.chat, atMs + YOUNGER_BY_MS_MIN);
+  if (young.kind !== 'done') return young;
+  if (young.value === undefined) return done(Number.POSITIVE_INFINITY);
+  if (young.value.seq > seq) return done(young.value.seq - 1);
+  // A clock that was set back leaves younger posts before an old one.
+  const post = await space.atSeq(names.streams.chat, seq);
   if (post.kind !== 'done') return post;
-  if (post.value === undefined) return isYoungerBefore(o.space, chat, place.seq, atMs);
-  return done(isYounger(post.value, atMs));
+  return done(isYounger(post.value ?? young.value, atMs) ? 0 : seq);
 }
 
 const isYounger = (m: StoredMessage, atMs: number): boolean =>

@@ -29,7 +29,7 @@ export interface RegistryNeeds {
   readonly leaves: LeftChannels;
   readonly forgotten: ForgottenLeaves;
   readonly stream: ChannelStream;
-  readonly isPlaceLost: PlaceJudge;
+  readonly isAnyPlaceLost: PlaceJudge;
   readonly fanOut: () => FanOut;
   readonly reader: () => Reader;
   readonly letters: () => DeadLetterBook;
@@ -58,18 +58,23 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
       },
       rights: { ask: (member, channel) => mayJoin(n.rights, member, channel) },
       forgotten: n.forgotten,
-      isPlaceLost: (row) =>
-        n.isPlaceLost({
-          incarnation: row.incarnation,
-          seq: row.joinCursor,
-          readRow: async () => {
-            const stored = await members.get(membershipKey(row.channel, row.member));
-            if (stored.kind !== 'done' || stored.value === undefined) return stored;
-            // An older one is back, which ends the term: its time says nothing of that place.
-            const { value, key } = stored.value;
-            return decodeRow(key, value)?.generation === row.generation ? stored : done(undefined);
-          },
-        }),
+      isAnyPlaceLost: (incarnation, rows) =>
+        n.isAnyPlaceLost(
+          incarnation,
+          rows.map(({ row, revision }) => ({
+            seq: row.joinCursor,
+            revision,
+            readRow: async () => {
+              const stored = await members.get(membershipKey(row.channel, row.member));
+              if (stored.kind !== 'done' || stored.value === undefined) return stored;
+              // An older one is back, which ends the term: its time says nothing of that place.
+              const { value, key } = stored.value;
+              return decodeRow(key, value)?.generation === row.generation
+                ? stored
+                : done(undefined);
+            },
+          })),
+        ),
       ...p.time,
       report: (r) => {
         log.info({ component: 'registry', ...r }, r.event);

@@ -11,7 +11,7 @@ import type { EngineParts } from './engine.ts';
 import { ForgottenLeaveRow } from './forgotten-leaves.ts';
 import { HoldList } from './holds.ts';
 import { LeftChannels } from './left-channels.ts';
-import { isPlaceLost, type PlaceJudge } from './lost-places.ts';
+import { type PlaceJudge, placeJudge } from './lost-places.ts';
 import { presenceOf } from './presence.ts';
 import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
@@ -25,7 +25,7 @@ export interface Stores {
   /** JetStream of the vault, where the member store is. */
   readonly inbox: JetStreamApi;
   readonly stream: ChannelStream;
-  readonly isPlaceLost: PlaceJudge;
+  readonly isAnyPlaceLost: PlaceJudge;
   readonly watch: StoreWatch;
   readonly entries: EntryStore;
   readonly rights: RightsDirectory;
@@ -77,8 +77,7 @@ export function storesOf(p: EngineParts): Stores {
     chat,
     inbox,
     stream,
-    isPlaceLost: (place) =>
-      isPlaceLost({ space: chat, vault: inbox, names, shard: shard.index }, place),
+    isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
     watch,
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
     rights,

@@ -34,7 +34,8 @@ async function viewed() {
       channels,
       decided,
       frontier,
-      isPlaceLost: async () => done(false),
+      isAnyPlaceLost: async () => done(false),
+      onRowLost: () => {},
     });
     made.push(classes);
     return classes;

@@ -17,9 +17,13 @@ const { chat, inbox } = NAMES.streams;
 const members = bucketStream(NAMES.buckets.members);
 const state = bucketStream(NAMES.buckets.state);
 
-async function scene(flags: Parameters<World['daemon']>[0] = {}, name = 'mia') {
+async function scene(
+  flags: Parameters<World['daemon']>[0] = {},
+  name = 'mia',
+  atEnd = onTestFinished,
+) {
   const world = await World.start({ leaseTtlMs: 120_000 });
-  onTestFinished(() => world.stop());
+  atEnd(() => world.stop());
   const daemon = await world.daemon(flags);
   const mia = await world.agent(name);
   const poster = await world.foreign(await world.agent('poster'));
@@ -176,6 +180,41 @@ test.each(['a copy', 'a join'])(
     expect(await daemon.delivery.ended).toMatchObject({ code: 'end-lost' });
   },
 );
+
+test.concurrent.for([
+  ['a join', 'another join'],
+  ['a class', 'the class of another channel'],
+  ['a class', 'the same class again'],
+])('%s behind lost posts is not hidden by %s behind new ones', async ([, later], t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  const isJoin = later === 'another join';
+  const ned = await world.agent('ned');
+  if (!isJoin) await world.channel('team', 'live');
+  await post('kept');
+  await world.fannedOut(1);
+  const cutPower = world.synced(chat);
+  await world.limitInbox(0); // no room for a cursor
+  await post('old');
+  if (isJoin) await world.joinAs(mia, 'team');
+  else await world.channel('team', 'durable');
+  keepAway(daemon);
+  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await post('new 1', 'new 2');
+  await world.limitInbox(undefined);
+  const channel = later === 'the same class again' ? 'team' : 'other';
+  if (!isJoin)
+    await eventually(async () =>
+      must(await setChannel(world.links, channel, { deliveryClass: 'live' })),
+    );
+  daemon.relay.refuse(false);
+  // It is answered before fan-out has looked.
+  if (isJoin) void eventually(() => world.joinAs(ned, 'team')).catch(() => {});
+  const passed = world.fannedOut(3).then(
+    () => 'new 1 was passed over',
+    () => {},
+  );
+  expect(await Promise.race([daemon.delivery.ended, passed])).toMatchObject({ code: 'end-lost' });
+});
 
 test('where only the note of a class beyond the cursor is lost, another term begins', async () => {
   const { world, daemon, post } = await scene();

@@ -158,10 +158,13 @@ export interface RegistryPorts {
   /** Without it the window must never be made wider: a claim could then reach behind a leave. */
   readonly forgotten?: ForgottenLeaves;
   /**
-   * Whether the post at the row's join cursor is younger than the row. Without it a channel stream that has lost
+   * Whether the post at the join cursor of one of the rows is younger than that row. Without it a channel stream that has lost
    * its end is noticed only until it has grown past that cursor again.
    */
-  readonly isPlaceLost?: (row: MembershipRow) => Promise<Outcome<boolean, string>>;
+  readonly isAnyPlaceLost?: (
+    incarnation: string,
+    rows: readonly StoredRow[],
+  ) => Promise<Outcome<boolean, string>>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** One line of the log each; never content. */

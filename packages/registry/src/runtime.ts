@@ -17,6 +17,7 @@ import type {
   MembershipRow,
   MembershipState,
   SeqRange,
+  StoredRow,
   StoreRefusal,
 } from './membership.ts';
 import {
@@ -123,7 +124,7 @@ export class Registry {
     if (rows.kind !== 'done') return rows;
     if (this.#stopped) return refused('stopped');
     const { incarnation } = frontier.value;
-    const kept = await this.#requirePlace(rows.value, frontier.value);
+    const kept = await this.#requirePlaces(rows.value, frontier.value);
     if (kept.kind !== 'done') return kept;
     if (this.#stopped) return refused('stopped');
     this.#send({ kind: 'loaded', rows: rows.value, incarnation });
@@ -136,24 +137,16 @@ export class Registry {
   async requirePlaces(): Promise<Outcome<void, 'end-lost'>> {
     const frontier = await this.#ports.frontier.read();
     if (frontier.kind !== 'done') return unknown('frontier: unanswered');
-    return this.#requirePlace(this.#state.rows.values(), frontier.value);
+    return this.#requirePlaces(this.#state.rows.values(), frontier.value);
   }
 
   /** The posts that are given lost sequences would be owed to nobody who joined behind them. */
-  async #requirePlace(
-    rows: Iterable<{ readonly row: MembershipRow }>,
+  async #requirePlaces(
+    rows: Iterable<StoredRow>,
     { incarnation, seq: lastSeq }: Frontier,
   ): Promise<Outcome<void, 'end-lost'>> {
-    let latest: MembershipRow | undefined;
-    for (const { row } of rows)
-      if (
-        isOwedPosts(row) &&
-        row.incarnation === incarnation &&
-        row.joinCursor > (latest?.joinCursor ?? 0)
-      )
-        latest = row;
-    if (latest === undefined) return done(undefined);
-    const joined = latest.joinCursor;
+    const owed = [...rows].filter(({ row }) => isOwedPosts(row) && row.incarnation === incarnation);
+    const joined = owed.reduce((most, { row }) => Math.max(most, row.joinCursor), 0);
     if (joined > lastSeq) {
       // A daemon whose time is over may have let somebody join since the question.
       const now = await this.#ports.frontier.read();
@@ -161,10 +154,10 @@ export class Registry {
       if (joined > now.value.seq)
         return refused('end-lost', `it ends at ${now.value.seq}, and ${joined} was seen`);
     }
-    const isLost = (await this.#ports.isPlaceLost?.(latest)) ?? done(false);
+    const isLost = (await this.#ports.isAnyPlaceLost?.(incarnation, owed)) ?? done(false);
     if (isLost.kind !== 'done') return unknown(`join cursor: ${causeOf(isLost)}`);
     return isLost.value
-      ? refused('end-lost', `it has another post at ${joined} than was seen`)
+      ? refused('end-lost', 'it has other posts than a join has seen')
       : done(undefined);
   }
 
