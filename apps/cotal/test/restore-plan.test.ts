@@ -43,7 +43,11 @@ test('what a mesh still has is kept: a restore brings back what was lost, and no
   expect(plan({})).toEqual([]);
   expect(plan({ inbox: undefined })).toEqual(['inbox']);
   expect(plan({ dead: undefined, dm: undefined })).toEqual(['dead', 'dm']);
-  expect(plan({ chat: standing({ incarnation: 'i2', earlier: 'i1' }) })).toEqual([]);
+  // Behind one power cut or several.
+  for (const earlier of [['i1'], ['i2', 'i1']])
+    expect(plan({ chat: standing({ incarnation: 'i3', earlier }), inbox: undefined })).toEqual([
+      'inbox',
+    ]);
   // Made anew by a start in between, and empty.
   expect(plan({ state: standing({ incarnation: 'i2', lastSeq: 1 }) })).toEqual(['state']);
 });

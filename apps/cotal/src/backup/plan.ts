@@ -5,8 +5,8 @@ import { type Forks, forksOf, sharedSeq } from './forks.ts';
 /** A stream as the mesh has it. */
 export interface Standing {
   readonly incarnation: string;
-  /** Of which it is what a power cut has left, and all that came since. */
-  readonly earlier?: string | undefined;
+  /** Of which it is what power cuts have left, and all that came since. */
+  readonly earlier?: readonly string[];
   readonly forks?: Forks;
   readonly lastSeq: number;
   readonly messages: number;
@@ -27,7 +27,7 @@ export const placeOf = (s: Pick<StreamCopy, 'account' | 'name'>): string =>
   `${s.account} ${s.name}`;
 
 const isLifeOf = (copy: StreamCopy, now: Standing | undefined): boolean =>
-  [now?.incarnation, now?.earlier].includes(copy.incarnation);
+  [now?.incarnation, ...(now?.earlier ?? [])].includes(copy.incarnation);
 
 /** Even if an older state is wanted: what was narrowed stays narrow, and fences stay behind the lease. */
 const NEWEST_WINS: readonly string[] = ['acl', 'lease'];

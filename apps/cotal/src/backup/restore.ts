@@ -318,7 +318,7 @@ async function lookAt(links: AdminLinks, set: BackupSet, isUnfinished: boolean):
     const now = proved(info);
     streams.set(placeOf(s), {
       incarnation: isUnfinished && isRemnant(now) ? RESTORING : incarnationOf(now),
-      earlier: earlierLivesOf(now)[0]?.incarnation,
+      earlier: earlierLivesOf(now).map((life) => life.incarnation),
       forks: forksOf(now.config),
       lastSeq: now.state.last_seq,
       messages: now.state.messages,
