@@ -1,7 +1,7 @@
 import { goOnBehindLostEnd, type RepairProfile } from '@plane3/deliveryd';
 import { Link } from '@plane3/link';
 import { bucketStream } from '@plane3/protocol';
-import type { JetStream } from '../broker/jetstream.ts';
+import type { JetStream, Kept } from '../broker/jetstream.ts';
 import type { Shelf } from '../broker/shelf.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Process } from '../host/process.ts';
@@ -17,6 +17,7 @@ const UNSYNCED_MS_MAX = 14_000;
 const BOOT_MS = 2_500;
 /** For so long senders may be back before a daemon is. */
 const DAEMON_LATE_MS_MAX = 12_000;
+const AIM_MS_MAX = 3_000;
 const CLOCK_UNSET_MS_MAX = 30_000;
 
 /**
@@ -45,9 +46,38 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, people: read
       };
       killBroker(world, chance, lose, BOOT_MS);
     };
-    world.later(UNSYNCED_MS_MAX, cut);
+    const lag = world.chanceOf(`lag at ${part}`);
+    if (lag.often(0.3) && world.has(`lag at ${part}`)) holdFanOut(world, lag);
+    const moment = world.chanceOf(`moment of ${part}`);
+    const isAimed = moment.often(0.5) && world.has(`moment of ${part}`);
+    world.later(UNSYNCED_MS_MAX, isAimed ? () => atNextRow(world, moment, cut) : cut);
   };
   world.later(world.chanceOf('blackouts').between(500, 12_000), () => plan(1));
+}
+
+/** The member store takes nothing until around the cut: joins and classes lie beyond fan-out's cursor then. */
+function holdFanOut(world: World, chance: Chance): void {
+  const { stream } = world
+    .account('vault')
+    .jetstream.streams.get(world.names.streams.inbox) as Kept;
+  const setFull = (isFull: boolean) => (): void => {
+    stream.isFull = isFull;
+  };
+  world.later(chance.next() * UNSYNCED_MS_MAX, setFull(true));
+  world.later(UNSYNCED_MS_MAX + chance.next() * (AIM_MS_MAX + BOOT_MS), setFull(false));
+}
+
+/** In the middle of a join, a leave or a change of class, if one comes soon. */
+function atNextRow(world: World, chance: Chance, cut: () => void): void {
+  let isDue = true;
+  const once = (): void => {
+    if (isDue) cut();
+    isDue = false;
+  };
+  world.ambush(/^\$KV\.cotal_(members_|state_\w+\.class\.)/, () =>
+    world.later(chance.next() ** 2 * 4, once),
+  );
+  world.later(AIM_MS_MAX, once);
 }
 
 interface Disk {

@@ -297,11 +297,13 @@ export class Workload {
     ledger.retiring(person.member);
     // `cotal` empties the rights as well; a host need not.
     const rights = chance.often(0.5) ? { allowSubscribe: [], issuedAllowSubscribe: [] } : {};
-    const revision = this.#world.grant(old, { ...rights, retiredAt: Date.now() });
+    const write = (): number => this.#world.grant(old, { ...rights, retiredAt: Date.now() });
+    let revision = write();
     const { jetstream } = this.#world.account('space');
     const dlv = jetstream.streams.get(names.streams.dlv);
     if (dlv !== undefined) jetstream.removeConsumer(dlv, handOverDurable(old.lifecycle));
-    while (!(await operator.settled('acl', revision)));
+    while (!(await operator.settled('acl', revision)))
+      if (!this.#world.isKept(names.buckets.acl, person.member, revision)) revision = write();
     ledger.retired(person.member);
     ledger.saw('member retired');
     person.retire();
