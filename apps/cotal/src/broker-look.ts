@@ -1,8 +1,10 @@
 import { findBroker, isReached, listenerOf, versionOf } from '@plane3/broker';
+import { ERRORS } from '@plane3/protocol';
 import { meshOfBrokerConfig, serversOf } from '@plane3/space';
 import type { MeshContext } from './context.ts';
 import { lastTimeOf, mtimeOf } from './last-words.ts';
 import { isoOf } from './output.ts';
+import { clockBehindMs } from './unsynced.ts';
 
 export interface BrokerPart {
   readonly state: 'serving' | 'starting' | 'degraded' | 'down' | 'unknown';
@@ -37,6 +39,8 @@ export async function brokerPart(mesh: Pick<MeshContext, 'record' | 'paths'>): P
   if (await isAlive(mesh))
     return { state: 'degraded', ...gone, reason: `not ours, alive at ${url}` };
   if (found.kind === 'unprovable') return { state: 'unknown', ...gone, reason: found.detail };
+  if ((await clockBehindMs(mesh.paths)) > 0)
+    return { state: 'down', ...gone, reason: ERRORS['clock-behind'].message };
   if (found.kind === 'absent') return { state: 'down', ...gone, reason: 'not running: stopped' };
   // It left a record, so nobody stopped it in order; whoever was connected noticed at once.
   const { deliveryLog, managerLog, brokerLog } = mesh.paths;

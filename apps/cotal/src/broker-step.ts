@@ -7,7 +7,6 @@ import {
   locateBroker,
   reloadBroker,
   startBroker,
-  stopBroker,
 } from '@plane3/broker';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
@@ -26,7 +25,7 @@ import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { storeSettings } from './store-room.ts';
 import { removePlanted } from './stored-consumers.ts';
-import { noteUnsynced, requireClockBeyondStore } from './unsynced.ts';
+import { noteUnsynced, requireClockBeyondStore, stopOwnBroker } from './unsynced.ts';
 
 export interface UpFlags {
   readonly open?: boolean;
@@ -217,7 +216,7 @@ export async function ensureBroker(
   }
   // One that takes more is for a restore alone. If that was cut off, agents could post as much (ADR 83).
   const widened = path.join(ctx.paths.brokerFolder, 'widened');
-  if (existsSync(widened)) await stopBroker(ctx.paths.brokerPid).then(() => rmSync(widened));
+  if (existsSync(widened)) await stopOwnBroker(ctx.paths).then(() => rmSync(widened));
   const before = readMeshRecord(ctx.root, ctx.space);
   const isNew = before === undefined;
   const { tls, transport } = wanted;
@@ -254,7 +253,7 @@ export async function ensureBroker(
   const binary = await locateBroker({ log: (line) => ctx.out.note(line) });
   // Should this be interrupted, the next one takes the broker over by what stands there.
   if (!isNew) writeMeshRecord(ctx.root, wanted);
-  await noteUnsynced(ctx, wanted.mode === 'auth' && wanted.sync === 'interval');
+  await noteUnsynced(ctx.paths, wanted.mode === 'auth' && wanted.sync === 'interval');
   const running = await startBroker({
     bin: binary.bin,
     configFile: ctx.paths.brokerConfig,

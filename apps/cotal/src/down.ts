@@ -1,19 +1,12 @@
 import { rm } from 'node:fs/promises';
-import {
-  findBroker,
-  readPidFile,
-  removePidRecord,
-  runningOf,
-  stopBroker,
-  stopProcess,
-} from '@plane3/broker';
+import { findBroker, readPidFile, removePidRecord, runningOf, stopProcess } from '@plane3/broker';
 import { recordedDaemons } from '@plane3/deliveryd';
 import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
 import { type Context, openMeshContext } from './context.ts';
 import { inTurn } from './mesh-lock.ts';
-import { noteUnsynced } from './unsynced.ts';
+import { stopOwnBroker } from './unsynced.ts';
 
 /** The daemon takes copies back and releases its lease in this time, or is killed. */
 const DAEMON_GRACE_MS = 6_000;
@@ -67,7 +60,7 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
 /** A broker may read its store for an hour, and whoever waits for it has the turn so long. */
 export async function stopStarting({ paths }: Context): Promise<void> {
   const found = await findBroker(paths.brokerPid);
-  if (found.kind === 'running' && !found.record.ready) await stopBroker(paths.brokerPid);
+  if (found.kind === 'running' && !found.record.ready) await stopOwnBroker(paths);
 }
 
 /** `record`: `undefined` for a mesh that was never recorded. */
@@ -84,8 +77,7 @@ export async function stopAll(
   const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';
-  else if (!o.keepBroker) broker = await stopBroker(paths.brokerPid);
-  if (broker === 'stopped') await noteUnsynced({ paths }, false);
+  else if (!o.keepBroker) broker = await stopOwnBroker(paths);
   return { daemon, manager, broker };
 }
 

@@ -1,4 +1,3 @@
-import { stopBroker } from '@plane3/broker';
 import { JetStreamApi } from '@plane3/link';
 import { isPlane3Error } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
@@ -10,6 +9,7 @@ import { requireRevoked } from './kept-revoked.ts';
 import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
+import { stopOwnBroker } from './unsynced.ts';
 
 /** What only a broker itself can say: its folders may be there, and empty, and one elsewhere shows none (ADR 74, 75). */
 
@@ -26,7 +26,7 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
     // Beside nothing at all no stream counts as lost.
     if (!giveUpLost && found.every((r) => r.kind === 'missing')) {
       if (mesh.record.broker !== 'own') throw emptyStore(mesh.record.server);
-      await stopBroker(mesh.paths.brokerPid); // it would not read a store that is put back beneath it
+      await stopOwnBroker(mesh.paths); // it would not read a store that is put back beneath it
       throw emptyStore(mesh.paths.jetStreamFolder);
     }
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);

@@ -1,5 +1,13 @@
 // The files of an own broker's store.
-import { closeSync, fsyncSync, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
+import {
+  closeSync,
+  fsyncSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import path from 'node:path';
 import { isErrno } from '@plane3/space';
 
@@ -7,11 +15,12 @@ import { isErrno } from '@plane3/space';
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
  * their consumers, and need not do so in UTF-8.
  */
-function* below(place: Buffer): Generator<readonly [Buffer, Stats]> {
-  const found = lstatSync(place, { throwIfNoEntry: false });
+function* below(place: Buffer, stat = lstatSync): Generator<readonly [Buffer, Stats]> {
+  const found = stat(place, { throwIfNoEntry: false });
   if (found === undefined) return;
   const names = found.isDirectory() ? unlessGone(() => readdirSync(place, 'buffer')) : [];
-  for (const name of names ?? []) yield* below(Buffer.concat([place, Buffer.from(path.sep), name]));
+  for (const name of names ?? [])
+    yield* below(Buffer.concat([place, Buffer.from(path.sep), name]), stat);
   yield [place, found];
 }
 
@@ -34,10 +43,10 @@ export function bytesBelow(...names: string[]): number {
   return bytes;
 }
 
-/** Milliseconds since the epoch; 0 if nothing is there. */
+/** Milliseconds since the epoch; 0 if nothing is there. Also behind links, as to a larger disk. */
 export function lastWrittenAtMs(folder: string): number {
   let atMs = 0;
-  for (const [, found] of below(inside(folder)))
+  for (const [, found] of below(inside(folder), statSync))
     if (found.isFile()) atMs = Math.max(atMs, found.mtimeMs);
   return atMs;
 }

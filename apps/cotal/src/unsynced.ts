@@ -3,37 +3,51 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ownIdentity, readPidFile, writePidRecord } from '@plane3/broker';
+import { ownIdentity, readPidFile, type Stopped, stopBroker, writePidRecord } from '@plane3/broker';
 import { YOUNGER_BY_MS_MIN } from '@plane3/deliveryd';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context } from './context.ts';
 import { lastWrittenAtMs } from './store-files.ts';
 
-/** Longer, and whoever starts the mesh tries again. A service has 75 s to stop. */
-const CLOCK_WAIT_MS_MAX = 30_000;
+type Paths = Context['paths'];
 
-const noteOf = ({ paths }: Pick<Context, 'paths'>): string =>
-  path.join(paths.brokerFolder, 'unsynced');
+/** Longer, and whoever starts the mesh tries again. A signal waits so long too. */
+const CLOCK_WAIT_MS_MAX = 10_000;
+
+const noteOf = (paths: Paths): string => path.join(paths.brokerFolder, 'unsynced');
 
 /** Whether a power cut from now on can take the store's end. It notes the boot in which that was said. */
-export async function noteUnsynced(ctx: Pick<Context, 'paths'>, is: boolean): Promise<void> {
-  if (is) await writePidRecord(noteOf(ctx), await ownIdentity());
-  else await rm(noteOf(ctx), { force: true });
+export async function noteUnsynced(paths: Paths, is: boolean): Promise<void> {
+  if (is) await writePidRecord(noteOf(paths), await ownIdentity());
+  else await rm(noteOf(paths), { force: true });
+}
+
+/** One that ends in order has written everything down. */
+export async function stopOwnBroker(paths: Paths): Promise<Stopped> {
+  const how = await stopBroker(paths.brokerPid);
+  if (how === 'stopped') await noteUnsynced(paths, false);
+  return how;
+}
+
+/** For how long no broker may start yet; 0 unless the machine went down under the last one. */
+export async function clockBehindMs(paths: Paths): Promise<number> {
+  const note = await readPidFile(noteOf(paths));
+  if (note.kind === 'absent') return 0;
+  if (note.kind === 'record' && note.record.boot === (await ownIdentity()).boot) return 0;
+  const fromMs = lastWrittenAtMs(paths.jetStreamFolder) + YOUNGER_BY_MS_MIN;
+  return Math.max(0, Math.ceil(fromMs - Date.now()));
 }
 
 /** Before a broker starts. Throws `clock-behind`. */
-export async function requireClockBeyondStore(ctx: Context): Promise<void> {
-  const note = await readPidFile(noteOf(ctx));
-  if (note.kind === 'absent') return;
-  if (note.kind === 'record' && note.record.boot === (await ownIdentity()).boot) return;
-  const writtenAtMs = lastWrittenAtMs(ctx.paths.jetStreamFolder);
-  const waitMs = Math.ceil(writtenAtMs + YOUNGER_BY_MS_MIN - Date.now());
-  if (waitMs > CLOCK_WAIT_MS_MAX)
+export async function requireClockBeyondStore({ paths, out }: Context): Promise<void> {
+  const behindMs = await clockBehindMs(paths);
+  if (behindMs === 0) return;
+  const seconds = Math.ceil(behindMs / 1_000);
+  if (behindMs > CLOCK_WAIT_MS_MAX)
     throw new Plane3Error('clock-behind', {
-      detail: `it says ${new Date().toISOString()}, and the store was last written at ${new Date(writtenAtMs).toISOString()}`,
-      help: `set the clock or wait for it, then: cotal up; if it is right, or the first new posts may be lost, remove ${noteOf(ctx)}`,
+      detail: `by ${seconds} s; it says ${new Date().toISOString()}`,
+      help: `set the clock or wait for it, then: cotal up; if the clock is right, or you accept that the first new posts may be lost, first remove ${noteOf(paths)}`,
     });
-  if (waitMs <= 0) return;
-  ctx.out.step('waiting for the clock, which is behind the last write to the store');
-  await sleep(waitMs);
+  out.note(`the clock is behind the last write to the store: waiting ${seconds} s`);
+  await sleep(behindMs);
 }

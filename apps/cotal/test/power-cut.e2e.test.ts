@@ -3,7 +3,9 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
+  symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
@@ -172,6 +174,13 @@ function lastWrittenIn(ms: number): number {
 it('no broker starts behind a power cut while the clock is behind its store: new posts would pass for old ones', async () => {
   await post('one');
   const { note } = await bootBehind(3_600_000);
+  // It has been moved to a larger disk.
+  const [store, moved] = [
+    path.join(spacePaths(mesh.root, 'main').jetStreamFolder, 'jetstream'),
+    path.join(mesh.root, 'moved'),
+  ];
+  renameSync(store, moved);
+  symlinkSync(moved, store);
   // A service tries again and again, and each try ends by stopping all.
   for (const flags of [['--foreground'], ['--foreground'], []])
     expect(await mesh.run('up', ...flags)).toMatchObject({
@@ -179,12 +188,17 @@ it('no broker starts behind a power cut while the clock is behind its store: new
       stderr: expect.stringMatching(/\[clock-behind\][\s\S]*remove \S+unsynced/),
     });
   expect((await findBroker(spacePaths(mesh.root, 'main').brokerPid)).kind).toBe('absent');
+  expect((await mesh.run('status')).stdout).toContain('its clock is behind the store');
   rmSync(note);
   await mesh.ok('up');
   await waits('bob', 1);
   // Nothing is lost by an orderly end, whatever the clock says afterwards.
-  await mesh.ok('down');
-  expect(existsSync(note)).toBe(false);
+  const backup = path.join(mesh.root, 'backup');
+  await mesh.ok('backup', backup);
+  for (const verb of [['down'], ['restore', backup, '--dry-run']]) {
+    expect((await mesh.run(...verb)).stdout).toMatch(/stopped|nothing to do/);
+    expect(existsSync(note), verb[0]).toBe(false);
+  }
 });
 
 it('a clock that is only seconds behind is waited for', async () => {

@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { isAddressHere, isPortTaken, readPidFile, stillRunning, stopBroker } from '@plane3/broker';
+import { isAddressHere, isPortTaken, readPidFile, stillRunning } from '@plane3/broker';
 import { areRightsMissed, cursorsOf } from '@plane3/deliveryd';
 import { earlierLivesOf, incarnationOf, JetStreamApi, type Link, readBucket } from '@plane3/link';
 import {
@@ -32,6 +32,7 @@ import { onceReady } from '../once-ready.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
 import { syncBelow } from '../store-files.ts';
+import { stopOwnBroker } from '../unsynced.ts';
 import {
   awaitFollowers,
   deleteStream,
@@ -110,7 +111,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       throw e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
-      if (started) await stopBroker(ctx.paths.brokerPid);
+      if (started) await stopOwnBroker(ctx.paths);
     }
   });
 }
