@@ -166,6 +166,7 @@ class DeliveryEngine implements Engine {
       fenceSeq: p.fence.inbox,
       reader: this.#reader,
       registry: this.#registry,
+      decided: () => this.#progress.decided(),
       onPutBack: (entry) => {
         stores.watch.putBack(entry);
         this.#fanOut.roomTaken(entry.entry.member, entry.body.length);

@@ -24,6 +24,7 @@ import {
 import { type Disposing, isMeantBy, type Reader, type StoredEntry } from '@plane3/reader';
 import { entryHeaders, letterOf } from '@plane3/reader/nats';
 import type { Registry } from '@plane3/registry';
+import { type LettersKept, lookAtDeadLetters } from './letters-kept.ts';
 import type { Shard } from './shard.ts';
 
 /** Letters read at a time. */
@@ -66,6 +67,8 @@ interface BookParts {
   readonly fenceSeq: number;
   readonly reader: Reader;
   readonly registry: Pick<Registry, 'generationState'>;
+  /** The last post that is decided. */
+  readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
   readonly onPutBack: (entry: StoredEntry) => void;
 }
 
@@ -252,7 +255,7 @@ export class DeadLetterBook {
       return done({ id, result: 'owed-no-more', detail: verdict.reason });
     if ([...this.#disposals].some((isLeft) => isLeft(entry)))
       return done({ id, result: 'leaving' });
-    const { member, generation } = entry.entry;
+    const { member, generation, incarnation, seq } = entry.entry;
     if (entry.kind === 'durable') {
       // The row of a membership that has ended goes some time; its entry would be withheld for ever.
       const { state } = this.#p.registry.generationState(member, entry.channel, generation);
@@ -267,6 +270,10 @@ export class DeadLetterBook {
     if (there.kind !== 'done') return there;
     if (there.value?.state.kind === 'dead-lettered') return done({ id, result: 'leaving' });
     if (there.value === undefined) {
+      // After a power cut. Its entry could not leave the store, and another post may be given its id.
+      const decided = this.#p.decided();
+      if (decided === undefined || (decided.incarnation === incarnation && decided.seq < seq))
+        return done({ id, result: 'leaving', detail: 'fan-out has not come to its place' });
       const stored = await this.#putBack(entry, id);
       if (stored.kind === 'refused' && stored.reason === 'too-large')
         return done({ id, result: 'no-entry', detail: 'too large for the member store' });
@@ -376,33 +383,6 @@ const countOf = (header: string | undefined): number => {
 function isMeant({ facts, entry }: Letter, { members, reason }: LetterFilter): boolean {
   if (reason !== undefined && facts.reason !== reason) return false;
   return members === undefined || (entry !== undefined && members.includes(entry.entry.member));
-}
-
-export interface LettersKept {
-  readonly count: number;
-  /** Since the oldest one died; `null`: there is none. */
-  readonly oldestAgeMs: number | null;
-}
-
-/** What is kept, by the leader; `undefined`: it did not say. */
-export async function lookAtDeadLetters(
-  api: JetStreamApi,
-  { prefix, streams }: SpaceNames,
-): Promise<LettersKept | undefined> {
-  const info = await api.streamInfo(streams.dead, { subjectsFilter: `${prefix}.dead.>` });
-  if (info.kind !== 'done') return undefined;
-  let count = 0;
-  for (const [subject, n] of Object.entries(info.value.state.subjects ?? {}))
-    if (!subject.startsWith(`${prefix}.dead._fence.`)) count += n;
-  if (count === 0) return { count, oldestAgeMs: null };
-  // Of members and of posts that became nobody's copy; the fences in between are none.
-  const times: number[] = [];
-  for (const subject of [`${prefix}.dead.*.*.*`, deadPostSubject(prefix)]) {
-    const first = await api.nextOf(streams.dead, subject, 1);
-    if (first.kind !== 'done') return undefined;
-    if (first.value !== undefined) times.push(Date.parse(first.value.time));
-  }
-  return { count, oldestAgeMs: Math.max(0, Date.now() - Math.min(...times, Date.now())) };
 }
 
 const putBackId = (entry: StoredEntry, id: number): string => `${entry.entryId}~dead${id}`;

@@ -25,10 +25,10 @@ import {
 import type { EntryStore, PendingCounts, Reader } from '@plane3/reader';
 import type { Failure, Registry } from '@plane3/registry';
 import type { ChannelDirectory } from './channels.ts';
-import type { LettersKept } from './dead-letters.ts';
 import { firstThatFit } from './first-that-fit.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import { LateRights } from './late-rights.ts';
+import type { LettersKept } from './letters-kept.ts';
 import { type OperatorActParts, operatorActs } from './operator-acts.ts';
 import { pendingEntries } from './pending-entries.ts';
 import type { Receipts } from './receipts/receipts.ts';

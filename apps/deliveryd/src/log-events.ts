@@ -53,6 +53,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'registry.backing-off': 'a join or leave waits for the store',
   'registry.lost': 'posts that a join could not catch up on',
   'registry.store-recreated': 'the bucket of memberships was made anew under the daemon',
+  'registry.end-lost': 'the channel stream ends before the place of a join: another term begins',
   'registry.channel-stream-recreated': 'the channel stream was made anew under the daemon',
   'reader.dead-letters': 'entries of a member became dead letters, by reason',
   'reader.dead-letters-full':

@@ -81,6 +81,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
         if (r.event === 'registry.channel-stream-recreated') n.stream.met(r.found);
         // The next start tells a bucket made anew from one that lost its end, as by a power cut.
         if (r.event === 'registry.store-recreated') p.onFenceLost('other memberships than before');
+        if (r.event === 'registry.end-lost') p.onFenceLost('fewer posts than a join has seen');
       },
     },
     incarnation,

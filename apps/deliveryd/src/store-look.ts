@@ -1,7 +1,7 @@
 import type { JetStreamApi } from '@plane3/link';
 import type { LifecycleKey, SpaceNames } from '@plane3/protocol';
 import { NatsEntryStore } from '@plane3/reader/nats';
-import { lookAtDeadLetters } from './dead-letters.ts';
+import { lookAtDeadLetters } from './letters-kept.ts';
 
 /** Members named with what waits for them. */
 const MEMBERS_NAMED_MAX = 20;

@@ -304,6 +304,44 @@ test('the failures and the dead letter of a lost post are not those of the new o
   await expect.poll(letters).toBe(2);
 });
 
+test('the letter of a lost post is not put back beyond the last post, where its entry would hold up a leave', async () => {
+  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  const cutPower = world.synced(chat, inbox);
+  await post('old');
+  await (await member.take(1))[0]?.term('bad');
+  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
+  await daemon.stop();
+  await cutPower();
+  await world.daemon();
+  const { results } = await world.ask('dead-letter-retry', { ids: [id] });
+  expect(results).toMatchObject([{ result: 'leaving' }]);
+  await world.callAs(mia, 'leave', { channel: 'team' });
+});
+
+test('a join that is half done at a power cut is not answered with a place that is lost', async () => {
+  const { world, daemon, mia, post } = await scene();
+  const { relay } = daemon;
+  await post('kept');
+  await world.fannedOut(1);
+  const cutPower = world.synced(chat);
+  await world.limitInbox(0); // no room for a cursor
+  await post('old 1', 'old 2');
+  const isHalfDone = new Promise<void>((ok) =>
+    relay.onceSeen('toClient', '"joining"', () => ok(relay.drop('toServer'))),
+  );
+  void world.joinAs(mia, 'team').catch(() => {});
+  await isHalfDone;
+  keepAway(daemon);
+  relay.pass();
+  await cutPower();
+  await world.limitInbox(undefined);
+  relay.refuse(false);
+  const joined = eventually(() => world.joinAs(mia, 'team')).catch(() => {});
+  expect(await Promise.race([daemon.delivery.ended, joined])).toMatchObject({ code: 'end-lost' });
+});
+
 test('a member whose membership is lost is told that posts may be missing', async () => {
   const { world, mia } = await scene();
   const cutPower = world.synced(members);

@@ -1,4 +1,4 @@
-import { done, type Outcome, refused, SharedReads, unknown } from '@plane3/protocol';
+import { causeOf, done, type Outcome, refused, SharedReads, unknown } from '@plane3/protocol';
 import type { Frontier, StoreRefusal, WriteRefusal } from './membership.ts';
 import type { Decision, Event, KeyEvent } from './model.ts';
 import type { RegistryPorts } from './ports.ts';
@@ -69,10 +69,8 @@ export class PortQuestions {
       }
       case 'read-age':
         return { kind: 'age-read', ...at, ageMs: await this.#ages.ask(d.behind) };
-      case 'write-row': {
-        const outcome = await guarded(() => store.write(d.key, d.row, d.expected), unknown);
-        return { kind: 'write-answered', ...at, outcome };
-      }
+      case 'write-row':
+        return this.#write(d);
       case 'remove-row': {
         const outcome = await guarded(() => this.#remove(d), unknown);
         return { kind: 'write-answered', ...at, outcome };
@@ -102,6 +100,28 @@ export class PortQuestions {
     const read = await frontier.read();
     if (read.kind !== 'done' || forgotten === undefined) return read;
     return done({ ...read.value, forgottenSeq: forgotten.seqIn(read.value.incarnation) });
+  }
+
+  /**
+   * A join is answered by its activation, and what is posted from then on has to lie behind its cursor. A power cut
+   * since that was read may have taken the posts up to there; the row, written now, would not show it (ADR 92).
+   */
+  async #write({
+    key,
+    token,
+    row,
+    expected,
+  }: Extract<Question, { kind: 'write-row' }>): Promise<Event> {
+    const answered = { kind: 'write-answered', key, token } as const;
+    if (row.state === 'active' && row.joinCursor > 0) {
+      const end = await this.#frontiers.ask('frontier');
+      if (end.kind !== 'done')
+        return { ...answered, outcome: unknown(`frontier: ${causeOf(end)}`) };
+      if (end.value.incarnation === row.incarnation && end.value.seq < row.joinCursor)
+        return { kind: 'end-lost' };
+    }
+    const outcome = await guarded(() => this.#ports.store.write(key, row, expected), unknown);
+    return { ...answered, outcome };
   }
 
   async #remove(

@@ -76,7 +76,8 @@ export function step(s: State, event: Event): Step {
       rowChanged(s, event, out);
       break;
     case 'store-recreated':
-      recreated(s, { event: 'registry.store-recreated' }, out);
+    case 'end-lost':
+      recreated(s, { event: `registry.${event.kind}` }, out);
       break;
     case 'join-asked':
     case 'leave-asked':

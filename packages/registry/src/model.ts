@@ -258,6 +258,8 @@ export type Event =
       readonly revision: number;
     }
   | { readonly kind: 'store-recreated' }
+  /** The channel stream ends before the cursor of a join. */
+  | { readonly kind: 'end-lost' }
   | {
       readonly kind: 'join-asked';
       readonly request: RequestId;
@@ -400,5 +402,5 @@ export type Report =
     }
   /** `found`: the incarnation that it has now. */
   | { readonly event: 'registry.channel-stream-recreated'; readonly found: string }
-  | { readonly event: 'registry.store-recreated' }
+  | { readonly event: 'registry.store-recreated' | 'registry.end-lost' }
   | { readonly event: 'registry.lost'; readonly key: string; readonly lost: SeqRange };

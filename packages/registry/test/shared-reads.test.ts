@@ -1,5 +1,5 @@
 import { done, type Lifecycle, type Outcome } from '@plane3/protocol';
-import type { Frontier, FrontierReader } from '@plane3/registry';
+import { DEFAULT_SETTINGS, type Frontier, type FrontierReader } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
 import { alice, bob, Held, ok, Space, started } from './rig.ts';
 
@@ -65,10 +65,11 @@ async function burst(
 }
 
 describe('a burst of joins', () => {
-  it('of 4,000 lifecycles at once reads the positions a few times, not once each', async () => {
+  it('of 4,000 lifecycles at once reads the positions for many at a time, not once each', async () => {
     const { frontier, storeSeqs, joined } = await burst(4_000, 3, () => undefined);
     expect(joined.every((j) => j.joinCursor === 3)).toBe(true);
-    expect(frontier.reads).toBeLessThanOrEqual(5);
+    // Those that are activated together look at its end once more.
+    expect(frontier.reads).toBeLessThanOrEqual(5 + 4_000 / DEFAULT_SETTINGS.catchUpsMax);
     expect(storeSeqs).toBeLessThanOrEqual(5);
     expect(frontier.ages).toEqual([]);
   });

@@ -52,6 +52,31 @@ describe('views', () => {
     expect(p.reports.at(-1)?.event).toBe('registry.store-recreated');
   });
 
+  it.each(['joining', 'active'])(
+    'a channel stream that loses its end before the row says %s stops the registry: nobody is told a lost place',
+    async (state) => {
+      const space = new Space();
+      space.post('team');
+      const p = await started(space, {
+        store: (s) => {
+          const write = s.write.bind(s);
+          const cut: typeof write = async (key, row, expected) => {
+            if (row.state !== state || space.chat.lastSeq === 0) return write(key, row, expected);
+            space.chat.loseEnd(0, space.chat.incarnation);
+            return unknown('the power is gone');
+          };
+          return Object.assign(s, { write: cut });
+        },
+      });
+      const asked = p.registry.join(team);
+      await expect.poll(() => p.registry.status().counters.backOffs).toBe(1);
+      p.timers.run(1_000);
+      expect(codeOf(await asked)).toBe('unavailable unknown');
+      expect(p.reports.at(-1)?.event).toBe('registry.end-lost');
+      expect(space.rowOf(alice, 'team')?.state).toBe('joining');
+    },
+  );
+
   it('a channel stream that is recreated under way stops the registry', async () => {
     const space = new Space();
     const p = await started(space);
