@@ -9,6 +9,7 @@ import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
 import { BROKER_URL } from './stage.ts';
+import type { Workload } from './workload.ts';
 import { EPOCH_MS, type World } from './world.ts';
 
 /** So old is at most what the disk has of a stream. */
@@ -24,7 +25,7 @@ const CLOCK_UNSET_MS_MAX = 30_000;
  * The broker's machine loses power, once or twice. Each stream is left as it was at a moment
  * of its own, or whole.
  */
-export function planBlackouts(world: World, ledger: BlackoutLedger, people: readonly Inhabitant[]) {
+export function planBlackouts(world: World, ledger: BlackoutLedger, workload: Workload) {
   const plan = (n: number): void => {
     const part = `blackout ${n}`;
     const chance = world.chanceOf(part);
@@ -37,11 +38,12 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, people: read
       }
       ledger.isDisturbed = true;
       world.mark('blackout');
-      endProcesses(world, chance, people);
+      endProcesses(world, chance, workload.people);
       const lose = (): void => {
         loseEnds(world, ledger, disks, chance);
         const clock = world.chanceOf(`clock at ${part}`);
         if (clock.often(0.4) && world.has(`clock at ${part}`)) bootBehind(world, disks, clock);
+        world.later(0, () => workload.behindBlackout());
         if (n === 1) world.later(chance.next() * 6_000, () => plan(2));
       };
       killBroker(world, chance, lose, BOOT_MS);

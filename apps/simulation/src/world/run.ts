@@ -48,7 +48,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
   }
   workload.start();
   planFaults(world, RESTLESS_MS);
-  if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload.people);
+  if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();
   const endMs = agenda.nowMs + SETTLE_MAX_MS + (world.hasBlackouts ? HELD_OFF_MS : 0);

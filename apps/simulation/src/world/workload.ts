@@ -124,14 +124,17 @@ export class Workload {
   /** No more changes; everybody is there and wants to be where it is. */
   calm(): void {
     this.#isOver = true;
-    if (this.#world.hasBlackouts) {
-      // It may have taken the row that made a channel durable again, or gave a right back.
-      const { channels } = this.#world.names.buckets;
-      for (const channel of DURABLE)
-        this.#world.write(channels, channel, { deliveryClass: 'durable' });
-      this.#world.grantAgain();
-    }
+    if (this.#world.hasBlackouts) this.behindBlackout();
     for (const person of this.people) if (person.process?.isAlive !== true) person.start();
+  }
+
+  /** It may have taken the row that made a channel durable again, or gave a right. Once the run is calm those are written anew. */
+  behindBlackout(): void {
+    if (!this.#isOver) return;
+    const { channels } = this.#world.names.buckets;
+    for (const channel of DURABLE)
+      this.#world.write(channels, channel, { deliveryClass: 'durable' });
+    this.#world.grantAgain();
   }
 
   #run(name: string, act: (chance: Chance) => Promise<void>): void {
