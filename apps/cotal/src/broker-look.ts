@@ -39,7 +39,8 @@ export async function brokerPart(mesh: Pick<MeshContext, 'record' | 'paths'>): P
   if (await isAlive(mesh))
     return { state: 'degraded', ...gone, reason: `not ours, alive at ${url}` };
   if (found.kind === 'unprovable') return { state: 'unknown', ...gone, reason: found.detail };
-  if ((await clockBehindMs(mesh.paths)) > 0)
+  // A store that cannot be read is for `up` to refuse; a report goes on.
+  if ((await clockBehindMs(mesh.paths).catch(() => 0)) > 0)
     return { state: 'down', ...gone, reason: ERRORS['clock-behind'].message };
   if (found.kind === 'absent') return { state: 'down', ...gone, reason: 'not running: stopped' };
   // It left a record, so nobody stopped it in order; whoever was connected noticed at once.

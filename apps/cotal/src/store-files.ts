@@ -15,8 +15,11 @@ import { isErrno } from '@plane3/space';
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
  * their consumers, and need not do so in UTF-8.
  */
-function* below(place: Buffer, stat = lstatSync): Generator<readonly [Buffer, Stats]> {
-  const found = stat(place, { throwIfNoEntry: false });
+function* below(
+  place: Buffer,
+  stat: (place: Buffer) => Stats = lstatSync,
+): Generator<readonly [Buffer, Stats]> {
+  const found = unlessGone(() => stat(place));
   if (found === undefined) return;
   const names = found.isDirectory() ? unlessGone(() => readdirSync(place, 'buffer')) : [];
   for (const name of names ?? [])
@@ -24,12 +27,12 @@ function* below(place: Buffer, stat = lstatSync): Generator<readonly [Buffer, St
   yield [place, found];
 }
 
-/** A broker that runs removes some. */
+/** A broker that runs removes some, and a link may lead nowhere. */
 function unlessGone<T>(run: () => T): T | undefined {
   try {
     return run();
   } catch (e) {
-    if (isErrno(e, 'ENOENT')) return undefined;
+    if (isErrno(e, 'ENOENT') || isErrno(e, 'ELOOP')) return undefined;
     throw e;
   }
 }

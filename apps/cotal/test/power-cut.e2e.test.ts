@@ -181,6 +181,7 @@ it('no broker starts behind a power cut while the clock is behind its store: new
   ];
   renameSync(store, moved);
   symlinkSync(moved, store);
+  symlinkSync('loop', `${store}/../loop`);
   // A service tries again and again, and each try ends by stopping all.
   for (const flags of [['--foreground'], ['--foreground'], []])
     expect(await mesh.run('up', ...flags)).toMatchObject({
