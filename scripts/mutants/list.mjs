@@ -255,6 +255,9 @@ export const MUTANTS = [
     ['a sender may be forged', 'message.from.id !== principalId(from)', 'false'],
     ['a post of another channel passes', 'message.channel !== at.channel', 'false'],
   ]),
+  ...of('registry', 'ask-port.ts', [
+    ['a join is answered with a place that is lost', 'end.value.seq < row.joinCursor', 'false'],
+  ]),
   ...of('schedule-writer', 'comparison.ts', [
     ['a checkpoint without a request waits five minutes', 'MS = 10_000;', 'MS = 300_000;'],
   ]),

@@ -243,6 +243,8 @@ export class ChannelClasses {
     if (last.kind === 'refused' && ['end-lost', 'row-lost'].includes(last.reason))
       this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
+    if (decided.seq > last.value)
+      return refused('not-current', 'fan-out has not seen the lost end yet');
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
     const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });
     return this.#write(key, { ...next, saidIn });

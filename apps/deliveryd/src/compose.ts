@@ -166,7 +166,7 @@ class DeliveryEngine implements Engine {
       fenceSeq: p.fence.inbox,
       reader: this.#reader,
       registry: this.#registry,
-      decided: () => this.#progress.decided(),
+      cursor: () => this.#fanOut.cursor(),
       onPutBack: (entry) => {
         stores.watch.putBack(entry);
         this.#fanOut.roomTaken(entry.entry.member, entry.body.length);

@@ -67,8 +67,8 @@ interface BookParts {
   readonly fenceSeq: number;
   readonly reader: Reader;
   readonly registry: Pick<Registry, 'generationState'>;
-  /** The last post that is decided. */
-  readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
+  /** Fan-out's. */
+  readonly cursor: () => { readonly incarnation: string; readonly seq: number } | undefined;
   readonly onPutBack: (entry: StoredEntry) => void;
 }
 
@@ -271,8 +271,8 @@ export class DeadLetterBook {
     if (there.value?.state.kind === 'dead-lettered') return done({ id, result: 'leaving' });
     if (there.value === undefined) {
       // After a power cut. Its entry could not leave the store, and another post may be given its id.
-      const decided = this.#p.decided();
-      if (decided === undefined || (decided.incarnation === incarnation && decided.seq < seq))
+      const cursor = this.#p.cursor();
+      if (cursor === undefined || (cursor.incarnation === incarnation && cursor.seq < seq))
         return done({ id, result: 'leaving', detail: 'fan-out has not come to its place' });
       const stored = await this.#putBack(entry, id);
       if (stored.kind === 'refused' && stored.reason === 'too-large')

@@ -42,7 +42,7 @@ function bookOf() {
   const told: number[] = [];
   const store = { writes: 0, isAtLeader: true, inStore };
   const book = new DeadLetterBook({
-    decided: () => ({ incarnation: 'c', seq: Number.MAX_SAFE_INTEGER }),
+    cursor: () => ({ incarnation: 'c', seq: Number.MAX_SAFE_INTEGER }),
     registry: {
       generationState: () => ({
         state: 'active',

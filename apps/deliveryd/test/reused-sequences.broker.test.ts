@@ -304,6 +304,60 @@ test('the failures and the dead letter of a lost post are not those of the new o
   await expect.poll(letters).toBe(2);
 });
 
+test.concurrent.for(['before', 'after'])(
+  'lost posts that were decided and left no trace count for no class that is changed %s the daemon is back',
+  async (when, t) => {
+    const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+    await world.joinAs(mia, 'team');
+    await world.channel('team', 'live');
+    await post('kept');
+    await world.fannedOut(1);
+    const cutPower = world.synced(chat);
+    await world.limitInbox(0); // no room for a cursor
+    await post('old 1', 'old 2');
+    const decided = () => daemon.delivery.status().parts['fan_out']?.counters?.['posts'];
+    await eventually(() => decided() === 3);
+    keepAway(daemon);
+    await cutPower();
+    await world.limitInbox(undefined);
+    if (when === 'before')
+      await eventually(async () =>
+        must(await setChannel(world.links, 'team', { deliveryClass: 'durable' })),
+      );
+    const from = daemon.log.length;
+    daemon.relay.refuse(false);
+    await eventually(() => daemon.log.slice(from).some((l) => l['phase'] === 'running'));
+    await world.channel('team', 'durable');
+    await post('new 1', 'new 2', 'new 3');
+    expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(['new 1', 'new 2', 'new 3']);
+  },
+);
+
+test('the letter of a post that was pushed out before a cursor had passed it is put back', async () => {
+  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  await world.limitInbox(1); // no room for a cursor
+  await post('old');
+  await (await member.take(1))[0]?.term('bad');
+  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
+  await daemon.stop();
+  await world.limitInbox(undefined);
+  const provisioner = new JetStreamApi(await world.links.get('provisioner'));
+  const { config } = must(await provisioner.streamInfo(chat));
+  must(
+    await provisioner.call(`STREAM.UPDATE.${chat}`, {
+      ...config,
+      max_age: 2e8,
+      duplicate_window: 1e8,
+    }),
+  );
+  await eventually(async () => must(await provisioner.streamInfo(chat)).state.messages === 0);
+  await world.daemon();
+  const retry = async () => (await world.ask('dead-letter-retry', { ids: [id] })).results;
+  await expect.poll(retry).toMatchObject([{ result: 'retried' }]);
+});
+
 test('the letter of a lost post is not put back beyond the last post, where its entry would hold up a leave', async () => {
   const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
   await world.joinAs(mia, 'team');

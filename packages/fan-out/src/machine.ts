@@ -211,7 +211,8 @@ function onRecovered(
   s.completedAtMs = begin.recreated === undefined ? event.cursor?.postAtMs : undefined;
   s.passed = from - 1;
   s.passedOver = 0;
-  s.decided = Math.max(s.decided ?? 0, from - 1);
+  // A power cut may have taken posts of which nothing was stored yet: their sequences are not decided any more.
+  s.decided = Math.max(Math.min(s.decided ?? 0, event.source.lastSeq), from - 1);
   s.slots = event.slots;
   s.buried = event.buried;
   s.foundThrough = Math.max(event.foundThrough, s.decided);
