@@ -40,7 +40,10 @@ export interface ClassParts {
   readonly publisher: Publisher;
   readonly names: SpaceNames;
   readonly channels: ChannelDirectory;
-  /** Incarnation of the channel stream, and the last post of it that is decided. */
+  /**
+   * Incarnation of the channel stream, and the last post of it that is decided for good: fan-out's stored cursor.
+   * One beyond it may be lost in a power cut without a trace, and its sequence be a new post's.
+   */
   readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
@@ -243,8 +246,6 @@ export class ChannelClasses {
     if (last.kind === 'refused' && ['end-lost', 'row-lost'].includes(last.reason))
       this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
-    if (decided.seq > last.value)
-      return refused('not-current', 'fan-out has not seen the lost end yet');
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
     const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });
     return this.#write(key, { ...next, saidIn });

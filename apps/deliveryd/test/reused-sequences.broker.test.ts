@@ -305,7 +305,7 @@ test('the failures and the dead letter of a lost post are not those of the new o
 });
 
 test.concurrent.for(['before', 'after'])(
-  'lost posts that were decided and left no trace count for no class that is changed %s the daemon is back',
+  'a lost post that was decided and left no trace counts for no class that is changed %s the daemon is back',
   async (when, t) => {
     const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
     await world.joinAs(mia, 'team');
@@ -314,22 +314,25 @@ test.concurrent.for(['before', 'after'])(
     await world.fannedOut(1);
     const cutPower = world.synced(chat);
     await world.limitInbox(0); // no room for a cursor
-    await post('old 1', 'old 2');
-    const decided = () => daemon.delivery.status().parts['fan_out']?.counters?.['posts'];
-    await eventually(() => decided() === 3);
+    await post('old');
+    await eventually(() => daemon.delivery.status().parts['fan_out']?.counters?.['posts'] === 2);
     keepAway(daemon);
     await cutPower();
     await world.limitInbox(undefined);
-    if (when === 'before')
+    if (when === 'after') {
+      const from = daemon.log.length;
+      daemon.relay.refuse(false);
+      await eventually(() => daemon.log.slice(from).some((l) => l['phase'] === 'running'));
+      // Its catch-up does not wait for the lost post.
+      await world.joinAs(await world.agent('ned'), 'team');
+      await world.channel('team', 'durable');
+    } else
       await eventually(async () =>
         must(await setChannel(world.links, 'team', { deliveryClass: 'durable' })),
       );
-    const from = daemon.log.length;
+    await post('new 1', 'new 2');
     daemon.relay.refuse(false);
-    await eventually(() => daemon.log.slice(from).some((l) => l['phase'] === 'running'));
-    await world.channel('team', 'durable');
-    await post('new 1', 'new 2', 'new 3');
-    expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(['new 1', 'new 2', 'new 3']);
+    expect(await readUntil(await world.foreign(mia), 'new 2')).toEqual(['new 1', 'new 2']);
   },
 );
 
