@@ -176,6 +176,9 @@ export async function repair(world: World): Promise<void> {
   if (repairing.get(world)?.isAlive === true) return;
   repairing.set(world, world.agenda.current);
   world.mark('repair asked for');
+  // Perhaps for nothing then (ADR 92; seed 100460189). What is owed has to arrive all the same.
+  if (!world.hasBlackouts && world.ledger.entries.wasClockSetBack)
+    world.ledger.areSequencesReused = true;
   const links: Link[] = [];
   const get = async (name: RepairProfile): Promise<Link> => {
     const credentials = (): Uint8Array => world.stage.repairers[name].creds;

@@ -77,7 +77,7 @@ export class Ledger {
   readonly mentions = new MentionLedger();
   /** There was a fault, a refusal, or a release by an operator. Order and exact counts are promised until then. */
   isDisturbed = false;
-  /** By a blackout: no law that knows a post by its sequence holds any more. */
+  /** By a blackout, or a repair as for one: no law that knows a post by its sequence holds any more. */
   areSequencesReused = false;
   readonly #order = new OrderLedger();
   readonly #names: SpaceNames;
