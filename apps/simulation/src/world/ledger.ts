@@ -17,6 +17,7 @@ import { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
+import { LiveLedger } from './live-ledger.ts';
 import type { LossLedger, Told } from './loss-ledger.ts';
 import { MentionLedger } from './mention-ledger.ts';
 import { OrderLedger } from './order-ledger.ts';
@@ -34,13 +35,6 @@ interface Membership {
 
 const WRONG_SEQUENCE = 10071;
 const WRONG_LAST_ID = 10070;
-
-/** Posts of a channel while it was live: owed to nobody. */
-interface Live {
-  readonly channel: string;
-  readonly after: number;
-  upTo: number;
-}
 
 /** What an operator pauses: a member, or one channel of it. */
 export interface Hold {
@@ -98,7 +92,7 @@ export class Ledger {
   /** The frontier when a leave was answered. */
   readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
-  readonly #live: Live[] = [];
+  readonly #live = new LiveLedger();
 
   constructor(o: LedgerOptions) {
     this.#names = o.names;
@@ -164,11 +158,7 @@ export class Ledger {
 
   /** A durable channel is live from here on; answers how that ends. */
   live(channel: string, frontier: number): (frontier: number) => void {
-    const range: Live = { channel, after: frontier, upTo: Number.POSITIVE_INFINITY };
-    this.#live.push(range);
-    return (end) => {
-      range.upTo = end;
-    };
+    return this.#live.began(channel, frontier);
   }
 
   /** A right is being taken away. Without one for the live channel, mentions are passed over. */
@@ -391,10 +381,7 @@ export class Ledger {
       if (this.#leaving.has(key)) continue;
       look(
         member,
-        ({ channel: on, seq }) =>
-          on === channel &&
-          seq > m.joinCursor &&
-          !this.#live.some((l) => l.channel === channel && seq > l.after && seq <= l.upTo),
+        (post) => post.channel === channel && post.seq > m.joinCursor && !this.#live.wasLive(post),
       );
     }
     // Nobody can be told of a mention that nobody has read.
