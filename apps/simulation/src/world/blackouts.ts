@@ -138,7 +138,7 @@ function loseEnds(world: World, ledger: BlackoutLedger, disks: Map<string, Disk>
     world.note(world.brokerProcess, `${name} goes back from ${shelf.last} to ${synced.last}`);
     // Its index and its consumers have files of their own, which may be newer. Then lost sequences stay used.
     const disk = chance.often(0.2) ? { ...synced, last: shelf.last } : synced;
-    // A broker arms its schedules anew from what it has.
+    // Schedules are armed anew from what is left, and no durable of direct messages is played beyond its stream's end.
     const { dm, timers } = world.names.streams;
     if (chance.often(0.5) || name === dm || name === timers) jetstream.goBack(name, disk);
     else shelf.goBack(disk);

@@ -53,7 +53,7 @@ function loseEnds(world: World, chance: Chance): void {
     return (): void => {
       // Its index may be newer: then what is lost has used up its sequences.
       jetstream.goBack(name, { messages, last: chance.often(0.3) ? shelf.last : last });
-      if (name === timers) world.ledger.timers.wentBack(messages);
+      world.ledger.wentBack(name, { messages, last });
       world.mark('timers lost their end');
     };
   });
