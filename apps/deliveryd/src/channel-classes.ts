@@ -41,10 +41,10 @@ export interface ClassParts {
   readonly names: SpaceNames;
   readonly channels: ChannelDirectory;
   /**
-   * Incarnation of the channel stream, and the last post of it that is decided for good: fan-out's stored cursor.
+   * Fan-out's stored one: up to there posts are decided for good.
    * One beyond it may be lost in a power cut without a trace, and its sequence be a new post's.
    */
-  readonly decided: () => { readonly incarnation: string; readonly seq: number } | undefined;
+  readonly cursor: () => { readonly incarnation: string; readonly seq: number } | undefined;
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
   readonly isAnyPlaceLost: PlaceJudge;
@@ -165,8 +165,10 @@ export class ChannelClasses {
     const readRow = async () => {
       const row = await this.#bucket.get(stateKey(key));
       // The time of an older one says nothing of that place.
-      const isOlder = row.kind === 'done' && (row.value?.revision ?? 0) < revision;
-      return isOlder ? refused('row-lost', `${stateKey(key)} is older than was written`) : row;
+      if (row.kind !== 'done' || (row.value?.revision ?? 0) >= revision) return row;
+      const why = `${stateKey(key)} is older than was written`;
+      this.#p.onRowLost(why);
+      return refused('row-lost', why);
     };
     return { seq: lastSeen(kept.row, incarnation), revision, readRow };
   }
@@ -237,17 +239,16 @@ export class ChannelClasses {
 
   async #writeDown(key: string, incarnation: string): Promise<Outcome<void>> {
     const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
-    const decided = this.#p.decided();
+    const cursor = this.#p.cursor();
     // After a start on another stream the cursor is the old one's until the first new one is stored.
-    if (decided?.incarnation !== incarnation)
+    if (cursor?.incarnation !== incarnation)
       return refused('not-current', 'fan-out has no cursor yet');
     // Written anew, the row would no longer show that it is older than the posts that it names.
     const last = await this.requirePlaces(incarnation, [key]);
-    if (last.kind === 'refused' && ['end-lost', 'row-lost'].includes(last.reason))
-      this.#p.onRowLost(last.detail);
+    if (last.kind === 'refused' && last.reason === 'end-lost') this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
-    const next = followed(row, now, { incarnation, decidedSeq: decided.seq, lastSeq: last.value });
+    const next = followed(row, now, { incarnation, decidedSeq: cursor.seq, lastSeq: last.value });
     return this.#write(key, { ...next, saidIn });
   }
 

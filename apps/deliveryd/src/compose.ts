@@ -84,7 +84,7 @@ class DeliveryEngine implements Engine {
       ...vault,
       names,
       channels: stores.channels,
-      decided: () => this.#fanOut.cursor(),
+      cursor: () => this.#fanOut.cursor(),
       frontier: stores.stream.frontier,
       isAnyPlaceLost: stores.isAnyPlaceLost,
       onRowLost: p.onFenceLost,

@@ -62,10 +62,14 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
 
 /** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
 function endJudge(
-  { names, connections, onFenceLost }: EngineParts,
+  { names, connections }: EngineParts,
   n: FanOutNeeds,
 ): NonNullable<FanOutPorts['isEndLost']> {
+  let { brokerRun } = connections.space;
   return async ({ latest, gone }) => {
+    // Not at each recovery: who has acknowledged a notice would be told again and again.
+    if (brokerRun !== connections.space.brokerRun) n.losses.doubtPlaces();
+    ({ brokerRun } = connections.space);
     const decided = n.decided();
     if (decided !== undefined)
       for (const ask of [
@@ -74,7 +78,6 @@ function endJudge(
       ]) {
         const kept = await ask();
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
-        if (kept.kind === 'refused' && kept.reason === 'row-lost') onFenceLost(kept.detail);
         if (kept.kind !== 'done') return kept;
       }
     const isLost =

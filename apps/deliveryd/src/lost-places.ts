@@ -54,7 +54,12 @@ export const placeJudge =
       const row = await place.readRow();
       if (row.kind !== 'done') return row;
       if (row.value === undefined) continue;
-      const old = await oldUpTo(o, place.seq, Date.parse(row.value.time));
+      const old = await oldUpTo(
+        o.space,
+        o.names.streams.chat,
+        place.seq,
+        Date.parse(row.value.time),
+      );
       if (old.kind !== 'done') return old;
       if (old.value < place.seq) return done(true);
       // Written again meanwhile, it is younger than those that follow here.
@@ -65,16 +70,17 @@ export const placeJudge =
 
 /** Up to where no post was stored clearly after that moment; `seq` at least, if the post there was not. */
 async function oldUpTo(
-  { space, names }: Streams,
+  posts: JetStreamApi,
+  stream: string,
   seq: number,
   atMs: number,
 ): Promise<Outcome<number>> {
-  const young = await space.firstSince(names.streams.chat, atMs + YOUNGER_BY_MS_MIN);
+  const young = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
   if (young.kind !== 'done') return young;
   if (young.value === undefined) return done(Number.POSITIVE_INFINITY);
   if (young.value.seq > seq) return done(young.value.seq - 1);
   // A clock that was set back leaves younger posts before an old one.
-  const post = await space.atSeq(names.streams.chat, seq);
+  const post = await posts.atSeq(stream, seq);
   if (post.kind !== 'done') return post;
   return done(isYounger(post.value ?? young.value, atMs) ? 0 : seq);
 }
@@ -89,10 +95,8 @@ export async function isYoungerBefore(
   goneSeq: number,
   atMs: number,
 ): Promise<Outcome<boolean>> {
-  const post = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
-  if (post.kind !== 'done') return post;
-  const m = post.value;
-  return done(m !== undefined && m.seq <= goneSeq && isYounger(m, atMs));
+  const old = await oldUpTo(posts, stream, goneSeq, atMs);
+  return old.kind === 'done' ? done(old.value < goneSeq) : old;
 }
 
 /** Whether the post in its place is another one than was copied: the copy would stand in for it. */

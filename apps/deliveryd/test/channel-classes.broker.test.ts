@@ -25,14 +25,14 @@ async function viewed() {
     await channels.view.stop();
   });
   /** Not started. `lastSeq`: of the channel stream. */
-  const classesOf = (decided: ClassParts['decided'], lastSeq = () => 7): ChannelClasses => {
+  const classesOf = (cursor: ClassParts['cursor'], lastSeq = () => 7): ChannelClasses => {
     const frontier = async () => done(lastSeq());
     const classes = new ChannelClasses({
       link,
       publisher,
       names: NAMES,
       channels,
-      decided,
+      cursor,
       frontier,
       isAnyPlaceLost: async () => done(false),
       onRowLost: () => {},
@@ -58,7 +58,7 @@ test('a class that is changed and changed back before any post was decided holds
 
 test('a class is settled only when it is written down behind which post it came', async () => {
   const { classesOf } = await viewed();
-  let decided: ReturnType<ClassParts['decided']>; // without it nothing is written down
+  let decided: ReturnType<ClassParts['cursor']>; // without it nothing is written down
   const classes = classesOf(() => decided);
   must(await classes.start('a1'));
   const { revision } = must(await setChannel(world.links, 'slow', { deliveryClass: 'live' }));

@@ -7,67 +7,14 @@ import { setChannel } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import type { ForeignAgent } from './foreign-agent.ts';
-import type { RunningDaemon } from './running-daemon.ts';
-import { must, NAMES, namesIn, World } from './world.ts';
+import { behindOnePost, keepAway, readUntil, scene, untilNewTerm } from './power-cuts.ts';
+import { must, NAMES, namesIn } from './world.ts';
 
 // A power cut takes the ends of some streams, and others have written past the old end before anybody looks (ADR 91).
 
 const { chat, inbox } = NAMES.streams;
 const members = bucketStream(NAMES.buckets.members);
 const state = bucketStream(NAMES.buckets.state);
-
-async function scene(
-  flags: Parameters<World['daemon']>[0] = {},
-  name = 'mia',
-  atEnd = onTestFinished,
-) {
-  const world = await World.start({ leaseTtlMs: 120_000 });
-  atEnd(() => world.stop());
-  const daemon = await world.daemon(flags);
-  const mia = await world.agent(name);
-  const poster = await world.foreign(await world.agent('poster'));
-  const post = async (...texts: string[]): Promise<void> => {
-    for (const text of texts) await eventually(() => poster.post('team', text));
-  };
-  return { world, daemon, mia, post };
-}
-
-function keepAway({ relay }: RunningDaemon): void {
-  relay.refuse(true);
-  relay.cut();
-}
-
-async function untilNewTerm({ relay, log }: RunningDaemon): Promise<void> {
-  const terms = () => log.filter((l) => l.event === 'daemon.ready').length;
-  const before = terms();
-  relay.refuse(false);
-  await eventually(() => terms() > before);
-}
-
-/** Confirms whatever comes, until that has. Answers the texts. */
-async function readUntil(member: ForeignAgent, last: string): Promise<string[]> {
-  const texts: string[] = [];
-  await eventually(async () => {
-    for (const frame of await member.pull(64, 250)) {
-      texts.push(frame.text);
-      await frame.ack();
-    }
-    return texts.includes(last);
-  });
-  return texts;
-}
-
-/** A member has confirmed a post, and its entry has left the store. Later copies stay out for long. */
-async function behindOnePost() {
-  const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000, detachGraceMs: 60_000 });
-  await world.joinAs(mia, 'team');
-  const member = await world.foreign(mia);
-  await post('kept');
-  await readUntil(member, 'kept');
-  await expect.poll(() => world.footprint()).toMatchObject({ entries: 0 });
-  return { world, daemon, mia, member, post };
-}
 
 test('the copy of a lost post confirms no new post that has got its sequence', async () => {
   const { world, daemon, member, post } = await behindOnePost();
@@ -279,31 +226,6 @@ test('the repair goes by the shard that has seen the loss, though another one ha
   expect(must(await goOnBehindLostEnd(world.links))).toEqual({ copied: 3, left: 1 });
 });
 
-test('the failures and the dead letter of a lost post are not those of the new one', async () => {
-  const flags = { attemptsMax: 1 };
-  const { world, daemon: first, member, post } = await behindOnePost();
-  await first.stop();
-  const cutPower = world.synced(chat, inbox);
-  // Behind a start, as the new one will be: both get the same place in the store.
-  const daemon = await world.daemon(flags);
-  const refuse = async (text: string) => {
-    const [frame] = await member.take(1);
-    expect(frame?.text).toBe(text);
-    await frame?.term('bad');
-  };
-  const letters = async () => (await world.ask('dead-letters', {})).letters.length;
-  await world.limitInbox(1); // the entry stays, and so do its failures
-  await post('old');
-  await refuse('old');
-  await expect.poll(letters).toBe(1);
-  keepAway(daemon);
-  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
-  await post('new');
-  await untilNewTerm(daemon);
-  await refuse('new');
-  await expect.poll(letters).toBe(2);
-});
-
 test.concurrent.for(['before', 'after'])(
   'a lost post that was decided and left no trace counts for no class that is changed %s the daemon is back',
   async (when, t) => {
@@ -335,47 +257,6 @@ test.concurrent.for(['before', 'after'])(
     expect(await readUntil(await world.foreign(mia), 'new 2')).toEqual(['new 1', 'new 2']);
   },
 );
-
-test('the letter of a post that was pushed out before a cursor had passed it is put back', async () => {
-  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
-  await world.joinAs(mia, 'team');
-  const member = await world.foreign(mia);
-  await world.limitInbox(1); // no room for a cursor
-  await post('old');
-  await (await member.take(1))[0]?.term('bad');
-  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
-  await daemon.stop();
-  await world.limitInbox(undefined);
-  const provisioner = new JetStreamApi(await world.links.get('provisioner'));
-  const { config } = must(await provisioner.streamInfo(chat));
-  must(
-    await provisioner.call(`STREAM.UPDATE.${chat}`, {
-      ...config,
-      max_age: 2e8,
-      duplicate_window: 1e8,
-    }),
-  );
-  await eventually(async () => must(await provisioner.streamInfo(chat)).state.messages === 0);
-  await world.daemon();
-  const retry = async () => (await world.ask('dead-letter-retry', { ids: [id] })).results;
-  await expect.poll(retry).toMatchObject([{ result: 'retried' }]);
-});
-
-test('the letter of a lost post is not put back beyond the last post, where its entry would hold up a leave', async () => {
-  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
-  await world.joinAs(mia, 'team');
-  const member = await world.foreign(mia);
-  const cutPower = world.synced(chat, inbox);
-  await post('old');
-  await (await member.take(1))[0]?.term('bad');
-  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
-  await daemon.stop();
-  await cutPower();
-  await world.daemon();
-  const { results } = await world.ask('dead-letter-retry', { ids: [id] });
-  expect(results).toMatchObject([{ result: 'leaving' }]);
-  await world.callAs(mia, 'leave', { channel: 'team' });
-});
 
 test('a join that is half done at a power cut is not answered with a place that is lost', async () => {
   const { world, daemon, mia, post } = await scene();

@@ -88,8 +88,8 @@ export class GapLedger implements LossNotes {
   /** Highest number that a member was shown, of those with anything to acknowledge. */
   readonly #shown = new Map<LifecycleKey, number>();
   #lastNumber = 0;
-  /** Numbers above it were given by this process alone. */
-  #foreignNumber = 0;
+  /** Numbers above it were given by this process alone, to posts that have kept their sequences. */
+  #doubtedNumber = 0;
 
   constructor(store: GapStore, clock: Clock) {
     this.#store = store;
@@ -117,7 +117,7 @@ export class GapLedger implements LossNotes {
       const key = keyOf(loss);
       const kept = this.#kept(key);
       const at = this.#clock.wallMs();
-      const row = withLoss(kept.row, loss, this.#lastNumber + 1, at, this.#foreignNumber);
+      const row = withLoss(kept.row, loss, this.#lastNumber + 1, at, this.#doubtedNumber);
       if (row !== kept.row) {
         this.#lastNumber = highestOf(row);
         kept.row = row;
@@ -134,6 +134,11 @@ export class GapLedger implements LossNotes {
       });
       this.#flush(key);
     }
+  }
+
+  /** The channel stream may have lost its end: a loss in places that a notice names is told anew, for it may be of other posts. */
+  doubtPlaces(): void {
+    this.#doubtedNumber = this.#lastNumber;
   }
 
   /** What the member is not told yet or has not acknowledged, oldest first. */
@@ -277,7 +282,7 @@ export class GapLedger implements LossNotes {
   /** A row in which another process has written. */
   #tookIn(row: GapRow): void {
     this.#lastNumber = Math.max(this.#lastNumber, highestOf(row));
-    this.#foreignNumber = this.#lastNumber;
+    this.#doubtedNumber = this.#lastNumber;
   }
 
   #save(key: string): Promise<Answer> {

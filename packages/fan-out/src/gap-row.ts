@@ -75,15 +75,15 @@ function joined(a: Notice, b: Notice): Notice {
 }
 
 /**
- * The row with the loss in it; the very row when it says so already. Numbers up to `foreignNumber` may be
- * in another writer's late write: a member's `through` can have passed them unseen, so those say nothing.
+ * The row with the loss in it; the very row when it says so already. Numbers up to `doubtedNumber` say nothing:
+ * they may be in another writer's late write, which a member's `through` can have passed unseen, or of lost posts.
  */
 export function withLoss(
   row: GapRow,
   loss: Loss,
   number: number,
   at: number,
-  foreignNumber = 0,
+  doubtedNumber = 0,
 ): GapRow {
   const { incarnation, channel, from, to, reason } = loss;
   const own = loss.member !== undefined && channel !== undefined ? { channel } : {};
@@ -92,7 +92,7 @@ export function withLoss(
     (n) => sameKind(n, notice) && !isAcknowledged(row.acknowledged, n.number),
   );
   const saying = alike.findLast((n) => contains(n, notice));
-  if (saying !== undefined && saying.number > foreignNumber) return row;
+  if (saying !== undefined && saying.number > doubtedNumber) return row;
   const near = saying ?? alike.findLast((n) => at - n.at <= MERGE_WITHIN_MS);
   const rest = near === undefined ? row.notices : row.notices.filter((n) => n !== near);
   const added = near === undefined ? notice : joined(near, notice);

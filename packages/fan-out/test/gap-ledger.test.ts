@@ -108,6 +108,20 @@ describe('the book of lost posts', () => {
     ]);
   });
 
+  test('the same places are told once more when they may have other posts, and only then', async () => {
+    const { l } = await ledgerOn();
+    const team = [joined('team')];
+    const toldOfIt = async (): Promise<number> => {
+      await note(l, loss());
+      const { length } = l.gapsOf(BOB, team);
+      await l.acknowledge(BOB, team, 12);
+      return length;
+    };
+    expect([await toldOfIt(), await toldOfIt()]).toEqual([1, 0]);
+    l.doubtPlaces();
+    expect([await toldOfIt(), await toldOfIt()]).toEqual([1, 0]);
+  });
+
   test('losses of one kind that follow each other are one notice, however many', async () => {
     const { s, l } = await ledgerOn();
     for (let seq = 1; seq <= 500; seq++)

@@ -1,0 +1,99 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '@plane3/testkit';
+import { expect, test } from 'vitest';
+import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
+import { behindOnePost, evictAll, keepAway, scene, untilNewTerm } from './power-cuts.ts';
+import { NAMES } from './world.ts';
+
+// Dead letters and notices name posts by their sequences, which a power cut gives out again (ADR 92).
+
+const { chat, inbox } = NAMES.streams;
+
+test('the failures and the dead letter of a lost post are not those of the new one', async () => {
+  const flags = { attemptsMax: 1 };
+  const { world, daemon: first, member, post } = await behindOnePost();
+  await first.stop();
+  const cutPower = world.synced(chat, inbox);
+  // Behind a start, as the new one will be: both get the same place in the store.
+  const daemon = await world.daemon(flags);
+  const refuse = async (text: string) => {
+    const [frame] = await member.take(1);
+    expect(frame?.text).toBe(text);
+    await frame?.term('bad');
+  };
+  const letters = async () => (await world.ask('dead-letters', {})).letters.length;
+  await world.limitInbox(1); // the entry stays, and so do its failures
+  await post('old');
+  await refuse('old');
+  await expect.poll(letters).toBe(1);
+  keepAway(daemon);
+  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await post('new');
+  await untilNewTerm(daemon);
+  await refuse('new');
+  await expect.poll(letters).toBe(2);
+});
+
+test('the letter of a post that was pushed out before a cursor had passed it is put back', async () => {
+  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  await world.limitInbox(1); // no room for a cursor
+  await post('old');
+  await (await member.take(1))[0]?.term('bad');
+  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
+  await daemon.stop();
+  await world.limitInbox(undefined);
+  await evictAll(world);
+  await world.daemon();
+  const retry = async () => (await world.ask('dead-letter-retry', { ids: [id] })).results;
+  await expect.poll(retry).toMatchObject([{ result: 'retried' }]);
+});
+
+test('the letter of a lost post is not put back beyond the last post, where its entry would hold up a leave', async () => {
+  const { world, daemon, mia, post } = await scene({ attemptsMax: 1 });
+  await world.joinAs(mia, 'team');
+  const member = await world.foreign(mia);
+  const cutPower = world.synced(chat, inbox);
+  await post('old');
+  await (await member.take(1))[0]?.term('bad');
+  const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
+  await daemon.stop();
+  await cutPower();
+  await world.daemon();
+  const { results } = await world.ask('dead-letter-retry', { ids: [id] });
+  expect(results).toMatchObject([{ result: 'leaving' }]);
+  await world.callAs(mia, 'leave', { channel: 'team' });
+});
+
+test('who has acknowledged the notice of lost posts is told of new ones that are pushed out in their places', async () => {
+  const { world, daemon, mia, post } = await scene();
+  const { relay } = daemon;
+  const gaps = async () => (await eventually(() => world.callAs(mia, 'list', {}))).gaps;
+  const told = [{ from: 2, to: 3, reason: 'evicted' }];
+  await world.joinAs(mia, 'team');
+  await post('kept');
+  await world.fannedOut(1);
+  const cutPower = world.synced(chat);
+  keepAway(daemon);
+  await post('old 1', 'old 2');
+  await evictAll(world);
+  // No cursor gets behind the notice.
+  const isNoted = new Promise<void>((ok) =>
+    relay.onceSeen('toServer', '"evicted"', () => ok(relay.drop('toClient'))),
+  );
+  relay.refuse(false);
+  await isNoted;
+  keepAway(daemon);
+  relay.pass();
+  await cutPower();
+  await world.limitInbox(0);
+  relay.refuse(false);
+  expect(await gaps()).toMatchObject(told);
+  await eventually(() => world.callAs(mia, 'ack-gaps', { upTo: 3 }));
+  await post('new 1', 'new 2');
+  await evictAll(world);
+  await world.limitInbox(undefined);
+  await world.fannedOut(3);
+  expect(await gaps()).toMatchObject(told);
+});
