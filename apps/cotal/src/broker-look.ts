@@ -4,7 +4,7 @@ import { meshOfBrokerConfig, serversOf } from '@plane3/space';
 import type { MeshContext } from './context.ts';
 import { lastTimeOf, mtimeOf } from './last-words.ts';
 import { isoOf } from './output.ts';
-import { clockBehindMs } from './unsynced.ts';
+import { isClockBehind } from './unsynced.ts';
 
 export interface BrokerPart {
   readonly state: 'serving' | 'starting' | 'degraded' | 'down' | 'unknown';
@@ -39,8 +39,7 @@ export async function brokerPart(mesh: Pick<MeshContext, 'record' | 'paths'>): P
   if (await isAlive(mesh))
     return { state: 'degraded', ...gone, reason: `not ours, alive at ${url}` };
   if (found.kind === 'unprovable') return { state: 'unknown', ...gone, reason: found.detail };
-  // A store that cannot be read is for `up` to refuse; a report goes on.
-  if ((await clockBehindMs(mesh.paths).catch(() => 0)) > 0)
+  if (await isClockBehind(mesh.paths))
     return { state: 'down', ...gone, reason: ERRORS['clock-behind'].message };
   if (found.kind === 'absent') return { state: 'down', ...gone, reason: 'not running: stopped' };
   // It left a record, so nobody stopped it in order; whoever was connected noticed at once.

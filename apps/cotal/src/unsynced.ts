@@ -30,13 +30,17 @@ export async function stopOwnBroker(paths: Paths): Promise<Stopped> {
 }
 
 /** For how long no broker may start yet; 0 unless the machine went down under the last one. */
-export async function clockBehindMs(paths: Paths): Promise<number> {
+async function clockBehindMs(paths: Paths): Promise<number> {
   const note = await readPidFile(noteOf(paths));
   if (note.kind === 'absent') return 0;
   if (note.kind === 'record' && note.record.boot === (await ownIdentity()).boot) return 0;
   const fromMs = lastWrittenAtMs(paths.jetStreamFolder) + YOUNGER_BY_MS_MIN;
   return Math.max(0, Math.ceil(fromMs - Date.now()));
 }
+
+/** For a report, which goes on where the store cannot be read: that is for `up` to refuse. */
+export const isClockBehind = async (paths: Paths): Promise<boolean> =>
+  (await clockBehindMs(paths).catch(() => 0)) > 0;
 
 /** Before a broker starts. Throws `clock-behind`. */
 export async function requireClockBeyondStore({ paths, out }: Context): Promise<void> {

@@ -98,6 +98,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { certificate: { file: 'mesh.pem', fromMs: 0, untilMs: NOW_MS - 1 } },
   ],
   [
+    'a clock that lets no broker start',
+    'clock-behind',
+    { broker: { kind: 'down', address: 'x', external: false, isClockBehind: true }, ...silent },
+  ],
+  [
     'no broker',
     'no-broker',
     { broker: { kind: 'down', address: 'x', external: false }, ...silent },
@@ -297,6 +302,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'clock-behind',
   'stream-unanswered',
   'hidden-read',
   'clocks-apart',

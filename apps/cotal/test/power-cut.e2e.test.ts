@@ -190,6 +190,7 @@ it('no broker starts behind a power cut while the clock is behind its store: new
     });
   expect((await findBroker(spacePaths(mesh.root, 'main').brokerPid)).kind).toBe('absent');
   expect((await mesh.run('status')).stdout).toContain('its clock is behind the store');
+  expect((await mesh.run('doctor')).stdout).toMatch(/\[clock-behind\]\s+set the clock/);
   rmSync(note);
   await mesh.ok('up');
   await waits('bob', 1);
@@ -200,6 +201,15 @@ it('no broker starts behind a power cut while the clock is behind its store: new
     expect((await mesh.run(...verb)).stdout).toMatch(/stopped|nothing to do/);
     expect(existsSync(note), verb[0]).toBe(false);
   }
+});
+
+it('a store that cannot be looked through ends no report', async () => {
+  await post('one');
+  await bootBehind(0);
+  const store = spacePaths(mesh.root, 'main').jetStreamFolder;
+  // Unlike a folder without rights, this stops root as well.
+  symlinkSync(path.join(spacePaths(mesh.root, 'main').brokerFolder, 'unsynced', 'x'), `${store}/x`);
+  expect((await mesh.run('status')).stdout).toContain('not running');
 });
 
 it('a clock that is only seconds behind is waited for', async () => {

@@ -34,6 +34,8 @@ export type BrokerFacts =
       readonly external: boolean;
       /** It runs, and listens once it has read its store. */
       readonly reads?: boolean;
+      /** `up` would not start it. */
+      readonly isClockBehind?: boolean;
     };
 
 /** A durable that is not as its member needs it. */

@@ -140,6 +140,10 @@ function brokerFindings(f: Facts): Finding[] {
         'waits for it; after a power cut it may take up to an hour',
       ),
     ];
+  if (broker.kind === 'down' && !broker.external && broker.isClockBehind === true) {
+    const { message, help } = ERRORS['clock-behind'];
+    return [fault('clock-behind', message, null, help)];
+  }
   if (broker.kind === 'down')
     return [
       broker.external

@@ -31,6 +31,7 @@ import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
 import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
+import { isClockBehind } from '../unsynced.ts';
 import { damagedIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
@@ -161,8 +162,9 @@ async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
 async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
   const external = mesh.record.broker === 'external';
   const { state, url: address, pid } = await brokerPart(mesh);
-  if (state === 'down' || state === 'starting')
-    return { kind: 'down', address, external, reads: state === 'starting' };
+  if (state === 'starting') return { kind: 'down', address, external, reads: true };
+  if (state === 'down')
+    return { kind: 'down', address, external, isClockBehind: await isClockBehind(mesh.paths) };
   if (state === 'serving') {
     const damaged = damagedIn(tailOf(mesh.paths.brokerLog), pid);
     return { kind: 'serves', address, version: null, external, damaged };
