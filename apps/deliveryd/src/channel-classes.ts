@@ -12,7 +12,7 @@ import {
 import type { ChannelDirectory } from './channels.ts';
 import {
   type ClassRow,
-  changed,
+  caughtUp,
   classAt,
   classOfConfig,
   decodeClassRow,
@@ -23,6 +23,7 @@ import {
   type Place,
 } from './class-history.ts';
 import type { NamedPlace, PlaceJudge } from './lost-places.ts';
+import type { Cursor } from './stored-cursor.ts';
 
 /** Keys of the daemon's state bucket. */
 const PREFIX = 'class.';
@@ -41,10 +42,10 @@ export interface ClassParts {
   readonly names: SpaceNames;
   readonly channels: ChannelDirectory;
   /**
-   * Fan-out's stored one: up to there posts are decided for good.
-   * One beyond it may be lost in a power cut without a trace, and its sequence be a new post's.
+   * Fan-out's, as the broker has it now: up to there posts are decided for good. A power cut may have taken one that
+   * is remembered, or a post beyond it, without a trace; and its sequence be a new post's.
    */
-  readonly cursor: () => { readonly incarnation: string; readonly seq: number } | undefined;
+  readonly cursor: () => Promise<Outcome<Cursor | undefined, string>>;
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
   readonly isAnyPlaceLost: PlaceJudge;
@@ -96,10 +97,10 @@ export class ChannelClasses {
     const kept = await this.requirePlaces(incarnation);
     if (kept.kind !== 'done') return kept;
     for (const key of this.#keys()) {
-      let caughtUp = await this.#catchUp(key, incarnation);
-      for (let n = 1; n < CATCH_UPS_MAX && isOvertaken(caughtUp); n++)
-        caughtUp = await this.#catchUp(key, incarnation);
-      if (caughtUp.kind !== 'done') return caughtUp;
+      let written = await this.#catchUp(key, incarnation);
+      for (let n = 1; n < CATCH_UPS_MAX && isOvertaken(written); n++)
+        written = await this.#catchUp(key, incarnation);
+      if (written.kind !== 'done') return written;
     }
     this.#off = channels.view.onChange((key) => this.#follow(key, incarnation));
     for (const key of this.#keys()) this.#follow(key, incarnation); // some may be new since
@@ -190,34 +191,20 @@ export class ChannelClasses {
     return now === (row?.now ?? null) && (now !== 'live' || saidIn === row?.saidIn);
   }
 
-  /**
-   * A change that was made while no daemon ran has no time of its own: only the last write of the
-   * channel's record has, and that may have changed something else. In doubt members get a post: a
-   * copy too many costs little, one too few is a lost post. Nor do times tell the order for sure,
-   * since the broker's clock may have been set back: only what comes from now on is behind it.
-   */
   async #catchUp(key: string, incarnation: string): Promise<Outcome<void>> {
     const kept = this.#rows.get(key);
     const { now, saidIn } = this.#wanted(key);
     if (this.#isWrittenDown(key) && kept?.row.incarnation === incarnation) return done(undefined);
-    const row = kept?.row ?? unsaid(incarnation);
     const last = await this.#p.frontier(); // after the record was looked at
     if (last.kind !== 'done') return last;
-    const isNews = now === 'live' || now !== row.now;
-    let beforeMs = 0;
-    if (isNews) {
-      const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
-      const stored = await config.get(key);
-      if (stored.kind !== 'done') return stored;
-      // Removed meanwhile: what is not decided yet meets its absence, in doubt.
-      if (stored.value !== undefined)
-        beforeMs = Number(BigInt(rfc3339ToNs(stored.value.time)) / NS_PER_MS);
-    }
-    const stands = { throughSeq: last.value, inDoubt: true } as const;
-    let next = changed(row, now, incarnation, { beforeMs, ...stands });
-    // A post that bears a later time than the record may be older all the same, and owed.
-    if (isNews && now !== 'durable') next = changed(next, now, incarnation, stands);
-    return this.#write(key, { ...next, saidIn });
+    const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
+    const record = await config.get(key);
+    if (record.kind !== 'done') return record;
+    // Removed meanwhile: what is not decided yet meets its absence, in doubt.
+    const recordAtMs =
+      record.value === undefined ? 0 : Number(BigInt(rfc3339ToNs(record.value.time)) / NS_PER_MS);
+    const at = { incarnation, lastSeq: last.value, recordAtMs };
+    return this.#write(key, { ...caughtUp(kept?.row ?? unsaid(incarnation), now, at), saidIn });
   }
 
   #follow(key: string, incarnation: string): void {
@@ -239,17 +226,18 @@ export class ChannelClasses {
 
   async #writeDown(key: string, incarnation: string): Promise<Outcome<void>> {
     const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
-    const cursor = this.#p.cursor();
-    // After a start on another stream the cursor is the old one's until the first new one is stored.
-    if (cursor?.incarnation !== incarnation)
-      return refused('not-current', 'fan-out has no cursor yet');
     // Written anew, the row would no longer show that it is older than the posts that it names.
     const last = await this.requirePlaces(incarnation, [key]);
     if (last.kind === 'refused' && last.reason === 'end-lost') this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
+    const cursor = await this.#p.cursor();
+    if (cursor.kind !== 'done') return cursor;
+    // After a start on another stream the cursor is the old one's until the first new one is stored.
+    if (cursor.value?.incarnation !== incarnation)
+      return refused('not-current', 'fan-out has no cursor yet');
     const row = this.#rows.get(key)?.row ?? unsaid(incarnation);
-    const next = followed(row, now, { incarnation, decidedSeq: cursor.seq, lastSeq: last.value });
-    return this.#write(key, { ...next, saidIn });
+    const at = { incarnation, decidedSeq: cursor.value.seq, lastSeq: last.value };
+    return this.#write(key, { ...followed(row, now, at), saidIn });
   }
 
   async #write(key: string, row: ClassRow): Promise<Outcome<void>> {

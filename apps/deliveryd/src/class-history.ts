@@ -109,24 +109,46 @@ export function changed(
   where: Until,
 ): ClassRow {
   if (row === undefined) return { incarnation, now, changes: [] };
-  const isSame = row.incarnation === incarnation;
-  const last = row.changes.at(-1);
-  // A stream that lost its end may hold posts from before the last change, whose sequence is void now.
-  const was = !isSame && row.now === now && last !== undefined ? last.was : row.now;
-  const changes: ClassChange[] = [...row.changes, { was, ...where }];
-  return { incarnation, now, changes: newest(isSame ? changes : carried(changes, where)) };
+  const changes: ClassChange[] = [...row.changes, { was: row.now, ...where }];
+  const kept = row.incarnation === incarnation ? changes : carried(changes, where);
+  return { incarnation, now, changes: folded(kept, (_, i) => i < kept.length - CHANGES_MAX) };
 }
 
-/** Into another stream: those that have a time, and none of them came later than the newest. */
+/**
+ * Into another stream, which may hold posts of the one before: those that have a time, and none of them came later
+ * than the newest.
+ */
 const carried = (changes: readonly ClassChange[], { throughSeq }: Until): ClassChange[] =>
-  changes
-    .filter((c) => c.beforeMs !== undefined)
-    .map(({ throughSeq: _, ...c }) => (throughSeq === undefined ? c : { throughSeq, ...c }));
+  folded(changes, (c) => c.beforeMs === undefined).map(({ throughSeq: _, ...c }) =>
+    throughSeq === undefined ? c : { throughSeq, ...c },
+  );
 
-const newest = (changes: readonly ClassChange[]): readonly ClassChange[] =>
-  changes.length <= CHANGES_MAX
-    ? changes
-    : changes.slice(-CHANGES_MAX).map((c, i) => (i === 0 ? { ...c, inDoubt: true } : c));
+/** In doubt, each of these gives a post all the copies that the later ones would. */
+const BY_COPIES: readonly ClassValue[] = ['live', null, 'durable'];
+
+/** Without some changes: their posts are in doubt, and meet the next one that stays. */
+function folded(
+  changes: readonly ClassChange[],
+  isDropped: (c: ClassChange, index: number) => boolean,
+): ClassChange[] {
+  const kept: ClassChange[] = [];
+  const dropped: ClassChange[] = [];
+  for (const [index, c] of changes.entries()) {
+    if (isDropped(c, index)) dropped.push(c);
+    else kept.push(dropped.splice(0).reduce(joined, c));
+  }
+  return kept;
+}
+
+function joined(later: ClassChange, earlier: ClassChange): ClassChange {
+  const was = BY_COPIES.find((value) => value === later.was || value === earlier.was) ?? null;
+  // One that ends at a cursor may end before an earlier one.
+  const throughSeq =
+    later.throughSeq === undefined
+      ? {}
+      : { throughSeq: Math.max(later.throughSeq, earlier.throughSeq ?? 0) };
+  return { ...later, ...throughSeq, was, inDoubt: true };
+}
 
 /**
  * The row after a running daemon has seen a record. Which of the posts that wait for their decision
@@ -143,6 +165,25 @@ export function followed(
   if (lastSeq <= decidedSeq) return row.now === now ? row : changed(row, now, incarnation, decided);
   const known = changed(row, row.now, incarnation, decided);
   return changed(known, now, incarnation, { throughSeq: lastSeq, inDoubt: true });
+}
+
+/**
+ * The row after a starting daemon has seen a record. A change that was made while none ran has no time of its own: only
+ * the last write of the record has, and that may have changed something else. In doubt members get a post: a
+ * copy too many costs little, one too few is a lost post. Nor do times tell the order for sure,
+ * since the broker's clock may have been set back: only what comes from now on is behind it.
+ */
+export function caughtUp(
+  row: ClassRow,
+  now: ClassValue,
+  at: { readonly incarnation: string; readonly lastSeq: number; readonly recordAtMs: number },
+): ClassRow {
+  const { incarnation, lastSeq, recordAtMs } = at;
+  const stands = { throughSeq: lastSeq, inDoubt: true } as const;
+  const next = changed(row, now, incarnation, { beforeMs: recordAtMs, ...stands });
+  const isNews = now === 'live' || now !== row.now;
+  // A post that bears a later time than the record may be older all the same, and owed.
+  return isNews && now !== 'durable' ? changed(next, now, incarnation, stands) : next;
 }
 
 const VERSION = 1;

@@ -84,7 +84,7 @@ class DeliveryEngine implements Engine {
       ...vault,
       names,
       channels: stores.channels,
-      cursor: () => this.#fanOut.cursor(),
+      cursor: stores.cursor,
       frontier: stores.stream.frontier,
       isAnyPlaceLost: stores.isAnyPlaceLost,
       onRowLost: p.onFenceLost,

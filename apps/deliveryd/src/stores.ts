@@ -1,10 +1,11 @@
 import { GapLedger } from '@plane3/fan-out';
 import { NatsGapStore } from '@plane3/fan-out/nats';
 import { Bucket, type BucketView, JetStreamApi } from '@plane3/link';
-import { inboxCursorSubject } from '@plane3/protocol';
+import { done, inboxCursorSubject } from '@plane3/protocol';
 import type { EntryStore } from '@plane3/reader';
 import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
+import type { ClassParts } from './channel-classes.ts';
 import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
@@ -17,6 +18,7 @@ import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
 import { StateMarkers } from './state-markers.ts';
 import { StoreWatch } from './store-watch.ts';
+import { storedCursor } from './stored-cursor.ts';
 
 /** What lies at the broker, as one engine sees it. None of them knows of a runtime; the runtimes share them. */
 export interface Stores {
@@ -26,6 +28,7 @@ export interface Stores {
   readonly inbox: JetStreamApi;
   readonly stream: ChannelStream;
   readonly isAnyPlaceLost: PlaceJudge;
+  readonly cursor: ClassParts['cursor'];
   readonly watch: StoreWatch;
   readonly entries: EntryStore;
   readonly rights: RightsDirectory;
@@ -78,6 +81,10 @@ export function storesOf(p: EngineParts): Stores {
     inbox,
     stream,
     isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
+    cursor: async () => {
+      const stored = await storedCursor(inbox, names, shard.index);
+      return stored.kind === 'done' ? done(stored.value?.noted) : stored;
+    },
     watch,
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
     rights,

@@ -2,9 +2,10 @@ import { Bucket, Publisher } from '@plane3/link';
 import { CHANNEL_DEFAULTS_KEY, done } from '@plane3/protocol';
 import { setChannel } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ChannelClasses, type ClassParts } from '../src/channel-classes.ts';
+import { ChannelClasses } from '../src/channel-classes.ts';
 import { ChannelDirectory } from '../src/channels.ts';
 import { decodeClassRow } from '../src/class-history.ts';
+import type { Cursor } from '../src/stored-cursor.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
@@ -25,14 +26,14 @@ async function viewed() {
     await channels.view.stop();
   });
   /** Not started. `lastSeq`: of the channel stream. */
-  const classesOf = (cursor: ClassParts['cursor'], lastSeq = () => 7): ChannelClasses => {
+  const classesOf = (cursor: () => Cursor | undefined, lastSeq = () => 7): ChannelClasses => {
     const frontier = async () => done(lastSeq());
     const classes = new ChannelClasses({
       link,
       publisher,
       names: NAMES,
       channels,
-      cursor,
+      cursor: async () => done(cursor()),
       frontier,
       isAnyPlaceLost: async () => done(false),
       onRowLost: () => {},
@@ -58,7 +59,7 @@ test('a class that is changed and changed back before any post was decided holds
 
 test('a class is settled only when it is written down behind which post it came', async () => {
   const { classesOf } = await viewed();
-  let decided: ReturnType<ClassParts['cursor']>; // without it nothing is written down
+  let decided: Cursor | undefined; // without it nothing is written down
   const classes = classesOf(() => decided);
   must(await classes.start('a1'));
   const { revision } = must(await setChannel(world.links, 'slow', { deliveryClass: 'live' }));

@@ -4,10 +4,12 @@ import {
   CHANGES_MAX,
   type ClassRow,
   type ClassValue,
+  caughtUp,
   changed,
   classAt,
   decodeClassRow,
   encodeClassRow,
+  followed,
   isLiveThroughout,
   valueAt,
 } from '../src/class-history.ts';
@@ -61,11 +63,11 @@ test('a change that is known by its time holds for the posts of another channel 
 });
 
 test.each<ClassValue>(['durable', null])(
-  'posts from before the last change keep their class (%s) where the stream goes on as another one',
+  'posts from before the last change (%s) are in doubt where the stream goes on as another one',
   (was) => {
     const row: ClassRow = { incarnation: 'a1', now: 'live', changes: [{ was, throughSeq: 4 }] };
     const next = changed(row, 'live', 'b2', { beforeMs: 50 });
-    expect([4, 5].map((seq) => valueAt(next, aPost(seq)))).toEqual([was, 'live']);
+    expect([4, 5].map((seq) => classAt(next, undefined, aPost(seq)))).toEqual(['either', 'live']);
   },
 );
 
@@ -94,6 +96,33 @@ test('no post that was durable is live, however many changes came behind it', ()
       expect(classAt(undefined, row, aPost(1))).not.toBe('live');
     }),
   );
+});
+
+test('a post that waits gets at least the copies of its class, through any changes, starts and repairs', () => {
+  const how = fc.constantFrom('followed', 'followed', 'start', 'repair', 'decided');
+  const steps = fc.array(fc.record({ to: value, how }), { maxLength: 25, size: 'max' });
+  const usual = fc.constantFrom<ClassValue>('live', 'durable');
+  const property = fc.property(value, usual, steps, (first, byDefault, todo) => {
+    const defaults: ClassRow = { incarnation: 'a0', now: byDefault, changes: [] };
+    let row: ClassRow = { incarnation: 'a0', now: first, changes: [] };
+    const truths: ClassValue[] = [];
+    let decidedSeq = 0;
+    for (const { to, how } of todo) {
+      const lastSeq = truths.push(row.now ?? byDefault);
+      const incarnation = how === 'repair' ? `a${lastSeq}` : row.incarnation;
+      const at = { incarnation, lastSeq, decidedSeq, recordAtMs: lastSeq * 10 + 1 };
+      if (how === 'decided') decidedSeq = lastSeq;
+      else row = (how === 'followed' ? followed : caughtUp)(row, to, at);
+      for (let seq = decidedSeq + 1; seq <= lastSeq; seq++) {
+        // Else a mention would reach who has left a channel that was never live.
+        const mayBeInDoubt =
+          byDefault === 'live' || [first, ...todo.map((s) => s.to)].includes('live');
+        const right = mayBeInDoubt ? [truths[seq - 1], 'either'] : ['durable'];
+        expect(right).toContain(classAt(row, defaults, aPost(seq)));
+      }
+    }
+  });
+  fc.assert(property, { numRuns: 1_000 });
 });
 
 test('a range is live only if every post that can lie in it is', () => {

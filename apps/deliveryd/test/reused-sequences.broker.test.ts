@@ -258,6 +258,56 @@ test.concurrent.for(['before', 'after'])(
   },
 );
 
+test('a change of class that is seen before a power cut, and written down behind it, goes by no cursor that is lost', async () => {
+  const { world, daemon, mia, post } = await scene();
+  const { relay } = daemon;
+  await world.joinAs(mia, 'team');
+  await world.channel('team', 'live');
+  await post('kept');
+  await world.fannedOut(1);
+  const cutPower = world.synced(chat, inbox);
+  await post('old 1', 'old 2');
+  await world.fannedOut(3);
+  const isSeen = new Promise<void>((ok) =>
+    relay.onceSeen('toClient', '{"deliveryClass":"durable"}', () => ok(relay.hold('toServer'))),
+  );
+  must(await setChannel(world.links, 'team', { deliveryClass: 'durable' }));
+  await isSeen;
+  await eventually(() => relay.heldBytes('toServer') > 0);
+  keepAway(daemon);
+  relay.release();
+  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  const sent = ['new 1', 'new 2', 'new 3'];
+  await post(...sent);
+  // The term lasts until it is told that the member store has lost its end.
+  relay.onceSeen('toServer', `MSG.GET.${inbox}`, () =>
+    setTimeout(relay.holdFor(`MSG.GET.${inbox}`), 1_000),
+  );
+  await untilNewTerm(daemon);
+  expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(sent);
+});
+
+test('a mention that waits while its channel is made durable is kept through the repair', async () => {
+  const { world, daemon, post } = await scene();
+  const ned = await world.agent('ned');
+  await world.channel('team', 'live');
+  await post('kept');
+  await world.fannedOut(1);
+  await world.limitInbox(0);
+  await (await world.foreign(await world.agent('bob'))).post('team', 'hi', { mentions: ['ned'] });
+  const postedMs = Date.now();
+  const cutPower = world.synced(chat);
+  await post('lost');
+  await expect.poll(Date.now).toBeGreaterThan(postedMs);
+  await world.channel('team', 'durable');
+  await daemon.stop();
+  await cutPower();
+  await world.limitInbox(undefined);
+  must(await goOnBehindLostEnd(world.links));
+  await world.daemon();
+  await expect.poll(() => world.pending(ned)).toBe(1);
+});
+
 test('a join that is half done at a power cut is not answered with a place that is lost', async () => {
   const { world, daemon, mia, post } = await scene();
   const { relay } = daemon;
