@@ -5,6 +5,7 @@ import type { JetStream, Kept } from '../broker/jetstream.ts';
 import type { Shelf } from '../broker/shelf.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Process } from '../host/process.ts';
+import { BOOT_MS, blackoutKindOf, NEAR_MS, UNSYNCED_MS_MAX } from './blackout-kinds.ts';
 import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
@@ -12,10 +13,6 @@ import { BROKER_URL } from './stage.ts';
 import type { Workload } from './workload.ts';
 import { EPOCH_MS, type World } from './world.ts';
 
-/** So old is at most what the disk has of a stream. */
-const UNSYNCED_MS_MAX = 14_000;
-/** Less, and no machine has started again: the daemon tells old from new by that (ADR 91). */
-const BOOT_MS = 2_500;
 /** For so long senders may be back before a daemon is. */
 const DAEMON_LATE_MS_MAX = 12_000;
 const AIM_MS_MAX = 3_000;
@@ -44,12 +41,17 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, workload: Wo
         const clock = world.chanceOf(`clock at ${part}`);
         if (clock.often(0.4) && world.has(`clock at ${part}`)) bootBehind(world, disks, clock);
         world.later(0, () => workload.behindBlackout());
+        if (world.hasMildBlackouts && world.has(`daemons behind ${part}`))
+          hinderDaemons(world, world.chanceOf(`daemons behind ${part}`));
         if (n === 1) world.later(chance.next() * 6_000, () => plan(2));
       };
       killBroker(world, chance, lose, BOOT_MS);
     };
     const lag = world.chanceOf(`lag at ${part}`);
-    if (lag.often(0.3) && world.has(`lag at ${part}`)) holdFanOut(world, lag);
+    if (lag.often(blackoutKindOf(world).lagShare) && world.has(`lag at ${part}`))
+      holdFanOut(world, lag);
+    if (world.hasMildBlackouts)
+      world.later(UNSYNCED_MS_MAX - NEAR_MS, () => workload.stir(`around ${part}`, 5 * NEAR_MS));
     const moment = world.chanceOf(`moment of ${part}`);
     const isAimed = moment.often(0.5) && world.has(`moment of ${part}`);
     world.later(UNSYNCED_MS_MAX, isAimed ? () => atNextRow(world, moment, cut) : cut);
@@ -65,8 +67,24 @@ function holdFanOut(world: World, chance: Chance): void {
   const setFull = (isFull: boolean) => (): void => {
     stream.isFull = isFull;
   };
-  world.later(chance.next() * UNSYNCED_MS_MAX, setFull(true));
-  world.later(UNSYNCED_MS_MAX + chance.next() * (AIM_MS_MAX + BOOT_MS), setFull(false));
+  const { lagsFromMs, lagsOnMsMax } = blackoutKindOf(world);
+  world.later(lagsFromMs(chance), setFull(true));
+  world.later(UNSYNCED_MS_MAX + chance.next() * (AIM_MS_MAX + lagsOnMsMax), setFull(false));
+}
+
+/** Senders are back first, and what a daemon asks then is answered in any order. */
+function hinderDaemons(world: World, chance: Chance): void {
+  const { network } = world;
+  for (const { process } of world.seats) {
+    if (process === undefined || chance.often(0.3)) continue;
+    network.refused.add(process);
+    world.later(chance.next() * NEAR_MS, () => network.refused.delete(process));
+  }
+  if (chance.often(0.5)) return;
+  network.slow = { oneIn: 1 + chance.below(8), maxMs: chance.next() * 500 };
+  world.later(2 * NEAR_MS, () => {
+    network.slow = { oneIn: 0, maxMs: 0 };
+  });
 }
 
 /** In the middle of a join, a leave or a change of class, if one comes soon. */
@@ -94,6 +112,7 @@ function noteDisks(world: World, chance: Chance): Map<string, Disk> {
   const { streams, buckets } = world.names;
   const { members, channels, acl, state, lease, records } = buckets;
   const rows = [members, channels, acl, state, lease, records].map(bucketStream);
+  const { lossShare, syncedAtMs } = blackoutKindOf(world);
   const disks = new Map<string, Disk>();
   const note = (name: string): void => {
     const disk = disks.get(name) as Disk;
@@ -107,10 +126,14 @@ function noteDisks(world: World, chance: Chance): Map<string, Disk> {
       const { jetstream } = world.account(account);
       const shelf = jetstream.streams.get(name)?.stream.shelf as Shelf;
       disks.set(name, { jetstream, shelf });
-      const [isLost, afterMs] = [chance.often(0.6), chance.next() * UNSYNCED_MS_MAX];
+      const [isLost, afterMs] = [chance.often(lossShare(name)), syncedAtMs(chance)];
       if (isLost && world.has(`${name} loses its end`)) world.later(afterMs, () => note(name));
     }
-  if (chance.often(0.3) && world.has('a copy outlives its post and its cursor'))
+  if (
+    chance.often(0.3) &&
+    !world.hasMildBlackouts &&
+    world.has('a copy outlives its post and its cursor')
+  )
     world.later(chance.next() * UNSYNCED_MS_MAX, () =>
       world.ambush(/\.chat\.local\./, () => {
         note(streams.chat);
@@ -158,12 +181,17 @@ function bootBehind(world: World, disks: Map<string, Disk>, chance: Chance): voi
 /** Whoever runs on that machine. A member that knows the wire alone asks again for what it wants only at its start. */
 function endProcesses(world: World, chance: Chance, people: readonly Inhabitant[]): void {
   const lateMs = chance.often(0.5) ? BOOT_MS + chance.next() * DAEMON_LATE_MS_MAX : 0;
-  const areThere = chance.often(0.5);
+  const { sameMachineShare, membersAwayMsMax } = blackoutKindOf(world);
+  const areThere = chance.often(sameMachineShare);
   for (const seat of world.seats) if (areThere) seat.blackout(lateMs);
   for (const person of people) {
-    if (person.process?.isAlive !== true || (person.outlivesBroker && chance.often(0.5))) continue;
+    if (
+      person.process?.isAlive !== true ||
+      (person.outlivesBroker && chance.often(1 - sameMachineShare))
+    )
+      continue;
     person.process.kill();
-    world.later(chance.between(BOOT_MS, 15_000), () => {
+    world.later(chance.between(BOOT_MS, membersAwayMsMax), () => {
       if (person.process?.isAlive !== true) person.start();
     });
   }

@@ -9,7 +9,7 @@ export class LiveLedger {
     const spell = { channel, after: frontier, upTo: Number.POSITIVE_INFINITY };
     this.#spells.push(spell);
     return (end) => {
-      spell.upTo = end;
+      spell.upTo = Math.min(spell.upTo, end);
     };
   }
 

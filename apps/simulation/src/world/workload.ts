@@ -31,6 +31,7 @@ const NS_PER_MS = 1_000_000;
 const PURGE_MS_MAX = 300;
 /** As in `cotal agent set`: the new credential waits so long for the daemon's answer. */
 const CREDENTIAL_HELD_MS = 1_500;
+const STIRRED_PAUSE_MS = 500;
 
 /** What people do in a run, until they are told to calm down. */
 export class Workload {
@@ -74,7 +75,7 @@ export class Workload {
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));
     if (this.#chance.often(0.3)) this.#run('retirement', (c) => this.#retire(c));
     if (this.#chance.often(0.4)) this.#run('timers', (c) => askForTimers(this.#world, c));
-    if (this.#chance.often(0.4))
+    if (this.#chance.often(0.4) || this.#world.hasMildBlackouts)
       this.#run('classes', (c) =>
         changeClasses(this.#world, c, { isOver: () => this.#isOver, open: this.#changing }),
       );
@@ -137,6 +138,26 @@ export class Workload {
     this.#world.grantAgain();
   }
 
+  /** For so long posts, joins and leaves follow each other closely. */
+  stir(name: string, forMs: number): void {
+    const { agenda, stage } = this.#world;
+    const untilMs = agenda.nowMs + forMs;
+    const isOver = (): boolean => this.#isOver || agenda.nowMs > untilMs;
+    const pace = { pauseMs: STIRRED_PAUSE_MS, isOver };
+    const readers = stage.agents.slice(0, 2).map(([first]) => first);
+    this.#run(`posts ${name}`, (c) => this.#post(c.pick(stage.posters), readers, c, pace));
+    this.#run(`minds ${name}`, async (chance) => {
+      const restless = this.people.filter(() => chance.often(0.5));
+      const restsAtMs = agenda.nowMs + chance.next() * forMs * 0.6;
+      for (
+        ;
+        !isOver() && agenda.nowMs < restsAtMs;
+        await sleep(chance.next() * 2 * STIRRED_PAUSE_MS)
+      )
+        chance.pick(restless)?.turn(chance.pick(DURABLE));
+    });
+  }
+
   #run(name: string, act: (chance: Chance) => Promise<void>): void {
     if (this.#world.has(name))
       this.#world.within(new Process(name), () => act(this.#world.chanceOf(name)));
@@ -161,7 +182,8 @@ export class Workload {
     while (!this.#isOver) {
       await sleep(chance.between(500, 12_000));
       if (this.#isOver) return;
-      if (chance.often(0.7)) person.turn(chance.pick(DURABLE));
+      // Who leaves is owed nothing any more, and what it has missed is never found.
+      if (!this.#world.hasMildBlackouts && chance.often(0.7)) person.turn(chance.pick(DURABLE));
       else if (person.process?.isAlive === true) {
         person.crash();
         this.#world.ledger.saw('member died');
@@ -169,7 +191,16 @@ export class Workload {
     }
   }
 
-  async #post(actor: Actor, readers: readonly Actor[], chance: Chance): Promise<void> {
+  async #post(
+    actor: Actor,
+    readers: readonly Actor[],
+    chance: Chance,
+    // Mostly few posts: what goes wrong depends on the moment, seldom on the number.
+    { pauseMs, isOver } = {
+      pauseMs: chance.often(0.1) ? 1_000 : 8_000,
+      isOver: () => this.#isOver,
+    },
+  ): Promise<void> {
     const { lifecycle, jwt, userKey } = actor;
     const { names, network } = this.#world;
     const client = new WireClient({
@@ -184,9 +215,7 @@ export class Workload {
       ...readers.map((r) => handOverSubject(names.prefix, r.lifecycle)),
       ...readers.map((r) => bucketSubject(names.buckets.presence, principalId(r.lifecycle))),
     ];
-    // Mostly few posts: what goes wrong depends on the moment, seldom on the number.
-    const pauseMs = chance.often(0.1) ? 1_000 : 8_000;
-    while (!this.#isOver) {
+    while (!isOver()) {
       await sleep(chance.next() * pauseMs);
       const burst = chance.often(0.05) ? 15 : 1;
       for (let i = 0; i < burst; i++) {

@@ -69,6 +69,8 @@ export class World {
   /** The broker plays three: streams have replicas, of which one may lag. */
   readonly isClustered: boolean;
   readonly hasBlackouts: boolean;
+  /** Of those: it takes little else than posts, and the daemons' terms may outlast it. */
+  readonly hasMildBlackouts: boolean;
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
   readonly #seesOthers: boolean;
   violation: Violation | undefined;
@@ -98,6 +100,7 @@ export class World {
     this.agenda = new Agenda(this.#conductor);
     this.brokerProcess = new Process('broker');
     this.hasBlackouts = o.seed % BLACKOUT_EVERY_SEEDS === 0;
+    this.hasMildBlackouts = this.hasBlackouts && this.chanceOf('mild').often(0.35);
     this.settings = settingsOf(this.chanceOf('limits'), this.hasBlackouts);
     this.ledger = new (this.hasBlackouts ? BlackoutLedger : Ledger)({
       losses: new LossLedger(Number(this.settings.memberEntriesMax), () => this.agenda.nowMs),
@@ -354,7 +357,8 @@ export class World {
 
   #provision(): void {
     // So that a term can outlast a blackout.
-    const isLong = this.hasBlackouts && this.chanceOf('lease').often(0.5);
+    const isLong =
+      this.hasMildBlackouts || (this.hasBlackouts && this.chanceOf('lease').often(0.5));
     const leaseTtlMs = LEASE_TTL_MS * (isLong ? 4 : 1);
     const settings = { leaseTtlMs, replicas: this.isClustered ? 3 : 1 };
     for (const { account, config } of streamSpecs(this.names, settings))
