@@ -200,9 +200,10 @@ export class ChannelClasses {
     const config = new Bucket(this.#p.link, this.#p.publisher, this.#p.names.buckets.channels);
     const record = await config.get(key);
     if (record.kind !== 'done') return record;
-    // Removed meanwhile: what is not decided yet meets its absence, in doubt.
     const recordAtMs =
-      record.value === undefined ? 0 : Number(BigInt(rfc3339ToNs(record.value.time)) / NS_PER_MS);
+      record.value === undefined || record.value.revision < (kept?.row.saidIn ?? 0)
+        ? undefined
+        : Number(BigInt(rfc3339ToNs(record.value.time)) / NS_PER_MS);
     const at = { incarnation, lastSeq: last.value, recordAtMs };
     return this.#write(key, { ...caughtUp(kept?.row ?? unsaid(incarnation), now, at), saidIn });
   }

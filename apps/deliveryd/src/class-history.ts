@@ -101,7 +101,12 @@ const configOf = (v: ClassValue): ChannelConfig | undefined =>
 
 export const classOfConfig = (c: ChannelConfig | undefined): ClassValue => c?.deliveryClass ?? null;
 
-/** The row after a change. Sequences count in one channel stream; times hold in the next one, too. */
+/** In doubt, each of these gives a post all the copies that the later ones would. */
+const BY_COPIES: readonly ClassValue[] = ['live', null, 'durable'];
+const wider = (a: ClassValue, b: ClassValue): ClassValue =>
+  BY_COPIES.indexOf(a) < BY_COPIES.indexOf(b) ? a : b;
+
+/** The row after a change. Beyond its bound the posts of the oldest change are in doubt, and meet the next. */
 export function changed(
   row: ClassRow | undefined,
   now: ClassValue,
@@ -109,46 +114,25 @@ export function changed(
   where: Until,
 ): ClassRow {
   if (row === undefined) return { incarnation, now, changes: [] };
-  const changes: ClassChange[] = [...row.changes, { was: row.now, ...where }];
-  const kept = row.incarnation === incarnation ? changes : carried(changes, where);
-  return { incarnation, now, changes: folded(kept, (_, i) => i < kept.length - CHANGES_MAX) };
+  const before = row.incarnation === incarnation ? row.changes : carried(row, where);
+  const changes = [...before, { was: row.now, ...where }];
+  const [oldest, next, ...later] = changes;
+  if (changes.length <= CHANGES_MAX || oldest === undefined || next === undefined)
+    return { incarnation, now, changes };
+  const both = { ...next, was: wider(oldest.was, next.was), inDoubt: true } as const;
+  return { incarnation, now, changes: [both, ...later] };
 }
 
 /**
- * Into another stream, which may hold posts of the one before: those that have a time, and none of them came later
- * than the newest.
+ * Into another stream. Where that lost its end, the posts up to a change are partly those of before and partly new
+ * ones, which meet what the key said last. None of them came later than the newest change.
  */
-const carried = (changes: readonly ClassChange[], { throughSeq }: Until): ClassChange[] =>
-  folded(changes, (c) => c.beforeMs === undefined).map(({ throughSeq: _, ...c }) =>
-    throughSeq === undefined ? c : { throughSeq, ...c },
-  );
-
-/** In doubt, each of these gives a post all the copies that the later ones would. */
-const BY_COPIES: readonly ClassValue[] = ['live', null, 'durable'];
-
-/** Without some changes: their posts are in doubt, and meet the next one that stays. */
-function folded(
-  changes: readonly ClassChange[],
-  isDropped: (c: ClassChange, index: number) => boolean,
-): ClassChange[] {
-  const kept: ClassChange[] = [];
-  const dropped: ClassChange[] = [];
-  for (const [index, c] of changes.entries()) {
-    if (isDropped(c, index)) dropped.push(c);
-    else kept.push(dropped.splice(0).reduce(joined, c));
-  }
-  return kept;
-}
-
-function joined(later: ClassChange, earlier: ClassChange): ClassChange {
-  const was = BY_COPIES.find((value) => value === later.was || value === earlier.was) ?? null;
-  // One that ends at a cursor may end before an earlier one.
-  const throughSeq =
-    later.throughSeq === undefined
-      ? {}
-      : { throughSeq: Math.max(later.throughSeq, earlier.throughSeq ?? 0) };
-  return { ...later, ...throughSeq, was, inDoubt: true };
-}
+const carried = ({ changes, now }: ClassRow, newest: Until): ClassChange[] =>
+  changes.map((c) => {
+    const end = newest.throughSeq ?? Number.MAX_SAFE_INTEGER;
+    const throughSeq = Math.min(c.throughSeq ?? end, end);
+    return { ...newest, ...c, throughSeq, was: wider(c.was, now), inDoubt: true };
+  });
 
 /**
  * The row after a running daemon has seen a record. Which of the posts that wait for their decision
@@ -163,7 +147,9 @@ export function followed(
   const decided = { throughSeq: decidedSeq };
   if (row.now === 'durable') return changed(row, now, incarnation, { throughSeq: lastSeq });
   if (lastSeq <= decidedSeq) return row.now === now ? row : changed(row, now, incarnation, decided);
-  const known = changed(row, row.now, incarnation, decided);
+  // No change ends before an earlier one, whose posts it may have to stand for.
+  const isCovered = (row.changes.at(-1)?.throughSeq ?? -1) >= decidedSeq;
+  const known = isCovered ? row : changed(row, row.now, incarnation, decided);
   return changed(known, now, incarnation, { throughSeq: lastSeq, inDoubt: true });
 }
 
@@ -172,14 +158,22 @@ export function followed(
  * the last write of the record has, and that may have changed something else. In doubt members get a post: a
  * copy too many costs little, one too few is a lost post. Nor do times tell the order for sure,
  * since the broker's clock may have been set back: only what comes from now on is behind it.
+ *
+ * `recordAtMs` is `undefined` where the record is gone, or older than one that was seen.
  */
 export function caughtUp(
   row: ClassRow,
   now: ClassValue,
-  at: { readonly incarnation: string; readonly lastSeq: number; readonly recordAtMs: number },
+  at: {
+    readonly incarnation: string;
+    readonly lastSeq: number;
+    readonly recordAtMs: number | undefined;
+  },
 ): ClassRow {
   const { incarnation, lastSeq, recordAtMs } = at;
   const stands = { throughSeq: lastSeq, inDoubt: true } as const;
+  if (recordAtMs === undefined)
+    return changed({ ...row, now: wider(row.now, now) }, now, incarnation, stands);
   const next = changed(row, now, incarnation, { beforeMs: recordAtMs, ...stands });
   const isNews = now === 'live' || now !== row.now;
   // A post that bears a later time than the record may be older all the same, and owed.

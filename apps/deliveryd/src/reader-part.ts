@@ -27,10 +27,12 @@ import { membershipState } from './membership-state.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { ServeKey } from './serve-key.ts';
 import { readerPortsOfShard } from './shard-ports.ts';
+import type { StoreWatch } from './store-watch.ts';
 
 /** What the reader judges by, and whom it tells what left the store. */
 export interface ReaderNeeds {
   readonly entries: EntryStore;
+  readonly watch: StoreWatch;
   readonly presence: BucketView<PresenceSeen>;
   readonly rights: RightsDirectory;
   readonly registry: Registry;
@@ -90,11 +92,13 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       isCurrent: () => n.rights.isCurrent,
       members: () => n.rights.living(),
     },
-    marks: new NatsMarks({
-      link: connections.vault,
-      publisher: connections.vaultWrites,
-      bucket: names.buckets.state,
-    }),
+    marks: n.watch.guardMarks(
+      new NatsMarks({
+        link: connections.vault,
+        publisher: connections.vaultWrites,
+        bucket: names.buckets.state,
+      }),
+    ),
     ...failurePorts({ connections, names, shard: shard.index, holdsFence: n.holdsFence }),
     durables: new NatsDurables({ link, names, ackWaitMs }),
     memberships: {

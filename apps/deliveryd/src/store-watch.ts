@@ -10,7 +10,7 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
-import type { EntryStore, StoredEntry } from '@plane3/reader';
+import type { ConfirmedMarks, EntryStore, StoredEntry } from '@plane3/reader';
 import { vaultBytesMax } from '@plane3/space';
 
 const LOOK_EVERY_MS = 5_000;
@@ -137,6 +137,13 @@ export class StoreWatch {
     store.removeBelow = (member, seq) =>
       this.#isEndOpen ? Promise.resolve(END_OPEN) : removeBelow(member, seq);
     return store;
+  }
+
+  /** A mark that is written behind a lost end is as young as the new entry that takes the id of a lost one. */
+  guardMarks<M extends Pick<ConfirmedMarks, 'save'>>(marks: M): M {
+    const save = marks.save.bind(marks);
+    marks.save = (member, ids) => (this.#isEndOpen ? Promise.resolve(END_OPEN) : save(member, ids));
+    return marks;
   }
 
   /** For dead letters that go back into the store: one behind a lost end would pass for that end. */

@@ -13,7 +13,7 @@ import {
 export interface Cursor {
   readonly incarnation: string;
   readonly seq: number;
-  /** When the post there was stored, ms. */
+  /** When the post there, or the last one before it, was stored, ms. */
   readonly postAtMs?: number;
   /** Last sequences of the buckets that say who is owed what. */
   readonly revisions?: Readonly<Record<string, number>>;

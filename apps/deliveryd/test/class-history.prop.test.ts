@@ -11,6 +11,7 @@ import {
   encodeClassRow,
   followed,
   isLiveThroughout,
+  lastSeen,
   valueAt,
 } from '../src/class-history.ts';
 
@@ -47,13 +48,10 @@ test('the channel’s own value comes before the default of the space, and witho
   expect(classAt(undefined, undefined, aPost(1))).toBe('durable');
 });
 
-test('changes that count in another channel stream are not used', () => {
+test('changes that count in another channel stream say nothing of posts that are yet to come', () => {
   const row: ClassRow = { incarnation: 'a1', now: 'live', changes: [{ was: null, throughSeq: 9 }] };
-  expect(changed(row, 'durable', 'b2', { throughSeq: 1 })).toEqual({
-    incarnation: 'b2',
-    now: 'durable',
-    changes: [],
-  });
+  const next = changed(row, 'durable', 'b2', { throughSeq: 1 });
+  expect([1, 2].map((seq) => classAt(next, undefined, aPost(seq)))).toEqual(['either', 'durable']);
 });
 
 test('a change that is known by its time holds for the posts of another channel stream as well', () => {
@@ -76,8 +74,8 @@ test('a change that is known by its time ends at a sequence of the stream that c
   const row = changed(first, 'live', 'a1', { beforeMs: 1_000, throughSeq: 2 });
   expect([2, 3].map((seq) => valueAt(row, aPost(seq)))).toEqual(['durable', 'live']);
   expect(valueAt(row, { seq: 2, storedAtMs: 1_000 })).toBe('live');
-  const next = changed(row, 'live', 'b2', { beforeMs: 0, throughSeq: 4 });
-  expect([4, 5].map((seq) => valueAt(next, aPost(seq)))).toEqual(['durable', 'live']);
+  const next = changed(row, 'live', 'b2', { beforeMs: 0, throughSeq: 1 });
+  expect([1, 2].map((seq) => classAt(next, undefined, aPost(seq)))).toEqual(['either', 'live']);
 });
 
 test('nothing else is taken for a row', () => {
@@ -100,17 +98,23 @@ test('no post that was durable is live, however many changes came behind it', ()
 
 test('a post that waits gets at least the copies of its class, through any changes, starts and repairs', () => {
   const how = fc.constantFrom('followed', 'followed', 'start', 'repair', 'decided');
-  const steps = fc.array(fc.record({ to: value, how }), { maxLength: 25, size: 'max' });
+  const hasTime = fc.boolean();
+  const steps = fc.array(fc.record({ to: value, how, hasTime }), { maxLength: 25, size: 'max' });
   const usual = fc.constantFrom<ClassValue>('live', 'durable');
   const property = fc.property(value, usual, steps, (first, byDefault, todo) => {
     const defaults: ClassRow = { incarnation: 'a0', now: byDefault, changes: [] };
     let row: ClassRow = { incarnation: 'a0', now: first, changes: [] };
     const truths: ClassValue[] = [];
     let decidedSeq = 0;
-    for (const { to, how } of todo) {
+    for (const { to, how, hasTime } of todo) {
       const lastSeq = truths.push(row.now ?? byDefault);
       const incarnation = how === 'repair' ? `a${lastSeq}` : row.incarnation;
-      const at = { incarnation, lastSeq, decidedSeq, recordAtMs: lastSeq * 10 + 1 };
+      const at = {
+        incarnation,
+        lastSeq,
+        decidedSeq,
+        recordAtMs: hasTime ? lastSeq * 10 + 1 : undefined,
+      };
       if (how === 'decided') decidedSeq = lastSeq;
       else row = (how === 'followed' ? followed : caughtUp)(row, to, at);
       for (let seq = decidedSeq + 1; seq <= lastSeq; seq++) {
@@ -123,6 +127,29 @@ test('a post that waits gets at least the copies of its class, through any chang
     }
   });
   fc.assert(property, { numRuns: 1_000 });
+});
+
+test('no repair takes a post back to before the first word on its channel', () => {
+  const defaults: ClassRow = { incarnation: 'b2', now: 'live', changes: [] };
+  let row: ClassRow = {
+    incarnation: 'a1',
+    now: 'durable',
+    changes: [{ was: null, throughSeq: 1 }],
+  };
+  for (const incarnation of ['b2', 'c3']) {
+    row = caughtUp(row, 'durable', { incarnation, lastSeq: 5, recordAtMs: 1_000 });
+    expect(classAt(row, defaults, aPost(2))).toBe('durable');
+  }
+});
+
+test('a place that a start has only seen is named by no later change: it may be lost, and nobody had to care', () => {
+  const first: ClassRow = { incarnation: 'a1', now: 'live', changes: [] };
+  let row = caughtUp(first, 'durable', { incarnation: 'a1', lastSeq: 3, recordAtMs: 1_000 });
+  for (let n = 0; n < 2 * CHANGES_MAX; n++) {
+    const now = n % 2 === 0 ? 'live' : 'durable';
+    row = followed(row, now, { incarnation: 'a1', decidedSeq: 1, lastSeq: 1 });
+    expect(lastSeen(row, 'a1')).toBe(1);
+  }
 });
 
 test('a range is live only if every post that can lie in it is', () => {

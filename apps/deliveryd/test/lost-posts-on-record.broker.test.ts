@@ -1,11 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { bucketStream } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import { behindOnePost, evictAll, keepAway, scene, untilNewTerm } from './power-cuts.ts';
-import { NAMES } from './world.ts';
+import { behindOnePost, evictAll, keepAway, readUntil, scene, untilNewTerm } from './power-cuts.ts';
+import { must, NAMES } from './world.ts';
 
-// Dead letters and notices name posts by their sequences, which a power cut gives out again (ADR 92).
+// Dead letters, notices and marks name posts by their sequences, which a power cut gives out again (ADR 92).
 
 const { chat, inbox } = NAMES.streams;
 
@@ -96,4 +98,45 @@ test('who has acknowledged the notice of lost posts is told of new ones that are
   await world.limitInbox(undefined);
   await world.fannedOut(3);
   expect(await gaps()).toMatchObject(told);
+});
+
+test('a cursor that stands on evicted posts hides no lost end', async () => {
+  const { world, daemon, member, post } = await behindOnePost();
+  const cutPower = world.synced(chat);
+  keepAway(daemon);
+  await post('old 1', 'old 2');
+  await evictAll(world);
+  daemon.relay.refuse(false);
+  await world.fannedOut(3);
+  await daemon.stop();
+  await cutPower();
+  const sent = ['new 1', 'new 2', 'new 3'];
+  await post(...sent);
+  await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
+  expect(must(await goOnBehindLostEnd(world.links))).toEqual({ copied: 3, left: 1 });
+  await world.daemon();
+  expect(await readUntil(member, 'new 3')).toEqual(sent);
+});
+
+test('the confirmation of a lost post is not written down behind the cut, where it would pass for a new one', async () => {
+  const { world, daemon, member, post } = await behindOnePost();
+  const { relay } = daemon;
+  const cutPower = world.synced(chat, inbox, bucketStream(NAMES.buckets.state));
+  await world.limitInbox(1); // room for the copy, none for the cursor
+  await post('old');
+  const isMarking = new Promise<void>((ok) =>
+    relay.onceSeen('toServer', '.confirmed.', () => ok(relay.drop('toClient'))),
+  );
+  await readUntil(member, 'old');
+  await isMarking;
+  keepAway(daemon);
+  relay.pass();
+  await cutPower();
+  const from = relay.captured('toServer').length;
+  // The term lasts until it is told that the member store has lost its end.
+  relay.onceSeen('toServer', `MSG.GET.${inbox}`, () =>
+    setTimeout(relay.holdFor(`MSG.GET.${inbox}`), 1_000),
+  );
+  await untilNewTerm(daemon);
+  expect(relay.captured('toServer', from)).not.toMatch(/PUB \$KV\.\S+\.confirmed\./);
 });

@@ -308,6 +308,19 @@ test('a mention that waits while its channel is made durable is kept through the
   await expect.poll(() => world.pending(ned)).toBe(1);
 });
 
+test('a mention that waits is kept where the record that said live is lost', async () => {
+  const { world, daemon } = await scene();
+  const ned = await world.agent('ned');
+  await world.channel('team', 'durable');
+  const cutPower = world.synced(bucketStream(NAMES.buckets.channels));
+  await world.channel('team', 'live');
+  await daemon.stop();
+  await (await world.foreign(await world.agent('bob'))).post('team', 'hi', { mentions: ['ned'] });
+  await cutPower();
+  await world.daemon();
+  await expect.poll(() => world.pending(ned)).toBe(1);
+});
+
 test('a join that is half done at a power cut is not answered with a place that is lost', async () => {
   const { world, daemon, mia, post } = await scene();
   const { relay } = daemon;

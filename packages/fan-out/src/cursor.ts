@@ -7,7 +7,7 @@ export function advance(s: State, out: Decision[]): void {
   for (let work = s.window.at(s.finished); work?.open === 0; work = s.window.at(s.finished)) {
     s.finished++;
     s.completed = work.seq;
-    s.completedAtMs = isPost(work) ? work.plan.post.storedAtMs : undefined;
+    if (isPost(work)) s.completedAtMs = work.plan.post.storedAtMs;
   }
   writeCursorIfBehind(s, out);
 }

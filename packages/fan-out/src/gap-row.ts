@@ -89,7 +89,11 @@ export function withLoss(
   const own = loss.member !== undefined && channel !== undefined ? { channel } : {};
   const notice: Notice = { number, incarnation, ...own, from, to, reason, at };
   const alike = row.notices.filter(
-    (n) => sameKind(n, notice) && !isAcknowledged(row.acknowledged, n.number),
+    (n) =>
+      sameKind(n, notice) &&
+      !isAcknowledged(row.acknowledged, n.number) &&
+      // Under a new number it would say the places behind this loss.
+      (n.number > doubtedNumber || n.to <= to),
   );
   const saying = alike.findLast((n) => contains(n, notice));
   if (saying !== undefined && saying.number > doubtedNumber) return row;

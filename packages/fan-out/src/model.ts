@@ -89,8 +89,8 @@ export interface FanOutCursor {
   /** The same for the dead posts' stream. */
   readonly deadFloor: number;
   /**
-   * When the broker stored the post at `seq`, ms. A stream that lost its tail and took other posts
-   * since holds another one there. Absent: `seq` names no post, or nobody noted it.
+   * When the broker stored the post at `seq`, ms; if that was evicted unseen, the last one before it. A stream that
+   * lost its tail and took other posts since holds another one there. Absent: no post was seen yet.
    */
   readonly postAtMs?: number;
 }
@@ -258,7 +258,7 @@ export interface State {
   isCursorOvertaken: boolean;
   /** Last post of the gapless row of finished ones. */
   completed: number;
-  /** When the broker stored it, if it is a post. */
+  /** When the broker stored it or, if it is a hole, the last post before it. */
   completedAtMs: number | undefined;
   /** Highest post ever decided in this process. */
   decided: number | undefined;

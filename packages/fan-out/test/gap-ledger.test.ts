@@ -122,6 +122,19 @@ describe('the book of lost posts', () => {
     expect([await toldOfIt(), await toldOfIt()]).toEqual([1, 0]);
   });
 
+  test('so are they when their posts are lost one after the other', async () => {
+    const { l } = await ledgerOn();
+    const team = [joined('team')];
+    await note(l, loss());
+    l.doubtPlaces();
+    for (const seq of [10, 11, 12]) {
+      l.gapsOf(BOB, team);
+      await l.acknowledge(BOB, team, 12);
+      await note(l, loss({ from: seq, to: seq }));
+      expect(l.lossOf(BOB, team, { channel: 'team', seq })).toBe('evicted');
+    }
+  });
+
   test('losses of one kind that follow each other are one notice, however many', async () => {
     const { s, l } = await ledgerOn();
     for (let seq = 1; seq <= 500; seq++)
