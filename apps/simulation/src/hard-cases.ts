@@ -56,6 +56,7 @@ export const HARD_CASES = [
   'consumer deleted',
   'hand-over stream made anew',
   'class changed',
+  'live channel made durable',
   'connection cut',
   'answers late',
   'answers twice',

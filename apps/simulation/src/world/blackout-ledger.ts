@@ -11,6 +11,8 @@ import type { Stored } from '../broker/shelf.ts';
 import { Ledger, type LedgerOptions } from './ledger.ts';
 import { isMentioned, type Post, postOf, textOf } from './post.ts';
 import { pair } from './rights-ledger.ts';
+import { SpellLedger } from './spell-ledger.ts';
+import { usualClassOf } from './stage.ts';
 import { broken, type Violation } from './violation.ts';
 
 /** A stream as a power cut leaves it. */
@@ -33,13 +35,6 @@ interface Row {
   readonly behind: number;
 }
 
-/** Posts of a channel that are owed to nobody, by their places. */
-interface Unowed {
-  readonly channel: string;
-  readonly after: number;
-  upTo: number;
-}
-
 /**
  * The auditor of a run in which all streams lose their ends. Sequences are given out again then, so from the first
  * blackout on it knows a post by its text alone, and holds fewer laws: what is owed arrives, and nothing that was
@@ -58,8 +53,8 @@ export class BlackoutLedger extends Ledger {
   /** By member and channel: the row that took the right, and behind which post that was said to be in force. */
   readonly #away = new Map<string, { readonly revision: number; behind?: number }>();
   /** By member and channel: from its last leave to its next join. */
-  readonly #wasOut = new Map<string, Unowed>();
-  readonly #unowed: Unowed[] = [];
+  readonly #wasOut = new Map<string, { readonly after: number; readonly upTo: number }>();
+  readonly #spells = new SpellLedger();
   readonly #lostTheirRows = new Set<LifecycleKey>();
   /** `<member> <text>`: surfaced or refused. */
   readonly #settled = new Set<string>();
@@ -76,8 +71,7 @@ export class BlackoutLedger extends Ledger {
     const key = pair(member, channel);
     const after = this.#leftBehind.get(key);
     this.#leftBehind.delete(key);
-    if (after !== undefined && !lies)
-      this.#wasOut.set(key, { channel, after, upTo: this.#made.size });
+    if (after !== undefined && !lies) this.#wasOut.set(key, { after, upTo: this.#made.size });
   }
 
   override joined(...told: Parameters<Ledger['joined']>): void {
@@ -97,14 +91,14 @@ export class BlackoutLedger extends Ledger {
     if (!this.#leftBehind.has(key)) this.#leftBehind.set(key, this.#made.size);
   }
 
-  override live(channel: string, frontier: number): (frontier: number) => void {
-    const end = super.live(channel, frontier);
-    this.#unowed.push({ channel, after: this.#made.size, upTo: Number.POSITIVE_INFINITY });
-    return (at) => {
-      end(at);
-      for (const u of this.#unowed)
-        if (u.channel === channel) u.upTo = Math.min(u.upTo, this.#made.size);
-    };
+  override spellBegan(channel: string): void {
+    super.spellBegan(channel);
+    this.#spells.began(channel, this.#made.size);
+  }
+
+  override spellEnded(channel: string): void {
+    super.spellEnded(channel);
+    this.#spells.ended(channel, this.#made.size);
   }
 
   override shown(member: LifecycleKey, text: string, by: 'daemon' | 'broker'): void {
@@ -184,9 +178,10 @@ export class BlackoutLedger extends Ledger {
     for (const { key: channel, behind } of this.#lostRows(buckets.channels, left)) {
       const subject = bucketSubject(buckets.channels, channel);
       const rows = left(bucketStream(buckets.channels)).messages;
-      const isLive = rows.findLast((m) => m.subject === subject)?.body.includes('"live"');
-      const upTo = isLive ? Number.POSITIVE_INFINITY : this.#made.size;
-      this.#unowed.push({ channel, after: behind, upTo });
+      const row = rows.findLast((m) => m.subject === subject);
+      this.#spells.began(channel, behind);
+      if (row?.body.includes(`"${usualClassOf(channel)}"`) !== false)
+        this.#spells.ended(channel, this.#made.size);
     }
     this.#rightsWentBack(left);
   }
@@ -223,15 +218,14 @@ export class BlackoutLedger extends Ledger {
     for (const member of this.mentions.owedTo) owed.push([member, (p) => isMentioned(member, p)]);
     for (const [key, behind] of this.#joinedBehind) {
       const [member = '', channel = ''] = key.split(' ');
-      const isUnowed = (n: number): boolean =>
-        this.#unowed.some((u) => u.channel === channel && n > u.after && n <= u.upTo);
-      owed.push([member, (p) => p.channel === channel && p.n > behind && !isUnowed(p.n)]);
+      owed.push([member, (p) => p.channel === channel && p.n > behind]);
     }
     return owed
       .filter(([member]) => !this.isRetiring(member))
       .flatMap(([member, isOwed]) =>
         [...this.#made]
           .filter(([, post]) => isOwed(post) && !member.startsWith(`${post.from}.`))
+          .filter(([, post]) => !this.#spells.has(post.channel, post.n))
           .filter(([, post]) => post.keptFor?.has(member) !== false)
           .filter(([text]) => !this.#settled.has(`${member} ${text}`))
           .map(([text, { seq, channel }]) => `"${text}" at ${seq} on ${channel} for ${member}`),

@@ -1,44 +1,43 @@
 import type { Chance } from '../host/chance.ts';
 import { Operator } from './operator.ts';
 import { sleep } from './sleep.ts';
-import { DURABLE } from './stage.ts';
+import { CHANNELS, LIVE, usualClassOf } from './stage.ts';
 import type { World } from './world.ts';
 
 /**
- * Makes a durable channel live for a while, under load. What is posted from then on until each
- * daemon has seen that it is durable again is owed to nobody; everything else is. One that is not
- * connected at that moment has to see it before it sees a post.
+ * Gives a channel the other class for a while, under load. What is posted from then on until each
+ * daemon has seen that it has its usual one again is owed to nobody; everything else is. A daemon that is not
+ * connected when a channel is made durable has to see that before it sees a post.
  */
 export async function changeClasses(
   world: World,
   chance: Chance,
   o: { isOver(): boolean; readonly open: Set<string> },
 ): Promise<void> {
-  const { ledger, names } = world;
+  const { ledger, names, hasMildBlackouts } = world;
+  const bucket = names.buckets.channels;
   const operator = new Operator(world, 'classes');
   while (!o.isOver()) {
-    // Some spells as durable are over before a daemon in trouble has written them down.
-    await sleep(
-      chance.often(0.5) || world.hasMildBlackouts
-        ? chance.between(200, 2_000)
-        : chance.between(2_000, 15_000),
-    );
+    // Some usual spells are over before a daemon in trouble has written them down.
+    const isShort = chance.often(0.5) || hasMildBlackouts;
+    await sleep(isShort ? chance.between(200, 2_000) : chance.between(2_000, 15_000));
     if (o.isOver()) return;
-    const channel = chance.pick(DURABLE);
+    const channel = chance.pick(CHANNELS);
     o.open.add(channel);
-    const durableAgain = ledger.live(channel, world.frontier());
-    world.write(names.buckets.channels, channel, { deliveryClass: 'live' });
-    ledger.saw('class changed');
-    await sleep(chance.next() * (world.hasMildBlackouts ? 10_000 : 4_000));
+    ledger.spellBegan(channel);
+    world.write(bucket, channel, { deliveryClass: channel === LIVE ? 'durable' : 'live' });
+    ledger.saw(channel === LIVE ? 'live channel made durable' : 'class changed');
+    await sleep(chance.next() * (hasMildBlackouts ? 10_000 : 4_000));
     for (let revision = 0; ; await sleep(50)) {
-      const isKept = (): boolean => world.isKept(names.buckets.channels, channel, revision);
+      const isKept = (): boolean => world.isKept(bucket, channel, revision);
       if (!isKept()) {
-        revision = world.write(names.buckets.channels, channel, { deliveryClass: 'durable' });
-        if (areDaemonsAway(world)) durableAgain(world.frontier());
+        revision = world.write(bucket, channel, { deliveryClass: usualClassOf(channel) });
+        // Not the other way round (ADR 42).
+        if (channel !== LIVE && areDaemonsAway(world)) ledger.spellEnded(channel);
       }
       if ((await operator.settled('channels', revision)) && isKept()) break;
     }
-    durableAgain(world.frontier());
+    ledger.spellEnded(channel);
     o.open.delete(channel);
   }
 }

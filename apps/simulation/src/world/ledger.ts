@@ -17,12 +17,12 @@ import { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
-import { LiveLedger } from './live-ledger.ts';
 import type { LossLedger, Told } from './loss-ledger.ts';
 import { MentionLedger } from './mention-ledger.ts';
 import { OrderLedger } from './order-ledger.ts';
 import { isMentioned, type Post, postOf } from './post.ts';
 import { pair, RightsLedger } from './rights-ledger.ts';
+import { SpellLedger } from './spell-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
@@ -92,7 +92,7 @@ export class Ledger {
   /** The frontier when a leave was answered. */
   readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
-  readonly #live = new LiveLedger();
+  readonly #spells = new SpellLedger();
 
   constructor(o: LedgerOptions) {
     this.#names = o.names;
@@ -156,9 +156,12 @@ export class Ledger {
     this.#paused = what;
   }
 
-  /** A durable channel is live from here on; answers how that ends. */
-  live(channel: string, frontier: number): (frontier: number) => void {
-    return this.#live.began(channel, frontier);
+  /** The channel has the other class than usual. */
+  spellBegan(channel: string): void {
+    this.#spells.began(channel, this.#frontier);
+  }
+  spellEnded(channel: string): void {
+    this.#spells.ended(channel, this.#frontier);
   }
 
   /** A right is being taken away. Without one for the live channel, mentions are passed over. */
@@ -369,6 +372,7 @@ export class Ledger {
       const seen = this.#surfaced.get(member);
       for (const post of this.posts.values()) {
         if (post.isBad || member.startsWith(`${post.from}.`) || !isOwed(post)) continue;
+        if (this.#spells.has(post.channel, post.seq)) continue;
         if (seen?.has(post.seq) || this.entries.isDropped(member, post.seq)) continue;
         const isHalved = post.channel === LIVE || this.rights.wasNarrowed(member, post.channel);
         const why = this.losses.objection(member, post, isHalved ? 1 / 2 : 1);
@@ -379,10 +383,7 @@ export class Ledger {
     for (const [key, m] of this.#memberships) {
       const [member = '', channel = ''] = key.split(' ');
       if (this.#leaving.has(key)) continue;
-      look(
-        member,
-        (post) => post.channel === channel && post.seq > m.joinCursor && !this.#live.wasLive(post),
-      );
+      look(member, (post) => post.channel === channel && post.seq > m.joinCursor);
     }
     // Nobody can be told of a mention that nobody has read.
     for (const member of this.mentions.owedTo)

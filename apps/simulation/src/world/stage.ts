@@ -21,6 +21,8 @@ export const SPACE = 'main';
 export const DURABLE = ['team', 'ops.deep'] as const;
 export const LIVE = 'lobby';
 export const CHANNELS: readonly string[] = [...DURABLE, LIVE];
+export const usualClassOf = (channel: string): 'live' | 'durable' =>
+  channel === LIVE ? 'live' : 'durable';
 export const LEASE_TTL_MS = 4_000;
 /** For so long after it was proved current a daemon may go by what it knows of rights. */
 export const VIEW_FRESHNESS_MS = 3_000;

@@ -21,7 +21,7 @@ import { type Inhabitant, Person } from './person.ts';
 import { BAD } from './post.ts';
 import { askForReceipts } from './receipts.ts';
 import { sleep } from './sleep.ts';
-import { type Actor, CHANNELS, DURABLE, LIVE } from './stage.ts';
+import { type Actor, CHANNELS, DURABLE, LIVE, usualClassOf } from './stage.ts';
 import { askForTimers } from './timers.ts';
 import { WireClient } from './wire-client.ts';
 import type { World } from './world.ts';
@@ -38,18 +38,24 @@ export class Workload {
   readonly people: Inhabitant[] = [];
   readonly #world: World;
   readonly #chance: Chance;
+  /** Who leaves is owed nothing any more: what a blackout has cost it would never be found. */
+  readonly #turnsUntilMs: number;
   #isOver = false;
   #posts = 0;
   #texts = 0;
   /** Whose rights are about to change. */
   readonly #busy = new Set<Actor>();
   readonly #retired = new Set<LifecycleKey>();
-  /** Channels that are about to be durable again. */
+  /** Channels that are about to have their usual class again. */
   readonly #changing = new Set<string>();
 
   constructor(world: World) {
     this.#world = world;
     this.#chance = world.chanceOf('workload');
+    const rest = world.chanceOf('rest');
+    const rests = world.hasBlackouts && rest.often(0.7);
+    const untilMs = rests ? rest.between(15_000, 35_000) : Number.POSITIVE_INFINITY;
+    this.#turnsUntilMs = world.hasMildBlackouts ? 0 : untilMs;
   }
 
   /** Who still waits for an answer. */
@@ -129,12 +135,12 @@ export class Workload {
     for (const person of this.people) if (person.process?.isAlive !== true) person.start();
   }
 
-  /** It may have taken the row that made a channel durable again, or gave a right. Once the run is calm those are written anew. */
+  /** It may have taken the row that gave a channel its usual class again, or gave a right. Once the run is calm those are written anew. */
   behindBlackout(): void {
     if (!this.#isOver) return;
     const { channels } = this.#world.names.buckets;
-    for (const channel of DURABLE)
-      this.#world.write(channels, channel, { deliveryClass: 'durable' });
+    for (const channel of CHANNELS)
+      this.#world.write(channels, channel, { deliveryClass: usualClassOf(channel) });
     this.#world.grantAgain();
   }
 
@@ -182,8 +188,8 @@ export class Workload {
     while (!this.#isOver) {
       await sleep(chance.between(500, 12_000));
       if (this.#isOver) return;
-      // Who leaves is owed nothing any more, and what it has missed is never found.
-      if (!this.#world.hasMildBlackouts && chance.often(0.7)) person.turn(chance.pick(DURABLE));
+      if (this.#world.agenda.nowMs < this.#turnsUntilMs && chance.often(0.7))
+        person.turn(chance.pick(DURABLE));
       else if (person.process?.isAlive === true) {
         person.crash();
         this.#world.ledger.saw('member died');
