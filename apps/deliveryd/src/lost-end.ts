@@ -6,7 +6,13 @@ import {
   newLifeMark,
   type StreamInfo,
 } from '@plane3/link';
-import { done, type Outcome, type SpaceNames, streamIncarnation } from '@plane3/protocol';
+import {
+  done,
+  lastSeqLeftOf,
+  type Outcome,
+  type SpaceNames,
+  streamIncarnation,
+} from '@plane3/protocol';
 import { isYoungerBefore } from './lost-places.ts';
 import { type Cursor, cursorsOf } from './stored-cursor.ts';
 
@@ -43,14 +49,17 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const incarnation = incarnationOf(info.value);
   const all = await cursorsOf(await apiOf('backup-vault'), names);
   if (all.kind !== 'done') return all;
-  const cursors = all.value.filter((c) => c.incarnation === incarnation);
+  const cursors = all.value;
   const earlier = earlierLivesOf(info.value);
   // Without a cursor: what the last power cut has left was on the disk.
   let lastSeq = cursors.length > 0 ? Number.POSITIVE_INFINITY : (earlier[0]?.lastSeq ?? 0);
   let copied = 0;
-  // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now.
+  // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
   for (const cursor of cursors) {
-    const left = await lastLeft(posts, info.value, cursor);
+    const left =
+      cursor.incarnation === incarnation
+        ? await lastLeft(posts, info.value, cursor)
+        : done(lastSeqLeftOf(cursor.incarnation, earlier) ?? 0);
     if (left.kind !== 'done') return left;
     if (left.value < lastSeq) [lastSeq, copied] = [left.value, cursor.seq];
   }

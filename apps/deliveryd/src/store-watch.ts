@@ -92,7 +92,9 @@ export class StoreWatch {
     this.#timer.unref();
   }
 
+  /** What it guards is closed from now on: nobody would notice a lost end. */
   stop(): void {
+    this.#isEndOpen = true;
     clearInterval(this.#timer);
     this.#off();
     this.#returns++;

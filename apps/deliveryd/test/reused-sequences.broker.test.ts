@@ -258,6 +258,31 @@ test.concurrent.for(['before', 'after'])(
   },
 );
 
+test('the repair goes by a shard whose cursor is of before the last repair, too', async () => {
+  const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(1, 'mia').next().value);
+  await world.joinAs(mia, 'team');
+  await post('kept');
+  const vault = new JetStreamApi(await world.links.get('backup-vault'));
+  const areAt = (...seqs: number[]) =>
+    expect
+      .poll(async () =>
+        must(await cursorsOf(vault, NAMES))
+          .map((c) => c.seq)
+          .sort(),
+      )
+      .toEqual(seqs);
+  await areAt(1, 1);
+  await daemon.stop();
+  must(await goOnBehindLostEnd(world.links));
+  const first = await world.daemon({ shards: 2, shard: [0] });
+  await post('owed');
+  await areAt(1, 2);
+  await first.stop();
+  expect(must(await goOnBehindLostEnd(world.links)).left).toBe(1);
+  await world.daemon({ shards: 2 });
+  await expect.poll(() => world.pending(mia)).toBe(2);
+});
+
 test('a change of class that is seen before a power cut, and written down behind it, goes by no cursor that is lost', async () => {
   const { world, daemon, mia, post } = await scene();
   const { relay } = daemon;

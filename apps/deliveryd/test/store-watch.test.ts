@@ -194,7 +194,7 @@ async function afterWriting(write: Write) {
     ]);
     return [...new Set(all.map((o) => o.kind))];
   };
-  return { told, restored, answers, tried, broker, store };
+  return { told, restored, answers, tried, broker, store, watch };
 }
 
 describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, write) => {
@@ -255,6 +255,15 @@ describe.each(WRITES)('a store loses %s while the connection stands', (_, _mine,
     expect([told.length, await tried()]).toEqual([1, ['unknown']]);
   });
 });
+
+test.each(WRITES)(
+  'nothing is written or removed once nobody watches: %s',
+  async (_, _mine, write) => {
+    const { tried, watch } = await afterWriting(write);
+    watch.stop();
+    expect(await tried()).toEqual(['unknown']);
+  },
+);
 
 test('answers that overtake each other, and duplicates, end no term', async () => {
   const { watch, told } = watchOf(account(() => 0));

@@ -1,3 +1,4 @@
+import { lastSeqLeftOf } from '@plane3/protocol';
 import type { FanOutCursor, FoundSource, Recreated, StartOptions } from './model.ts';
 
 export type Beginning =
@@ -41,12 +42,8 @@ export function beginning(
     found: { incarnation: source.incarnation, lastSeq: source.lastSeq },
   };
   // Somebody has looked where it lost its end: what is left of then is decided.
-  let leftSeq = Number.POSITIVE_INFINITY;
-  for (const life of source.earlier ?? []) {
-    leftSeq = Math.min(leftSeq, life.lastSeq);
-    if (life.incarnation === cursor.incarnation)
-      return { kind: 'from', seq: leftSeq + 1, recreated };
-  }
+  const leftSeq = lastSeqLeftOf(cursor.incarnation, source.earlier ?? []);
+  if (leftSeq !== undefined) return { kind: 'from', seq: leftSeq + 1, recreated };
   // A stream that lost its tail keeps its incarnation: its new posts would take the ids of the
   // lost ones. Beginning anew would merge them, so this is refused whatever the options say.
   if (options.onRecreated === 'refuse' || why !== 'incarnation')

@@ -70,6 +70,18 @@ export function storedEntryId(header: (name: string) => string | undefined): str
  */
 export const streamIncarnation = (created: string): string => nanoseconds(created).toString(36);
 
+/**
+ * The last sequence that is left of one incarnation of a stream that has lost its end since, perhaps more than once.
+ * `earlier`: its lives, the latest first, each with what was left of it. `undefined`: that one is none of them.
+ */
+export function lastSeqLeftOf(
+  incarnation: string,
+  earlier: readonly { readonly incarnation: string; readonly lastSeq: number }[],
+): number | undefined {
+  const since = earlier.slice(0, earlier.findIndex((life) => life.incarnation === incarnation) + 1);
+  return since.length === 0 ? undefined : Math.min(...since.map((life) => life.lastSeq));
+}
+
 /** RFC 3339 to nanoseconds since the epoch, as a decimal text like in an ack subject. */
 export const rfc3339ToNs = (time: string): string => nanoseconds(time).toString();
 

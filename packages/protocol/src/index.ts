@@ -22,6 +22,7 @@ export {
   type EntryKind,
   type EntryRef,
   entryId,
+  lastSeqLeftOf,
   MENTION_GENERATION,
   parseEntryId,
   rfc3339ToNs,

@@ -125,6 +125,8 @@ export async function untilAnswered<T, R extends string>(
     const waitMs = repeatDelayMs(attempt);
     if (term.nowMs() + waitMs > deadlineMs) return o;
     await pause(term, waitMs);
+    // The next term may have given its sequence to another entry by now.
+    if (term.ended) return o;
   }
 }
 

@@ -1,4 +1,4 @@
-import { done } from '@plane3/protocol';
+import { done, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
@@ -25,5 +25,24 @@ test.each(DELAYS_MS.flatMap((ms) => (['dlv', 'direct'] as const).map((mode) => (
       expect(w.store.of(bob)).toEqual([]);
       expect(await disposed).toEqual(done(count));
     }
+  },
+);
+
+// Behind a power cut its sequence may be another entry's by then (seed 100495112).
+test.each(DELAYS_MS)(
+  'no removal is tried again by a term that has ended, %i ms after the first try',
+  async (ms) => {
+    const w = new World();
+    await w.boot();
+    const bob = w.member('bob');
+    w.post(bob);
+    const remove = vi.spyOn(w.store, 'remove').mockResolvedValue(unknown('not-sent'));
+    void w.reader.dispose({ member: bob, channel: 'general', reason: 'left' });
+    while (remove.mock.calls.length === 0) await w.time.advance(1);
+    await w.time.advance(ms);
+    void w.reader.stop({ retract: false });
+    remove.mockClear();
+    await w.time.advance(10_000);
+    expect(remove).not.toHaveBeenCalled();
   },
 );
