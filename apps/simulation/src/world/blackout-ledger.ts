@@ -12,7 +12,7 @@ import { Ledger, type LedgerOptions } from './ledger.ts';
 import { isMentioned, type Post, postOf, textOf } from './post.ts';
 import { pair } from './rights-ledger.ts';
 import { SpellLedger } from './spell-ledger.ts';
-import { usualClassOf } from './stage.ts';
+import { LIVE } from './stage.ts';
 import { broken, type Violation } from './violation.ts';
 
 /** A stream as a power cut leaves it. */
@@ -26,6 +26,7 @@ interface Made extends Post {
   readonly n: number;
   /** Once the channel stream has lost it: whose entries of it the member store has kept. */
   keptFor?: Set<LifecycleKey>;
+  isEvicted?: true;
 }
 
 /** A row of a bucket, and how many posts had been made before it. */
@@ -45,7 +46,7 @@ export class BlackoutLedger extends Ledger {
   readonly #onViolation: (v: Violation) => void;
   /** By text. */
   readonly #made = new Map<string, Made>();
-  /** By stream: of memberships, channels and rights. */
+  /** By stream: of memberships, channels, rights and the daemons' state. */
   readonly #rows = new Map<string, Row[]>();
   /** By member and channel: behind which post its join, or its leave, was answered. */
   readonly #joinedBehind = new Map<string, number>();
@@ -63,8 +64,8 @@ export class BlackoutLedger extends Ledger {
     super(o);
     this.#names = o.names;
     this.#onViolation = o.onViolation;
-    for (const bucket of [o.names.buckets.members, o.names.buckets.channels, o.names.buckets.acl])
-      this.#rows.set(bucketStream(bucket), []);
+    const { members, channels, acl, state } = o.names.buckets;
+    for (const bucket of [members, channels, acl, state]) this.#rows.set(bucketStream(bucket), []);
   }
 
   override joining(member: LifecycleKey, channel: string, lies = false): void {
@@ -155,6 +156,13 @@ export class BlackoutLedger extends Ledger {
       this.#onViolation(broken('only its own failures are charged', `${slot} is a dead letter`));
   }
 
+  /** Whether that is told is not judged here: a blackout may take the notice, or all that shows a lost end. */
+  override removed(stream: string, m: Stored): void {
+    super.removed(stream, m);
+    const post = stream === this.#names.streams.chat ? this.#made.get(textOf(m.body)) : undefined;
+    if (post !== undefined) post.isEvicted = true;
+  }
+
   /** Before the streams become what is `left` of them; `lostPosts` are those that the channel stream loses. */
   blackout(left: (stream: string) => Left, lostPosts: readonly Stored[]): void {
     const { streams, buckets, prefix } = this.#names;
@@ -180,9 +188,13 @@ export class BlackoutLedger extends Ledger {
       const rows = left(bucketStream(buckets.channels)).messages;
       const row = rows.findLast((m) => m.subject === subject);
       this.#spells.began(channel, behind);
-      if (row?.body.includes(`"${usualClassOf(channel)}"`) !== false)
+      // A daemon that has seen the live channel as durable goes by that until it has seen otherwise (ADR 42).
+      if (channel !== LIVE && row?.body.includes('"live"') !== true)
         this.#spells.ended(channel, this.#made.size);
     }
+    // So it does by its own note of an earlier spell, if the one of its end is lost.
+    for (const { key, behind } of this.#lostRows(buckets.state, left))
+      if (key.endsWith(`class.${LIVE}`)) this.#spells.began(LIVE, behind);
     this.#rightsWentBack(left);
   }
 
@@ -226,7 +238,7 @@ export class BlackoutLedger extends Ledger {
         [...this.#made]
           .filter(([, post]) => isOwed(post) && !member.startsWith(`${post.from}.`))
           .filter(([, post]) => !this.#spells.has(post.channel, post.n))
-          .filter(([, post]) => post.keptFor?.has(member) !== false)
+          .filter(([, post]) => post.keptFor?.has(member) !== false && post.isEvicted !== true)
           .filter(([text]) => !this.#settled.has(`${member} ${text}`))
           .map(([text, { seq, channel }]) => `"${text}" at ${seq} on ${channel} for ${member}`),
       );

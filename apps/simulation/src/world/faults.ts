@@ -290,7 +290,7 @@ const HINDER_ANSWERS = [
   'last words late',
 ];
 
-/** Those that take nothing out of a store, and leave the broker's clock alone. */
+/** Those that take nothing but posts out of a store, and leave the broker's clock alone. */
 const BESIDE_BLACKOUTS = [
   'daemon killed',
   'daemon stopped',
@@ -312,6 +312,7 @@ const BESIDE_BLACKOUTS = [
   'acks forged',
   'credentials torn',
   'replica lags',
+  'channel stream trimmed',
 ];
 
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */
