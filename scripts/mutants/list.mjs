@@ -83,6 +83,7 @@ export const MUTANTS = [
     ['a survey forgets who still has strays', 'if (isClear) survey?.', 'survey?.'],
   ]),
   ...of('reader', 'durables.ts', [['an ended term makes a durable', '&& !term.ended', '']]),
+  ...of('reader', 'desk.ts', [['an ended term tries once more', 'if (term.ended) return o;', '']]),
   ...of('reader', 'cleaning.ts', [
     ['copies are purged before all are adopted', '|| !ready', ''],
     ['an unanswered copy is purged', 'fromSeq = openFromSeq', 'fromSeq = Number.POSITIVE_INFINITY'],
@@ -127,8 +128,10 @@ export const MUTANTS = [
       '',
     ],
   ]),
+  ...of('fan-out', 'gap-row.ts', [
+    ['a doubted notice says later places anew', '|| n.to <= to', '|| true'],
+  ]),
   ...of('fan-out', 'recovery.ts', [
-    ['only the loss of its own life counts', 'Math.min(leftSeq, life.lastSeq)', 'life.lastSeq'],
     ['other signs of a lost end are not heard', 'source.isEndLost === true', 'false'],
   ]),
   ...of('reader', 'reckoning.ts', [
@@ -250,6 +253,9 @@ export const MUTANTS = [
       'false',
     ],
     ['an expired observer will do', 'expiresAtMs !== undefined && expiresAtMs <= q.nowMs', 'false'],
+  ]),
+  ...of('protocol', 'entry.ts', [
+    ['only the loss of its own life counts', 'Math.min(...since', 'Math.max(...since'],
   ]),
   ...of('protocol', 'message.ts', [
     ['a sender may be forged', 'message.from.id !== principalId(from)', 'false'],

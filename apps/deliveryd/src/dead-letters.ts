@@ -283,8 +283,17 @@ export class DeadLetterBook {
       // By an earlier try, perhaps, that nobody answered for: then the reader was not told.
       this.#noteStored({ ...entry, ...there.value.facts }, id);
     }
-    const gone = await this.#p.api.deleteSeq(this.#stream, id);
+    const gone = await this.#removeLetterOf(entry, id);
     return gone.kind === 'done' ? done({ id, result: 'retried' }) : gone;
+  }
+
+  /** Reads are repeated across a reconnect, and behind a power cut its place may be another letter's. */
+  async #removeLetterOf(entry: StoredEntry, id: number): Promise<Outcome<unknown>> {
+    const found = await this.find(id);
+    if (found.kind !== 'done') return found;
+    const there = found.value?.entry;
+    const isIt = there?.entryId === entry.entryId && there.storedAt === entry.storedAt;
+    return isIt ? this.#p.api.deleteSeq(this.#stream, id) : done(undefined);
   }
 
   async #idsOf(member: LifecycleKey, met: StoresMet): Promise<Outcome<Set<string>>> {

@@ -49,17 +49,17 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const incarnation = incarnationOf(info.value);
   const all = await cursorsOf(await apiOf('backup-vault'), names);
   if (all.kind !== 'done') return all;
-  const cursors = all.value;
   const earlier = earlierLivesOf(info.value);
+  // A shard whose cursor counts in a stream of before this one was made begins at the first post anyway.
+  const lives = [incarnation, ...earlier.map((life) => life.incarnation)];
+  const cursors = all.value.filter((c) => lives.includes(c.incarnation));
   // Without a cursor: what the last power cut has left was on the disk.
   let lastSeq = cursors.length > 0 ? Number.POSITIVE_INFINITY : (earlier[0]?.lastSeq ?? 0);
   let copied = 0;
   // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
   for (const cursor of cursors) {
-    const left =
-      cursor.incarnation === incarnation
-        ? await lastLeft(posts, info.value, cursor)
-        : done(lastSeqLeftOf(cursor.incarnation, earlier) ?? 0);
+    const before = lastSeqLeftOf(cursor.incarnation, earlier);
+    const left = before === undefined ? await lastLeft(posts, info.value, cursor) : done(before);
     if (left.kind !== 'done') return left;
     if (left.value < lastSeq) [lastSeq, copied] = [left.value, cursor.seq];
   }

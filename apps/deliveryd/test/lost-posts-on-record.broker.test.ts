@@ -1,15 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { bucketStream } from '@plane3/protocol';
+import { JetStreamApi } from '@plane3/link';
+import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
 import { behindOnePost, evictAll, keepAway, readUntil, scene, untilNewTerm } from './power-cuts.ts';
-import { must, NAMES } from './world.ts';
+import { must, NAMES, namesIn } from './world.ts';
 
 // Dead letters, notices and marks name posts by their sequences, which a power cut gives out again (ADR 92).
 
-const { chat, inbox } = NAMES.streams;
+const { chat, dead, inbox } = NAMES.streams;
 
 test('the failures and the dead letter of a lost post are not those of the new one', async () => {
   const flags = { attemptsMax: 1 };
@@ -139,4 +140,49 @@ test('the confirmation of a lost post is not written down behind the cut, where 
   );
   await untilNewTerm(daemon);
   expect(relay.captured('toServer', from)).not.toMatch(/PUB \$KV\.\S+\.confirmed\./);
+});
+
+test('a retry that outlasts a power cut does not take the letter that has got the place of its own', async () => {
+  const flags = { shards: 2, attemptsMax: 1 };
+  const { world, daemon, mia, post } = await scene(
+    { ...flags, shard: [0] },
+    namesIn(0, 'mia').next().value,
+  );
+  await world.daemon({ ...flags, shard: [1] });
+  const ned = await world.agent(namesIn(1, 'ned').next().value);
+  const { relay } = daemon;
+  const letterOf = async ({ lifecycle }: typeof mia) => {
+    const api = new JetStreamApi(await world.links.get('delivery-vault'));
+    return must(await api.lastOf(dead, `${NAMES.prefix}.dead.${lifecycleKey(lifecycle)}`))?.seq;
+  };
+  const refusedBy = async (who: typeof mia): Promise<number> => {
+    const member = await world.foreign(who);
+    return eventually(async () => {
+      await (await member.pull(1, 100))[0]?.term('bad');
+      return (await world.pending(who)) === 0 && letterOf(who);
+    });
+  };
+  for (const who of [mia, ned]) await world.joinAs(who, 'team');
+  await post('refused');
+  await world.fannedOut(1);
+  const cutPower = world.synced(dead);
+  const id = await refusedBy(mia);
+  const isReading = new Promise<void>((ok) =>
+    relay.onceSeen('toClient', '.dead-letter-retry.', () =>
+      relay.onceSeen('toServer', `DIRECT.GET.${inbox}`, () => ok(relay.drop('toClient'))),
+    ),
+  );
+  const { incarnation } = daemon.delivery.status();
+  void world
+    .askAs('operator', 'dead-letter-retry', { ids: [id] }, 30_000, incarnation ?? undefined)
+    .catch(() => {});
+  await isReading;
+  keepAway(daemon);
+  relay.pass();
+  await cutPower();
+  expect(await refusedBy(ned)).toBe(id);
+  relay.refuse(false);
+  await expect.poll(() => world.pending(mia)).toBe(1);
+  await eventually(() => world.callAs(mia, 'leave', { channel: 'team' })); // it waits for the retry
+  expect(await letterOf(ned)).toBe(id);
 });

@@ -262,11 +262,11 @@ test('the repair goes by a shard whose cursor is of before the last repair, too'
   const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(1, 'mia').next().value);
   await world.joinAs(mia, 'team');
   await post('kept');
-  const vault = new JetStreamApi(await world.links.get('backup-vault'));
+  const vault = async () => new JetStreamApi(await world.links.get('backup-vault'));
   const areAt = (...seqs: number[]) =>
     expect
       .poll(async () =>
-        must(await cursorsOf(vault, NAMES))
+        must(await cursorsOf(await vault(), NAMES))
           .map((c) => c.seq)
           .sort(),
       )
@@ -274,13 +274,30 @@ test('the repair goes by a shard whose cursor is of before the last repair, too'
   await areAt(1, 1);
   await daemon.stop();
   must(await goOnBehindLostEnd(world.links));
+  // Its memberships count in the new life, and its cursor goes back to the old one.
+  const cutPower = world.synced(inbox);
+  const second = await world.daemon({ shards: 2, shard: [1] });
+  await world.joinAs(mia, 'team');
+  await second.stop();
+  await cutPower();
   const first = await world.daemon({ shards: 2, shard: [0] });
   await post('owed');
   await areAt(1, 2);
   await first.stop();
-  expect(must(await goOnBehindLostEnd(world.links)).left).toBe(1);
+  must(await goOnBehindLostEnd(world.links));
   await world.daemon({ shards: 2 });
   await expect.poll(() => world.pending(mia)).toBe(2);
+});
+
+test('it does not go by one that has not run since the stream was made anew: that begins at the first post anyway', async () => {
+  const { world, daemon, post } = await scene({ shards: 2 });
+  await daemon.stop();
+  await world.remakeStream(chat);
+  const first = await world.daemon({ shards: 2, shard: [0], onRecreated: 'restart' });
+  await post('copied');
+  await world.fannedOut(1);
+  await first.stop();
+  expect(must(await goOnBehindLostEnd(world.links)).left).toBe(1);
 });
 
 test('a change of class that is seen before a power cut, and written down behind it, goes by no cursor that is lost', async () => {

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type EntryRef,
   entryId,
+  lastSeqLeftOf,
   lifecycleKey,
   MENTION_GENERATION,
   parseEntryId,
@@ -120,4 +121,10 @@ describe('the time of a stream', () => {
     expect(() => streamIncarnation(text)).toThrow(TypeError);
     expect(() => rfc3339ToNs(text)).toThrow(TypeError);
   });
+});
+
+it('of an earlier life is left what each later loss has spared', () => {
+  const earlier = [9, 4, 7].map((lastSeq, n) => ({ incarnation: `life${3 - n}`, lastSeq }));
+  const left = ['life3', 'life2', 'life1', 'another'].map((life) => lastSeqLeftOf(life, earlier));
+  expect(left).toEqual([9, 4, 4, undefined]);
 });
