@@ -132,7 +132,12 @@ export const MUTANTS = [
     ['a doubted notice says later places anew', '|| n.to <= to', '|| true'],
   ]),
   ...of('fan-out', 'recovery.ts', [
-    ['other signs of a lost end are not heard', 'source.isEndLost === true', 'false'],
+    ['other signs of a lost end are not heard', 'source) || source.isEndLost === true', 'source)'],
+    [
+      'copies that a repair has counted are never lost',
+      'Math.min(cursor.seq, source.lastSeq)',
+      'source.lastSeq',
+    ],
   ]),
   ...of('reader', 'reckoning.ts', [
     ["a lost post's verdict holds for the new one", '!isOfOlderEntry(charge, e)', 'true'],

@@ -23,7 +23,7 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
-import { isCopyOfLostPost, isYoungerBefore } from './lost-places.ts';
+import { isCopyOfLostPost, isCursorLost } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -62,34 +62,27 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
 
 /** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
 function endJudge(
-  { names, connections }: EngineParts,
+  { names, connections, shard }: EngineParts,
   n: FanOutNeeds,
 ): NonNullable<FanOutPorts['isEndLost']> {
   let { brokerRun } = connections.space;
-  return async ({ latest, gone }) => {
+  const streams = { space: n.chat, vault: n.inbox, names };
+  return async ({ incarnation, latest, isCursorUnproved }) => {
     // Not at each recovery: who has acknowledged a notice would be told again and again.
     if (brokerRun !== connections.space.brokerRun) n.losses.doubtPlaces();
     ({ brokerRun } = connections.space);
-    const decided = n.decided();
-    if (decided !== undefined)
+    if (n.decided()?.incarnation === incarnation)
       for (const ask of [
         () => n.registry.requirePlaces(),
-        () => n.classes.requirePlaces(decided.incarnation),
+        () => n.classes.requirePlaces(incarnation),
       ]) {
         const kept = await ask();
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
         if (kept.kind !== 'done') return kept;
       }
-    const isLost =
-      gone === undefined
-        ? done(false)
-        : await isYoungerBefore(n.chat, names.streams.chat, gone.seq, gone.postAtMs);
+    const isLost = isCursorUnproved ? await isCursorLost(streams, shard.index) : done(false);
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
-    return isCopyOfLostPost(
-      { space: n.chat, vault: n.inbox, names },
-      latest,
-      !connections.vault.isClustered,
-    );
+    return isCopyOfLostPost(streams, latest, !connections.vault.isClustered);
   };
 }
 

@@ -45,12 +45,12 @@ export async function forgottenByCursor(
   if (cursor.kind !== 'done') return cursor;
   const found: Forgotten = {};
   if (cursor.value === undefined) return done(found);
-  for (const [name, seen] of Object.entries(cursor.value.noted?.revisions ?? {})) {
+  for (const [name, seen] of Object.entries(cursor.value.revisions ?? {})) {
     const now = buckets[name];
     if (now === undefined || now.revision >= seen) continue;
     const detail = `${name} ends at ${now.revision}, and ${seen} was seen`;
     if (name === 'acl') found.rights = detail;
-    else if (Date.parse(now.created) > Date.parse(cursor.value.time)) found.madeAnew = detail;
+    else if (Date.parse(now.created) > cursor.value.storedAtMs) found.madeAnew = detail;
     else tellEndLost(o, { bucket: name, seen, last: now.revision });
   }
   return done(found);

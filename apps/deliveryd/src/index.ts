@@ -23,6 +23,6 @@ export { resolveSettings, type Settings, type SettingsInput } from './settings.t
 export { SHARDS_MAX, shardAskedAbout } from './shard.ts';
 export { asWanted, readShardCount } from './shard-count.ts';
 export { LODGERS } from './status-parts.ts';
-export { type Cursor, cursorMessages, cursorsOf } from './stored-cursor.ts';
+export { type Cursor, cursorMessages, cursorsOf, type StoredCursor } from './stored-cursor.ts';
 export { proveSystemPair } from './system-pair.ts';
 export { areRightsMissed } from './witness.ts';

@@ -1,4 +1,5 @@
 import {
+  Bucket,
   earlierLivesOf,
   incarnationOf,
   JetStreamApi,
@@ -7,14 +8,18 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import {
+  bucketStream,
+  bucketSubject,
   done,
-  lastSeqLeftOf,
   type Outcome,
   type SpaceNames,
   streamIncarnation,
 } from '@plane3/protocol';
-import { isYoungerBefore } from './lost-places.ts';
-import { type Cursor, cursorsOf } from './stored-cursor.ts';
+import { parseMembershipKey } from '@plane3/registry';
+import { hasPassedLostPosts, leftByRepairs, passedAtMs } from './lost-places.ts';
+import { shardOfMember } from './shard.ts';
+import { readShardCount } from './shard-count.ts';
+import { cursorsOf, type StoredCursor } from './stored-cursor.ts';
 
 export type RepairProfile = 'delivery' | 'backup-vault' | 'provisioner';
 
@@ -47,24 +52,25 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const info = await posts.streamInfo(chat);
   if (info.kind !== 'done') return info;
   const incarnation = incarnationOf(info.value);
-  const all = await cursorsOf(await apiOf('backup-vault'), names);
-  if (all.kind !== 'done') return all;
-  const earlier = earlierLivesOf(info.value);
-  // A shard whose cursor counts in a stream of before this one was made begins at the first post anyway.
-  const lives = [incarnation, ...earlier.map((life) => life.incarnation)];
-  const cursors = all.value.filter((c) => lives.includes(c.incarnation));
-  // Without a cursor: what the last power cut has left was on the disk.
-  let lastSeq = cursors.length > 0 ? Number.POSITIVE_INFINITY : (earlier[0]?.lastSeq ?? 0);
-  let copied = 0;
+  const vault = await links.get('backup-vault');
+  const cursors = await cursorsOf(new JetStreamApi(vault), names);
+  if (cursors.kind !== 'done') return cursors;
+  const isUncopied = await hasMemberWithoutCursor(vault, names, cursors.value);
+  if (isUncopied.kind !== 'done') return isUncopied;
+  let end: LostEnd | undefined = isUncopied.value ? { copied: 0, left: 0 } : undefined;
   // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
-  for (const cursor of cursors) {
-    const before = lastSeqLeftOf(cursor.incarnation, earlier);
-    const left = before === undefined ? await lastLeft(posts, info.value, cursor) : done(before);
+  for (const cursor of cursors.value) {
+    const before = leftByRepairs(cursor, info.value);
+    // It counts in a stream of before this one was made, and begins at the first post anyway.
+    if (before === undefined) continue;
+    const left = before < cursor.seq ? done(before) : await lastLeft(posts, info.value, cursor);
     if (left.kind !== 'done') return left;
-    if (left.value < lastSeq) [lastSeq, copied] = [left.value, cursor.seq];
+    if (end === undefined || left.value < end.left) end = { copied: cursor.seq, left: left.value };
   }
+  const { copied = 0, left = 0 } = end ?? {};
+  const lastSeq = Math.min(left, info.value.state.last_seq);
   const next = streamIncarnation(new Date().toISOString());
-  const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlier);
+  const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlierLivesOf(info.value));
   const { config } = info.value;
   const updated = await (await apiOf('provisioner')).call(`STREAM.UPDATE.${chat}`, {
     ...config,
@@ -73,33 +79,47 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   return updated.kind === 'done' ? done({ copied, left: lastSeq }) : updated;
 }
 
+/** Then nothing says what was copied for it. A shard that has never run has no members. */
+async function hasMemberWithoutCursor(
+  vault: Link,
+  { buckets }: SpaceNames,
+  cursors: readonly StoredCursor[],
+): Promise<Outcome<boolean>> {
+  const shards = await readShardCount(new Bucket(vault, undefined, buckets.state));
+  if (shards.kind !== 'done') return shards;
+  const count = shards.value ?? 1;
+  if (cursors.length >= count) return done(false);
+  const head = bucketSubject(buckets.members, '');
+  const rows = await new JetStreamApi(vault).streamInfo(bucketStream(buckets.members), {
+    subjectsFilter: `${head}>`,
+  });
+  if (rows.kind !== 'done') return rows;
+  const withCursor = new Set(cursors.map((c) => c.shard));
+  return done(
+    Object.keys(rows.value.state.subjects ?? {})
+      .flatMap((subject) => parseMembershipKey(subject.slice(head.length)) ?? [])
+      .some(({ member }) => !withCursor.has(shardOfMember(member, count))),
+  );
+}
+
 /** The last post that is left of those up to the cursor. */
 async function lastLeft(
   posts: JetStreamApi,
-  { config, state }: StreamInfo,
-  { seq: copied, postAtMs }: Cursor,
+  info: StreamInfo,
+  cursor: StoredCursor,
 ): Promise<Outcome<number>> {
-  if (copied <= state.last_seq) {
-    const there = await posts.atSeq(config.name, copied);
-    if (there.kind !== 'done') return there;
-    // What is gone came behind it.
-    if (postAtMs === undefined) return done(copied);
-    const isAnother =
-      there.value === undefined
-        ? await isYoungerBefore(posts, config.name, copied, postAtMs)
-        : done(Date.parse(there.value.time) !== postAtMs);
-    if (isAnother.kind !== 'done') return isAnother;
-    if (!isAnother.value) return done(copied);
-  }
-  // Nobody can tell old from new: better once more than never.
-  if (postAtMs === undefined) return done(0);
+  const isLost = await hasPassedLostPosts(posts, info, cursor);
+  if (isLost.kind !== 'done') return isLost;
+  if (!isLost.value) return done(cursor.seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
-  let [left, young] = [0, state.last_seq + 1];
+  let [left, young] = [0, cursor.seq];
   while (young - left > 1) {
     const middle = Math.floor((left + young) / 2);
-    const post = await posts.nextOf(config.name, '>', middle);
-    if (post.kind !== 'done') return post;
-    if (post.value !== undefined && Date.parse(post.value.time) <= postAtMs) left = post.value.seq;
+    const next = await posts.nextOf(info.config.name, '>', middle);
+    if (next.kind !== 'done') return next;
+    const post = next.value;
+    if (post !== undefined && post.seq < young && Date.parse(post.time) <= passedAtMs(cursor))
+      left = post.seq;
     else young = middle;
   }
   return done(left);

@@ -1,15 +1,23 @@
 import type { ScannedCopy } from '@plane3/fan-out';
-import type { JetStreamApi, KvEntry, StoredMessage } from '@plane3/link';
+import {
+  earlierLivesOf,
+  incarnationOf,
+  type JetStreamApi,
+  type KvEntry,
+  type StoredMessage,
+  type StreamInfo,
+} from '@plane3/link';
 import {
   done,
   encodeFrame,
+  lastSeqLeftOf,
   type Outcome,
   parseChat,
   parseEntryId,
   type SpaceNames,
   storedEntryId,
 } from '@plane3/protocol';
-import { storedCursor } from './stored-cursor.ts';
+import { type StoredCursor, storedCursor } from './stored-cursor.ts';
 
 /** More than the clocks of a cluster's brokers differ, and less than a machine takes to start. */
 export const YOUNGER_BY_MS_MIN = 2_000;
@@ -46,7 +54,7 @@ export const placeJudge =
     if (places.every(({ seq }) => seq === 0)) return done(false);
     const cursor = await storedCursor(o.vault, o.names, o.shard);
     if (cursor.kind !== 'done') return cursor;
-    const at = cursor.value?.noted;
+    const at = cursor.value;
     let soundUpTo = at?.incarnation === incarnation ? at.seq : 0;
     const beyond = places.filter(({ seq }) => seq > soundUpTo);
     for (const place of beyond.sort((a, b) => a.revision - b.revision)) {
@@ -88,15 +96,48 @@ async function oldUpTo(
 const isYounger = (m: StoredMessage, atMs: number): boolean =>
   Date.parse(m.time) - atMs >= YOUNGER_BY_MS_MIN;
 
-/** Where the post at `goneSeq` is gone: whether one before it was stored clearly after that moment. */
-export async function isYoungerBefore(
+/** Up to where the repairs since have left the posts that the cursor counts; `undefined`: those of another stream. */
+export const leftByRepairs = (
+  { incarnation }: StoredCursor,
+  info: StreamInfo,
+): number | undefined =>
+  incarnation === incarnationOf(info)
+    ? Number.POSITIVE_INFINITY
+    : lastSeqLeftOf(incarnation, earlierLivesOf(info));
+
+/** No post that the cursor has passed is younger, ms. */
+export const passedAtMs = (cursor: StoredCursor): number => cursor.postAtMs ?? cursor.storedAtMs;
+
+/** Whether the stream has lost posts that the cursor has passed, and gives their sequences out again. */
+export async function hasPassedLostPosts(
   posts: JetStreamApi,
-  stream: string,
-  goneSeq: number,
-  atMs: number,
+  { config, state }: StreamInfo,
+  cursor: StoredCursor,
 ): Promise<Outcome<boolean>> {
-  const old = await oldUpTo(posts, stream, goneSeq, atMs);
-  return old.kind === 'done' ? done(old.value < goneSeq) : old;
+  const { seq, postAtMs } = cursor;
+  if (seq > state.last_seq) return done(true);
+  if (postAtMs !== undefined) {
+    const there = await posts.atSeq(config.name, seq);
+    if (there.kind !== 'done') return there;
+    if (there.value !== undefined) return done(Date.parse(there.value.time) !== postAtMs);
+  }
+  const old = await oldUpTo(posts, config.name, seq, passedAtMs(cursor));
+  return old.kind === 'done' ? done(old.value < seq) : old;
+}
+
+/** The same of a shard's stored cursor, unless a repair has it go on from an earlier place anyway (ADR 94). */
+export async function isCursorLost(
+  { space, vault, names }: Streams,
+  shard: number,
+): Promise<Outcome<boolean>> {
+  const stored = await storedCursor(vault, names, shard);
+  if (stored.kind !== 'done') return stored;
+  const info = await space.streamInfo(names.streams.chat);
+  if (info.kind !== 'done') return info;
+  const cursor = stored.value;
+  return cursor !== undefined && cursor.seq <= (leftByRepairs(cursor, info.value) ?? -1)
+    ? hasPassedLostPosts(space, info.value, cursor)
+    : done(false);
 }
 
 /** Whether the post in its place is another one than was copied: the copy would stand in for it. */

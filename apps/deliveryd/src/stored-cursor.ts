@@ -19,28 +19,28 @@ export interface Cursor {
   readonly revisions?: Readonly<Record<string, number>>;
 }
 
-/** What a start looks at before fan-out runs, which alone refuses a cursor that is unreadable. */
-interface StoredCursor {
-  /** When the broker stored it, RFC 3339. */
-  readonly time: string;
-  /** `undefined`: it is no JSON. */
-  readonly noted: Cursor | undefined;
+/** With what its message says. */
+export interface StoredCursor extends Cursor {
+  readonly shard: number;
+  /** When the broker stored the cursor itself. */
+  readonly storedAtMs: number;
 }
 
-function notedIn({ body }: StoredMessage): Cursor | undefined {
+function notedIn({ subject, time, body }: StoredMessage): StoredCursor | undefined {
   const json = parseJson(body);
-  return json.ok ? ((json.value ?? undefined) as Cursor | undefined) : undefined;
+  if (!json.ok || json.value === null) return undefined;
+  const shard = Number(subject.split('.').at(-1));
+  return { ...(json.value as Cursor), shard, storedAtMs: Date.parse(time) };
 }
 
-/** Of one shard; `undefined`: it has none yet. */
+/** Of one shard; `undefined`: it has none yet, or one that is no JSON, which is for fan-out to refuse. */
 export async function storedCursor(
   vault: JetStreamApi,
   { prefix, streams }: SpaceNames,
   shard: number,
 ): Promise<Outcome<StoredCursor | undefined, string>> {
   const cursor = await newestCursor(vault, streams.inbox, inboxCursorSubject(prefix, shard));
-  if (cursor.kind !== 'done') return cursor;
-  return done(cursor.value && { time: cursor.value.time, noted: notedIn(cursor.value) });
+  return cursor.kind === 'done' ? done(cursor.value && notedIn(cursor.value)) : cursor;
 }
 
 /** The newest cursor message of each shard; none where there is no member store. */
@@ -64,7 +64,7 @@ export async function cursorMessages(
 export async function cursorsOf(
   vault: JetStreamApi,
   names: SpaceNames,
-): Promise<Outcome<Cursor[]>> {
+): Promise<Outcome<StoredCursor[]>> {
   const messages = await cursorMessages(vault, names);
   return messages.kind === 'done'
     ? done(messages.value.flatMap((m) => notedIn(m) ?? []))

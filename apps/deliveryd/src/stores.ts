@@ -1,7 +1,7 @@
 import { GapLedger } from '@plane3/fan-out';
 import { NatsGapStore } from '@plane3/fan-out/nats';
 import { Bucket, type BucketView, JetStreamApi } from '@plane3/link';
-import { done, inboxCursorSubject } from '@plane3/protocol';
+import { inboxCursorSubject } from '@plane3/protocol';
 import type { EntryStore } from '@plane3/reader';
 import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
@@ -81,10 +81,7 @@ export function storesOf(p: EngineParts): Stores {
     inbox,
     stream,
     isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
-    cursor: async () => {
-      const stored = await storedCursor(inbox, names, shard.index);
-      return stored.kind === 'done' ? done(stored.value?.noted) : stored;
-    },
+    cursor: () => storedCursor(inbox, names, shard.index),
     watch,
     entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
     rights,

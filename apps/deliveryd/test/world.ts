@@ -429,16 +429,20 @@ export class World {
   }
 
   /** Notes streams as the disk has them now. Answers a power cut after which it has just that. */
-  synced(...names: string[]): (index?: IndexAfterCut) => Promise<void> {
+  synced(
+    ...names: string[]
+  ): (index?: IndexAfterCut, config?: 'as old' | 'as now') => Promise<void> {
     const places = names.map((name) => ({
       folder: this.#folderOf(name),
       copy: path.join(this.root, `then-${name}`),
     }));
     for (const { folder, copy } of places) cpSync(folder, copy, { recursive: true });
-    return async (index = 'as old') => {
+    return async (index = 'as old', config = 'as old') => {
       await this.nats.kill(index === 'newer' ? 'SIGTERM' : 'SIGKILL');
       for (const { folder, copy } of places) {
-        if (index === 'newer') cpSync(path.join(folder, INDEX), path.join(copy, INDEX));
+        const keep = (file: string) => cpSync(path.join(folder, file), path.join(copy, file));
+        if (index === 'newer') keep(INDEX);
+        if (config === 'as now') ['meta.inf', 'meta.sum'].forEach(keep);
         rmSync(folder, { recursive: true });
         renameSync(copy, folder);
       }

@@ -31,12 +31,13 @@ export interface FanOutPorts {
   readonly isEndLost?: (signs: EndSigns) => Promise<Outcome<boolean>>;
 }
 
-/** Of the present incarnation of the channel stream. */
 export interface EndSigns {
-  /** The copy of the latest post above the cursor. */
+  /** The present one of the channel stream. */
+  readonly incarnation: string;
+  /** The copy of its latest post above the cursor. */
   readonly latest: ScannedCopy | undefined;
-  /** The post at the cursor, if the stream has it no more. */
-  readonly gone: { readonly seq: number; readonly postAtMs: number } | undefined;
+  /** No post was compared with the cursor: it names none, that one is gone, or it counts in another incarnation. */
+  readonly isCursorUnproved: boolean;
 }
 
 export interface FanOutSettings {

@@ -40,11 +40,8 @@ export async function readForRecovery(
   if (cursor.kind !== 'done') return failed('cursor', cursor);
 
   const at = cursor.value;
-  const noted =
-    at?.postAtMs !== undefined && at.incarnation === incarnation
-      ? { seq: at.seq, postAtMs: at.postAtMs }
-      : undefined;
-  const cursorPost = noted === undefined ? done(undefined) : await source.storedAt(noted.seq);
+  const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
+  const cursorPost = namesPost ? await source.storedAt(at.seq) : done(undefined);
   if (cursorPost.kind !== 'done') return failed('source', cursorPost);
 
   const slots = new Map<string, FoundCopy[]>();
@@ -66,8 +63,8 @@ export async function readForRecovery(
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = latest?.seq ?? 0;
-  const gone = cursorPost.value === undefined ? noted : undefined;
-  const isLost = (await isEndLost?.({ latest, gone })) ?? done(false);
+  const isCursorUnproved = (at?.seq ?? 0) > 0 && cursorPost.value === undefined;
+  const isLost = (await isEndLost?.({ incarnation, latest, isCursorUnproved })) ?? done(false);
   if (isLost.kind !== 'done') return failed('end', isLost);
 
   const level = await store.levels();

@@ -43,7 +43,11 @@ export function beginning(
   };
   // Somebody has looked where it lost its end: what is left of then is decided.
   const leftSeq = lastSeqLeftOf(cursor.incarnation, source.earlier ?? []);
-  if (leftSeq !== undefined) return { kind: 'from', seq: leftSeq + 1, recreated };
+  if (leftSeq !== undefined)
+    // Unless a later cut has taken some of these posts, or their copies (ADR 94).
+    return Math.min(cursor.seq, source.lastSeq) < leftSeq || source.isEndLost === true
+      ? { kind: 'refused', recreated: { ...recreated, why: 'replaced' } }
+      : { kind: 'from', seq: leftSeq + 1, recreated };
   // A stream that lost its tail keeps its incarnation: its new posts would take the ids of the
   // lost ones. Beginning anew would merge them, so this is refused whatever the options say.
   if (options.onRecreated === 'refuse' || why !== 'incarnation')

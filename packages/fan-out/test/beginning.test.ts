@@ -28,3 +28,21 @@ test('a lost end that only others can see is refused, though the cursor fits', (
     recreated: { why: 'replaced' },
   });
 });
+
+test.each([
+  { lost: 'nothing', leftSeq: 30, lastSeq: 30, isEndLost: false },
+  { lost: 'copies', leftSeq: 31, lastSeq: 40, isEndLost: false },
+  { lost: 'posts', leftSeq: 30, lastSeq: 29, isEndLost: false },
+  { lost: 'posts whose places are taken', leftSeq: 30, lastSeq: 40, isEndLost: true },
+])(
+  'a later cut has taken $lost of what a repair had counted as left',
+  ({ lost, leftSeq, ...end }) => {
+    const earlier = [{ incarnation: 'c', lastSeq: leftSeq }];
+    const source = { incarnation: 'd', firstSeq: 1, earlier, ...end };
+    expect(beginning(cursorIn('c'), source, OPTIONS)).toMatchObject(
+      lost === 'nothing'
+        ? { kind: 'from', seq: 31 }
+        : { kind: 'refused', recreated: { why: 'replaced' } },
+    );
+  },
+);

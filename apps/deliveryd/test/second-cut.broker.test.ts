@@ -1,0 +1,95 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { isPlane3Error } from '@plane3/protocol';
+import { expect, test } from 'vitest';
+import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
+import { evictAll, keepAway, readUntil, scene } from './power-cuts.ts';
+import { must, NAMES, namesIn, type World } from './world.ts';
+
+// A shard is to go on from a place that the post at its cursor does not vouch for (ADR 94).
+
+const { chat, inbox } = NAMES.streams;
+const SENT = ['new 1', 'new 2', 'new 3'];
+
+const reboot = (cutPower: () => Promise<void>) =>
+  Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+
+/** As `cotal up` does it: one repair has to be enough. */
+const up = (world: World) =>
+  world.daemon().catch(async (e: unknown) => {
+    if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
+    must(await goOnBehindLostEnd(world.links));
+    return world.daemon();
+  });
+
+const CASES = ['copies', 'posts', 'copies and posts'].flatMap((lost) =>
+  ['has not run since', 'has run', 'outlasts the cut'].map((daemon) => ({ lost, daemon })),
+);
+
+test.concurrent.for(CASES)(
+  'a cut takes $lost that a repair has counted as left; the daemon $daemon',
+  async (c, t) => {
+    const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+    await world.joinAs(mia, 'team');
+    await post('kept');
+    await world.fannedOut(1);
+    const streams = c.lost.split(' and ').map((what) => (what === 'posts' ? chat : inbox));
+    const cutPower = world.synced(...streams);
+    await post('old 1', 'old 2');
+    await world.fannedOut(3);
+    await daemon.stop();
+    must(await goOnBehindLostEnd(world.links));
+    const next = c.daemon === 'has not run since' ? undefined : await world.daemon();
+    if (next !== undefined) await world.joinAs(mia, 'team'); // it counts in the new life now
+    const outlasting = c.daemon === 'outlasts the cut' ? next : undefined;
+    if (outlasting === undefined) await next?.stop();
+    else keepAway(outlasting);
+    await reboot(() => cutPower('as old', 'as now'));
+    await post(...SENT);
+    if (outlasting !== undefined) {
+      outlasting.relay.refuse(false);
+      await Promise.race([outlasting.delivery.ended, world.fannedOut(4).catch(() => {})]);
+      await outlasting.stop();
+    }
+    await up(world);
+    const old = streams.length === 1 ? ['old 1', 'old 2'] : [];
+    expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(['kept', ...old, ...SENT]);
+  },
+);
+
+test.concurrent('a cursor that has passed nothing but evicted posts hides no lost end', async (t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  await world.joinAs(mia, 'team');
+  await daemon.stop();
+  const cutPower = world.synced(chat);
+  await post('old 1', 'old 2');
+  await evictAll(world);
+  const next = await world.daemon();
+  await world.fannedOut(2);
+  await next.stop();
+  await reboot(cutPower);
+  await post(...SENT);
+  await up(world);
+  expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(SENT);
+});
+
+test.concurrent.for([
+  { has: 'a member', left: 0 },
+  { has: 'no member', left: 1 },
+])('with a shard that has no cursor and $has, the repair counts $left as left', async (c, t) => {
+  const name = namesIn(c.has === 'a member' ? 1 : 0, 'mia').next().value;
+  const first = { shards: 2, shard: [0] };
+  const { world, daemon, mia, post } = await scene(first, name, t.onTestFinished);
+  const cutPower = world.synced(inbox);
+  const second = await world.daemon({ shards: 2, shard: [1] });
+  await world.joinAs(mia, 'team');
+  await Promise.all([daemon.stop(), second.stop()]);
+  await cutPower();
+  const alone = await world.daemon(first);
+  await post('owed');
+  await world.fannedOut(1);
+  await alone.stop();
+  expect(must(await goOnBehindLostEnd(world.links)).left).toBe(c.left);
+  await world.daemon({ shards: 2 });
+  await t.expect.poll(() => world.pending(mia)).toBe(1);
+});
