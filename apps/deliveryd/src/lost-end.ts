@@ -16,7 +16,7 @@ import {
   streamIncarnation,
 } from '@plane3/protocol';
 import { parseMembershipKey } from '@plane3/registry';
-import { hasPassedLostPosts, leftByRepairs, passedAtMs } from './lost-places.ts';
+import { hasPassedLostPosts, passedAtMs, placeOf } from './lost-places.ts';
 import { shardOfMember } from './shard.ts';
 import { readShardCount } from './shard-count.ts';
 import { cursorsOf, type StoredCursor } from './stored-cursor.ts';
@@ -57,18 +57,9 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   if (cursors.kind !== 'done') return cursors;
   const isUncopied = await hasMemberWithoutCursor(vault, names, cursors.value);
   if (isUncopied.kind !== 'done') return isUncopied;
-  let end: LostEnd | undefined = isUncopied.value ? { copied: 0, left: 0 } : undefined;
-  // By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
-  for (const cursor of cursors.value) {
-    const before = leftByRepairs(cursor, info.value);
-    // It counts in a stream of before this one was made, and begins at the first post anyway.
-    if (before === undefined) continue;
-    const left = before < cursor.seq ? done(before) : await lastLeft(posts, info.value, cursor);
-    if (left.kind !== 'done') return left;
-    if (end === undefined || left.value < end.left) end = { copied: cursor.seq, left: left.value };
-  }
-  const { copied = 0, left = 0 } = end ?? {};
-  const lastSeq = Math.min(left, info.value.state.last_seq);
+  const end = await leftForAll(posts, info.value, isUncopied.value ? [] : cursors.value);
+  if (end.kind !== 'done') return end;
+  const lastSeq = end.value.left;
   const next = streamIncarnation(new Date().toISOString());
   const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlierLivesOf(info.value));
   const { config } = info.value;
@@ -76,7 +67,7 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
     ...config,
     metadata: { ...config.metadata, ...mark },
   });
-  return updated.kind === 'done' ? done({ copied, left: lastSeq }) : updated;
+  return updated.kind === 'done' ? end : updated;
 }
 
 /** Then nothing says what was copied for it. A shard that has never run has no members. */
@@ -102,17 +93,41 @@ async function hasMemberWithoutCursor(
   );
 }
 
-/** The last post that is left of those up to the cursor. */
+/** By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life. */
+async function leftForAll(
+  posts: JetStreamApi,
+  info: StreamInfo,
+  cursors: readonly StoredCursor[],
+): Promise<Outcome<LostEnd>> {
+  let end: LostEnd | undefined;
+  // Until each agrees, as its daemon has to: the place only falls, and twice only where times are out of order.
+  for (let isAgreed = false; !isAgreed; ) {
+    isAgreed = true;
+    for (const cursor of cursors) {
+      const place = placeOf(cursor, info);
+      if (place === undefined) continue; // it begins at the first post anyway
+      const left = await lastLeft(posts, info, cursor, Math.min(place, end?.left ?? place));
+      if (left.kind !== 'done') return left;
+      if (left.value === end?.left) continue;
+      end = { copied: cursor.seq, left: left.value };
+      isAgreed = false;
+    }
+  }
+  return done(end ?? { copied: 0, left: 0 });
+}
+
+/** The last post that is left of those that the cursor has passed up to `seq`. */
 async function lastLeft(
   posts: JetStreamApi,
   info: StreamInfo,
   cursor: StoredCursor,
+  seq: number,
 ): Promise<Outcome<number>> {
-  const isLost = await hasPassedLostPosts(posts, info, cursor);
+  const isLost = await hasPassedLostPosts(posts, info, cursor, seq);
   if (isLost.kind !== 'done') return isLost;
-  if (!isLost.value) return done(cursor.seq);
+  if (!isLost.value) return done(seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
-  let [left, young] = [0, cursor.seq];
+  let [left, young] = [0, seq];
   while (young - left > 1) {
     const middle = Math.floor((left + young) / 2);
     const next = await posts.nextOf(info.config.name, '>', middle);

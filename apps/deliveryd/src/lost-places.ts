@@ -96,36 +96,38 @@ async function oldUpTo(
 const isYounger = (m: StoredMessage, atMs: number): boolean =>
   Date.parse(m.time) - atMs >= YOUNGER_BY_MS_MIN;
 
-/** Up to where the repairs since have left the posts that the cursor counts; `undefined`: those of another stream. */
-export const leftByRepairs = (
-  { incarnation }: StoredCursor,
-  info: StreamInfo,
-): number | undefined =>
-  incarnation === incarnationOf(info)
-    ? Number.POSITIVE_INFINITY
-    : lastSeqLeftOf(incarnation, earlierLivesOf(info));
+/** Behind which post its shard goes on, by the repairs since; `undefined`: it counts in another stream. */
+export function placeOf({ incarnation, seq }: StoredCursor, info: StreamInfo): number | undefined {
+  if (incarnation === incarnationOf(info)) return seq;
+  const leftSeq = lastSeqLeftOf(incarnation, earlierLivesOf(info));
+  return leftSeq === undefined ? undefined : Math.min(seq, leftSeq);
+}
 
 /** No post that the cursor has passed is younger, ms. */
 export const passedAtMs = (cursor: StoredCursor): number => cursor.postAtMs ?? cursor.storedAtMs;
 
-/** Whether the stream has lost posts that the cursor has passed, and gives their sequences out again. */
+/** Whether the stream has lost posts that the cursor has passed up to `seq`, and gives their sequences out again. */
 export async function hasPassedLostPosts(
   posts: JetStreamApi,
   { config, state }: StreamInfo,
   cursor: StoredCursor,
+  seq: number,
 ): Promise<Outcome<boolean>> {
-  const { seq, postAtMs } = cursor;
+  const { postAtMs } = cursor;
   if (seq > state.last_seq) return done(true);
   if (postAtMs !== undefined) {
     const there = await posts.atSeq(config.name, seq);
     if (there.kind !== 'done') return there;
-    if (there.value !== undefined) return done(Date.parse(there.value.time) !== postAtMs);
+    if (there.value !== undefined) {
+      const atMs = Date.parse(there.value.time);
+      return done(seq === cursor.seq ? atMs !== postAtMs : atMs > postAtMs);
+    }
   }
   const old = await oldUpTo(posts, config.name, seq, passedAtMs(cursor));
   return old.kind === 'done' ? done(old.value < seq) : old;
 }
 
-/** The same of a shard's stored cursor, unless a repair has it go on from an earlier place anyway (ADR 94). */
+/** The same up to the place behind which a shard is to go on (ADR 94). */
 export async function isCursorLost(
   { space, vault, names }: Streams,
   shard: number,
@@ -135,8 +137,9 @@ export async function isCursorLost(
   const info = await space.streamInfo(names.streams.chat);
   if (info.kind !== 'done') return info;
   const cursor = stored.value;
-  return cursor !== undefined && cursor.seq <= (leftByRepairs(cursor, info.value) ?? -1)
-    ? hasPassedLostPosts(space, info.value, cursor)
+  const seq = cursor && placeOf(cursor, info.value);
+  return cursor !== undefined && seq !== undefined
+    ? hasPassedLostPosts(space, info.value, cursor, seq)
     : done(false);
 }
 

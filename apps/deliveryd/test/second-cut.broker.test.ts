@@ -57,6 +57,22 @@ test.concurrent.for(CASES)(
   },
 );
 
+test.concurrent('so it does where the cursor has moved on since the repair (seed 100520568)', async (t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  await world.joinAs(mia, 'team');
+  const cutPower = world.synced(chat);
+  await post('old 1');
+  await world.fannedOut(1);
+  must(await goOnBehindLostEnd(world.links));
+  await post('old 2');
+  await world.fannedOut(2);
+  await daemon.stop();
+  await cutPower('as old', 'as now');
+  await post(...SENT);
+  await up(world);
+  expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(['old 1', 'old 2', ...SENT]);
+});
+
 test.concurrent('a cursor that has passed nothing but evicted posts hides no lost end', async (t) => {
   const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
   await world.joinAs(mia, 'team');
