@@ -4,7 +4,7 @@ import { bucketStream } from '@plane3/protocol';
 import type { JetStream, Kept } from '../broker/jetstream.ts';
 import type { Shelf } from '../broker/shelf.ts';
 import type { Chance } from '../host/chance.ts';
-import type { Process } from '../host/process.ts';
+import { Process } from '../host/process.ts';
 import { BOOT_MS, blackoutKindOf, NEAR_MS, UNSYNCED_MS_MAX } from './blackout-kinds.ts';
 import type { BlackoutLedger, Left } from './blackout-ledger.ts';
 import { killBroker } from './faults.ts';
@@ -52,6 +52,9 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, workload: Wo
       holdFanOut(world, lag);
     if (world.hasMildBlackouts)
       world.later(UNSYNCED_MS_MAX - NEAR_MS, () => workload.stir(`around ${part}`, 5 * NEAR_MS));
+    const early = world.chanceOf(`repair before ${part}`);
+    if (early.often(0.2) && world.has(`repair before ${part}`))
+      world.later((1 - early.next() ** 2) * UNSYNCED_MS_MAX, () => repairUnasked(world, early));
     const moment = world.chanceOf(`moment of ${part}`);
     const isAimed = moment.often(0.5) && world.has(`moment of ${part}`);
     world.later(UNSYNCED_MS_MAX, isAimed ? () => atNextRow(world, moment, cut) : cut);
@@ -195,6 +198,17 @@ function endProcesses(world: World, chance: Chance, people: readonly Inhabitant[
       if (person.process?.isAlive !== true) person.start();
     });
   }
+}
+
+/** Stands for the repair of an earlier cut: what it counts as left is not on the disk yet (ADR 94). */
+function repairUnasked(world: World, chance: Chance): void {
+  world.ledger.areSequencesReused = true;
+  for (const seat of world.seats) if (chance.often(0.7)) seat.stop('stopped');
+  const process = new Process('cotal up');
+  world.within(process, async () => {
+    await repair(world).catch(() => {});
+    process.kill();
+  });
 }
 
 const repairing = new WeakMap<World, Process>();
