@@ -127,7 +127,7 @@ async function lastLeft(
   if (isLost.kind !== 'done') return isLost;
   if (!isLost.value) return done(seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
-  let [left, young] = [0, seq];
+  let [left, young] = [0, Math.min(seq, info.state.last_seq + 1)];
   while (young - left > 1) {
     const middle = Math.floor((left + young) / 2);
     const next = await posts.nextOf(info.config.name, '>', middle);
