@@ -186,3 +186,32 @@ test('a retry that outlasts a power cut does not take the letter that has got th
   await eventually(() => world.callAs(mia, 'leave', { channel: 'team' })); // it waits for the retry
   expect(await letterOf(ned)).toBe(id);
 });
+
+test.concurrent.for(['direct', 'dlv'] as const)(
+  'the retried letter of a lost post and the new post in its place each bear their own signature, %s (seed 100551936)',
+  async (handOver, t) => {
+    const { world, daemon, mia, post } = await scene({ attemptsMax: 1 }, 'mia', t.onTestFinished);
+    await world.joinAs(mia, 'team');
+    const cutPower = world.synced(chat, inbox);
+    await post('old');
+    await (await (await world.foreign(mia)).take(1))[0]?.term('bad');
+    const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
+    await eventually(async () => (await world.footprint()).entries === 0);
+    await daemon.stop();
+    await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+    await world.daemon();
+    const member = await world.member(mia, { handOver });
+    t.onTestFinished(() => member.close());
+    const next = async () => {
+      const item = await eventually(async () => (await member.receive({ waitMs: 250 })).items[0]);
+      await item.confirm();
+      return item.message.parts;
+    };
+    await post('new');
+    expect(await next()).toMatchObject([{ text: 'new' }]);
+    await world.fannedOut(1);
+    await eventually(async () => (await world.footprint()).entries === 0);
+    await world.ask('dead-letter-retry', { ids: [id] });
+    expect(await next()).toMatchObject([{ text: 'old' }]);
+  },
+);

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { type HeaderList, SharedHeaders } from '@plane3/link';
 import { FRAME_VERSION, HEADER } from '@plane3/protocol';
 import type { StoredEntry } from '../model.ts';
@@ -11,6 +12,8 @@ export type SignFrame = (entry: StoredEntry) => string;
 interface Kept {
   readonly seq: number;
   readonly incarnation: string;
+  /** Of its frame: behind a power cut a retried dead letter and a new post can have one sequence. */
+  readonly checksum: number;
   readonly shared: SharedHeaders;
 }
 
@@ -32,14 +35,16 @@ export class PostHeaders {
     const { seq, incarnation } = entry.entry;
     const at = seq % POSTS_KEPT;
     const known = this.#kept[at];
-    if (known?.seq === seq && known.incarnation === incarnation) return known.shared;
+    const checksum = crc32(entry.body);
+    if (known?.seq === seq && known.incarnation === incarnation && known.checksum === checksum)
+      return known.shared;
     const shared = SharedHeaders.of([
       [HEADER.frame, String(FRAME_VERSION)],
       [HEADER.seq, String(seq)],
       [HEADER.signature, this.#sign(entry)],
       ...this.#ofMode(),
     ]);
-    if (shared !== undefined) this.#kept[at] = { seq, incarnation, shared };
+    if (shared !== undefined) this.#kept[at] = { seq, incarnation, checksum, shared };
     return shared;
   }
 
