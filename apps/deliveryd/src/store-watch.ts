@@ -9,7 +9,7 @@ import {
   type StoredMessage,
   type StreamInfo,
 } from '@plane3/link';
-import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
+import { HAND_OVER_HEADERS_MAX, HEADER, parseJson, unknown } from '@plane3/protocol';
 import type { ConfirmedMarks, EntryStore, StoredEntry } from '@plane3/reader';
 import { vaultBytesMax } from '@plane3/space';
 
@@ -71,6 +71,8 @@ export class StoreWatch {
   /** Moves on when a proof that is under way is to count no more, as when the connection is back. */
   #returns = 0;
   #last: Last | undefined;
+  /** Of its cursors: a successor's may come to lie in the place of a lost one. */
+  #writer: string | undefined;
   /** The store may have lost its end, and nobody has proved that the known sequences still hold. */
   #isEndOpen = false;
   /** By the last answer. Nobody else asks for the store while nothing is posted or read. */
@@ -110,6 +112,7 @@ export class StoreWatch {
     store.writeCursor = async (cursor, note) => {
       if (this.#isEndOpen) return END_OPEN;
       const end = this.#end;
+      this.#writer = note.writer;
       return this.#judged(await writeCursor(cursor, note), undefined, end);
     };
     store.put = (copy, onAnswer) => {
@@ -138,6 +141,18 @@ export class StoreWatch {
     store.remove = (seq) => (this.#isEndOpen ? Promise.resolve(END_OPEN) : remove(seq));
     store.removeBelow = (member, seq) =>
       this.#isEndOpen ? Promise.resolve(END_OPEN) : removeBelow(member, seq);
+    return store;
+  }
+
+  /** An entry whose write went unanswered is known by a read alone, and removed by its sequence too. */
+  followReads<S extends Pick<EntryStore, 'read'>>(store: S): S {
+    const read = store.read.bind(store);
+    store.read = async (...page) => {
+      const o = await read(...page);
+      const last = o.kind === 'done' ? o.value.entries.at(-1) : undefined;
+      if (last !== undefined && !this.#isEndOpen) this.#note(last.storeSeq, last.entryId);
+      return o;
+    };
     return store;
   }
 
@@ -206,8 +221,10 @@ export class StoreWatch {
   }
 
   #isIt({ id }: Last, m: StoredMessage): boolean {
-    if (id === undefined) return m.subject === this.#p.cursorSubject;
-    return m.header(HEADER.msgId)?.startsWith(id) === true;
+    if (id !== undefined) return m.header(HEADER.msgId)?.startsWith(id) === true;
+    if (m.subject !== this.#p.cursorSubject) return false;
+    const json = parseJson(m.body);
+    return json.ok && (json.value as { writer?: unknown } | null)?.writer === this.#writer;
   }
 
   #noteLimit(limit: string | undefined): void {

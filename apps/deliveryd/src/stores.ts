@@ -83,7 +83,10 @@ export function storesOf(p: EngineParts): Stores {
     isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
     cursor: () => storedCursor(inbox, names, shard.index),
     watch,
-    entries: entriesOfShard(watch.guardRemovals(new NatsEntryStore({ api: inbox, names })), shard),
+    entries: entriesOfShard(
+      watch.guardRemovals(watch.followReads(new NatsEntryStore({ api: inbox, names }))),
+      shard,
+    ),
     rights,
     channels: new ChannelDirectory(connections.vault, names, freshnessMs),
     presence: presenceOf(p),

@@ -140,7 +140,11 @@ function watchOf(vault: JetStreamApi) {
 }
 
 /** As it is told of a message that lies there. */
-const message = (subject: string, id?: string) => ({ subject, header: () => id });
+const message = (subject: string, id?: string) => ({
+  subject,
+  header: () => id,
+  body: Buffer.from('{}'),
+});
 const another = message('P.dinbox.local.eve.e', 'c1.9.eve.f7');
 
 type Write = (store: Pick<CopyStore, 'put' | 'writeCursor'>, watch: StoreWatch) => unknown;
@@ -152,6 +156,14 @@ const WRITES: [string, ReturnType<typeof message>, Write][] = [
     'a retried dead letter',
     message('P.dinbox.local.bob.b', 'c1.9.bob~dead3'),
     (_, watch) => watch.putBack({ storeSeq: 9, entryId: 'c1.9.bob' }),
+  ],
+  [
+    'an entry that only a read has shown',
+    message('P.dinbox.local.bob.b', 'c1.9.bob~dead3'),
+    (_, watch) => {
+      const page = { entries: [{ storeSeq: 9, entryId: 'c1.9.bob' }] } as never;
+      return watch.followReads({ read: async () => done(page) }).read();
+    },
   ],
 ];
 
@@ -223,6 +235,10 @@ describe.each(WRITES)('a broker comes back that was given %s last', (_, mine, wr
 
   test.each([
     ['a message of another daemon', another],
+    [
+      'the cursor of a successor',
+      { ...message(cursorSubject), body: Buffer.from('{"writer":"next"}') },
+    ],
     ['nothing, as that one has left already', undefined],
   ])('the term is over where it has %s', async (_, there) => {
     const { told, restored, answers, tried } = await afterWriting(write);
