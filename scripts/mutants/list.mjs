@@ -135,7 +135,7 @@ export const MUTANTS = [
     ['other signs of a lost end are not heard', 'source) || source.isEndLost === true', 'source)'],
     [
       'copies that a repair has counted are never lost',
-      'Math.min(cursor.seq, source.lastSeq)',
+      'Math.min(cursor.seq, source.lastSeq, leftSeq)',
       'source.lastSeq',
     ],
   ]),

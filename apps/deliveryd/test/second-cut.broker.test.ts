@@ -73,6 +73,28 @@ test.concurrent('so it does where the cursor has moved on since the repair (seed
   expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(['old 1', 'old 2', ...SENT]);
 });
 
+test.concurrent('a cut takes the cursor back behind two repairs', async (t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  await world.joinAs(mia, 'team');
+  await post('kept');
+  await world.fannedOut(1);
+  await daemon.stop();
+  const cutPower = world.synced(inbox);
+  must(await goOnBehindLostEnd(world.links));
+  const next = await world.daemon();
+  // The first cursor behind a repair does not depend on its own time.
+  expect(await world.cursor()).toHaveProperty('postAtMs');
+  await world.joinAs(mia, 'team');
+  await post('old');
+  await world.fannedOut(2);
+  await next.stop();
+  must(await goOnBehindLostEnd(world.links));
+  await cutPower();
+  await post('new');
+  await up(world);
+  expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['kept', 'old', 'new']);
+});
+
 test.concurrent('a cursor that has passed nothing but evicted posts hides no lost end', async (t) => {
   const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
   await world.joinAs(mia, 'team');

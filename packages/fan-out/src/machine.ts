@@ -208,7 +208,8 @@ function onRecovered(
   s.incarnation = event.source.incarnation;
   s.cursor = event.cursor;
   s.completed = from - 1;
-  s.completedAtMs = begin.recreated === undefined ? event.cursor?.postAtMs : undefined;
+  s.completedAtMs =
+    begin.recreated === undefined ? event.cursor?.postAtMs : event.source.cursorPostAtMs;
   s.passed = from - 1;
   s.passedOver = 0;
   // A power cut may have taken posts of which nothing was stored yet: their sequences are not decided any more.

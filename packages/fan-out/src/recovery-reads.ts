@@ -1,4 +1,11 @@
-import { causeOf, done, type LifecycleKey, type NotDone, slotOf } from '@plane3/protocol';
+import {
+  causeOf,
+  done,
+  type LifecycleKey,
+  lastSeqLeftOf,
+  type NotDone,
+  slotOf,
+} from '@plane3/protocol';
 import type { FanOutPorts } from './api.ts';
 import type { Event, FoundCopy, Reason, Trouble } from './model.ts';
 import type { ScannedCopy } from './ports.ts';
@@ -41,7 +48,9 @@ export async function readForRecovery(
 
   const at = cursor.value;
   const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
-  const cursorPost = namesPost ? await source.storedAt(at.seq) : done(undefined);
+  // Behind a repair the first cursor names the last post that is left: its own time may be of a clock set back.
+  const place = namesPost ? at.seq : at && lastSeqLeftOf(at.incarnation, state.value.earlier ?? []);
+  const cursorPost = place ? await source.storedAt(place) : done(undefined);
   if (cursorPost.kind !== 'done') return failed('source', cursorPost);
 
   const slots = new Map<string, FoundCopy[]>();
@@ -63,7 +72,7 @@ export async function readForRecovery(
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = latest?.seq ?? 0;
-  const isCursorUnproved = (at?.seq ?? 0) > 0 && cursorPost.value === undefined;
+  const isCursorUnproved = (at?.seq ?? 0) > 0 && (!namesPost || cursorPost.value === undefined);
   const isLost = (await isEndLost?.({ incarnation, latest, isCursorUnproved })) ?? done(false);
   if (isLost.kind !== 'done') return failed('end', isLost);
 

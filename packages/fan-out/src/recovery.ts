@@ -43,9 +43,11 @@ export function beginning(
   };
   // Somebody has looked where it lost its end: what is left of then is decided.
   const leftSeq = lastSeqLeftOf(cursor.incarnation, source.earlier ?? []);
+  // Memberships may go on from the place of the latest repair.
+  const countedSeq = source.earlier?.[0]?.lastSeq ?? 0;
   if (leftSeq !== undefined)
     // Unless a later cut has taken some of these posts, or their copies (ADR 94).
-    return Math.min(cursor.seq, source.lastSeq) < leftSeq || source.isEndLost === true
+    return Math.min(cursor.seq, source.lastSeq, leftSeq) < countedSeq || source.isEndLost === true
       ? { kind: 'refused', recreated: { ...recreated, why: 'replaced' } }
       : { kind: 'from', seq: leftSeq + 1, recreated };
   // A stream that lost its tail keeps its incarnation: its new posts would take the ids of the

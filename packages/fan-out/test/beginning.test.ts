@@ -6,13 +6,13 @@ const cursorIn = (incarnation: string) => ({ incarnation, seq: 30, storeFloor: 0
 
 test.each([
   { life: 'c', from: 26 },
-  { life: 'b', from: 11 },
-  { life: 'a', from: 11 },
+  { life: 'b', from: 26 },
+  { life: 'a', from: undefined }, // copies of 21 to 25 were counted, and are lost
   { life: 'another stream', from: undefined },
 ])('a cursor of $life goes on behind what every loss since has left', ({ life, from }) => {
   const earlier = [
     { incarnation: 'c', lastSeq: 25 },
-    { incarnation: 'b', lastSeq: 10 },
+    { incarnation: 'b', lastSeq: 28 },
     { incarnation: 'a', lastSeq: 20 },
   ];
   const source = { incarnation: 'd', firstSeq: 1, lastSeq: 40, earlier };
