@@ -9,9 +9,10 @@ import {
   type StoredMessage,
   type StreamInfo,
 } from '@plane3/link';
-import { HAND_OVER_HEADERS_MAX, HEADER, parseJson, unknown } from '@plane3/protocol';
+import { HAND_OVER_HEADERS_MAX, HEADER, unknown } from '@plane3/protocol';
 import type { ConfirmedMarks, EntryStore, StoredEntry } from '@plane3/reader';
 import { vaultBytesMax } from '@plane3/space';
+import { notedIn } from './stored-cursor.ts';
 
 const LOOK_EVERY_MS = 5_000;
 /** A broker that has just come back may not answer yet. */
@@ -222,9 +223,8 @@ export class StoreWatch {
 
   #isIt({ id }: Last, m: StoredMessage): boolean {
     if (id !== undefined) return m.header(HEADER.msgId)?.startsWith(id) === true;
-    if (m.subject !== this.#p.cursorSubject) return false;
-    const json = parseJson(m.body);
-    return json.ok && (json.value as { writer?: unknown } | null)?.writer === this.#writer;
+    const cursor = m.subject === this.#p.cursorSubject ? notedIn(m) : undefined;
+    return cursor !== undefined && cursor.writer === this.#writer;
   }
 
   #noteLimit(limit: string | undefined): void {

@@ -24,9 +24,12 @@ export interface StoredCursor extends Cursor {
   readonly shard: number;
   /** When the broker stored the cursor itself. */
   readonly storedAtMs: number;
+  /** Incarnation of the process that wrote it. */
+  readonly writer?: string;
 }
 
-function notedIn({ subject, time, body }: StoredMessage): StoredCursor | undefined {
+/** `undefined`: it is no JSON. */
+export function notedIn({ subject, time, body }: StoredMessage): StoredCursor | undefined {
   const json = parseJson(body);
   if (!json.ok || json.value === null) return undefined;
   const shard = Number(subject.split('.').at(-1));
