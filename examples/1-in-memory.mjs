@@ -49,6 +49,7 @@ const registry = new Registry(
     frontier: {
       read: async () => done({ incarnation: chat.incarnation, seq: chat.lastSeq }),
       ageBehind: async () => done(undefined),
+      lastLeftOf: async ({ seq }) => done(seq),
     },
     position: { decided: () => ({ incarnation: chat.incarnation, seq: fanOut.decided() ?? 0 }) },
     catchUp: { copy: async () => done({}) },

@@ -9,7 +9,7 @@ import { ChannelClasses } from './channel-classes.ts';
 import { DeadLetterBook } from './dead-letters.ts';
 import type { Engine, EngineParts } from './engine.ts';
 import { fanOutLog } from './fan-out-log.ts';
-import { fanOutOf } from './fan-out-part.ts';
+import { fanOutOf, requireCopiesOfMembers } from './fan-out-part.ts';
 import { forgottenByCursor, SeenRevisions, tellHollowEnds } from './forgotten-rows.ts';
 import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
@@ -209,6 +209,7 @@ class DeliveryEngine implements Engine {
       }),
     );
     await this.#step('memberships', () => this.#registry.start());
+    await this.#step('copies', () => requireCopiesOfMembers(this.#p, this.#stores, this.#registry));
     await this.#step('receipts', async () => done(await this.#receipts.load()));
     await this.#step('memberships and rights', () => this.#judgeBuckets());
     // Without a cursor (a space's first start) every post that is kept is decided.

@@ -15,19 +15,20 @@ import {
   NatsPostJournal,
   NatsPostSource,
 } from '@plane3/fan-out/nats';
-import type { JetStreamApi } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { earlierLivesOf, type JetStreamApi } from '@plane3/link';
+import { done, type Outcome, refused } from '@plane3/protocol';
 import type { Registry } from '@plane3/registry';
 import type { ChannelClasses } from './channel-classes.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
-import { isCopyOfLostPost, isCursorLost } from './lost-places.ts';
+import { isCopyOfLostPost, isCursorLost, placeOf } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
 import type { StoreWatch } from './store-watch.ts';
+import type { Stores } from './stores.ts';
 
 /** What fan-out decides by and where it notes what it could not store. */
 export interface FanOutNeeds {
@@ -84,6 +85,32 @@ function endJudge(
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
     return isCopyOfLostPost(streams, latest, !connections.vault.isClustered);
   };
+}
+
+/**
+ * Members go on behind the place of the latest repair, which has counted on a cursor of their shard. One that
+ * is to begin at the first post has lost that since, and the copies with it (ADR 95).
+ */
+export async function requireCopiesOfMembers(
+  { names, settings }: EngineParts,
+  stores: Pick<Stores, 'chat' | 'cursor'>,
+  registry: Registry,
+): Promise<Outcome<void, string>> {
+  const { joining, active } = registry.status().byState;
+  if (joining + active === 0) return done(undefined);
+  const info = await stores.chat.streamInfo(names.streams.chat);
+  if (info.kind !== 'done') return info;
+  const countedSeq = earlierLivesOf(info.value)[0]?.lastSeq ?? 0;
+  if (countedSeq === 0) return done(undefined);
+  const stored = await stores.cursor();
+  if (stored.kind !== 'done') return stored;
+  const cursor = stored.value;
+  const beginsAnew =
+    cursor === undefined ||
+    (settings.onRecreated === 'restart' && placeOf(cursor, info.value) === undefined);
+  return beginsAnew
+    ? refused('end-lost', `posts up to ${countedSeq} were copied, and no cursor says so any more`)
+    : done(undefined);
 }
 
 export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {

@@ -4,6 +4,7 @@ import {
   incarnationOf,
   JetStreamApi,
   type Link,
+  lastStoredBy,
   newLifeMark,
   type StreamInfo,
 } from '@plane3/link';
@@ -55,7 +56,8 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const vault = await links.get('backup-vault');
   const cursors = await cursorsOf(new JetStreamApi(vault), names);
   if (cursors.kind !== 'done') return cursors;
-  const isUncopied = await hasMemberWithoutCursor(vault, names, cursors.value);
+  const ofThisStream = cursors.value.filter((c) => placeOf(c, info.value) !== undefined);
+  const isUncopied = await hasMemberWithoutCursor(vault, names, ofThisStream);
   if (isUncopied.kind !== 'done') return isUncopied;
   const end = await leftForAll(posts, info.value, isUncopied.value ? [] : cursors.value);
   if (end.kind !== 'done') return end;
@@ -127,15 +129,6 @@ async function lastLeft(
   if (isLost.kind !== 'done') return isLost;
   if (!isLost.value) return done(seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
-  let [left, young] = [0, Math.min(seq, info.state.last_seq + 1)];
-  while (young - left > 1) {
-    const middle = Math.floor((left + young) / 2);
-    const next = await posts.nextOf(info.config.name, '>', middle);
-    if (next.kind !== 'done') return next;
-    const post = next.value;
-    if (post !== undefined && post.seq < young && Date.parse(post.time) <= passedAtMs(cursor))
-      left = post.seq;
-    else young = middle;
-  }
-  return done(left);
+  const endSeq = Math.min(seq - 1, info.state.last_seq);
+  return lastStoredBy(posts, info.config.name, endSeq, passedAtMs(cursor));
 }

@@ -1,11 +1,17 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
 import { JetStreamApi } from '@plane3/link';
 import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
-import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import { behindOnePost, evictAll, keepAway, readUntil, scene, untilNewTerm } from './power-cuts.ts';
+import {
+  behindOnePost,
+  evictAll,
+  keepAway,
+  readUntil,
+  reboot,
+  scene,
+  untilNewTerm,
+} from './power-cuts.ts';
 import { must, NAMES, namesIn } from './world.ts';
 
 // Dead letters, notices and marks name posts by their sequences, which a power cut gives out again (ADR 92).
@@ -30,7 +36,7 @@ test('the failures and the dead letter of a lost post are not those of the new o
   await refuse('old');
   await expect.poll(letters).toBe(1);
   keepAway(daemon);
-  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await reboot(cutPower);
   await post('new');
   await untilNewTerm(daemon);
   await refuse('new');
@@ -198,7 +204,7 @@ test.concurrent.for(['direct', 'dlv'] as const)(
     const { id } = await eventually(async () => (await world.ask('dead-letters', {})).letters[0]);
     await eventually(async () => (await world.footprint()).entries === 0);
     await daemon.stop();
-    await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+    await reboot(cutPower);
     await world.daemon();
     const member = await world.member(mia, { handOver });
     t.onTestFinished(() => member.close());

@@ -1,7 +1,11 @@
 // For tests in which a power cut takes the ends of some streams.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { goOnBehindLostEnd } from '@plane3/deliveryd';
 import { JetStreamApi } from '@plane3/link';
+import { isPlane3Error } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, onTestFinished } from 'vitest';
+import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
@@ -21,6 +25,18 @@ export async function scene(
   };
   return { world, daemon, mia, post };
 }
+
+/** A machine takes longer to start than a broker. */
+export const reboot = (cutPower: () => Promise<void>) =>
+  Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+
+/** As `cotal up` does it: one repair has to be enough. */
+export const up = (world: World, flags: Parameters<World['daemon']>[0] = {}) =>
+  world.daemon(flags).catch(async (e: unknown) => {
+    if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
+    must(await goOnBehindLostEnd(world.links));
+    return world.daemon(flags);
+  });
 
 export function keepAway({ relay }: RunningDaemon): void {
   relay.refuse(true);

@@ -7,7 +7,7 @@ import { setChannel } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import { behindOnePost, keepAway, readUntil, scene, untilNewTerm } from './power-cuts.ts';
+import { behindOnePost, keepAway, readUntil, reboot, scene, untilNewTerm } from './power-cuts.ts';
 import { must, NAMES, namesIn } from './world.ts';
 
 // A power cut takes the ends of some streams, and others have written past the old end before anybody looks (ADR 91).
@@ -100,7 +100,7 @@ test.each(['a join', 'a change of class'])(
     if (what === 'a join') await world.joinAs(mia, 'team');
     else await world.channel('team', 'durable');
     await daemon.stop();
-    await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]); // a machine takes longer to start
+    await reboot(cutPower);
     await post('new 1', 'new 2', 'new 3');
     await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
   },
@@ -145,7 +145,7 @@ test.concurrent.for([
   if (isJoin) await world.joinAs(mia, 'team');
   else await world.channel('team', 'durable');
   keepAway(daemon);
-  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await reboot(cutPower);
   await post('new 1', 'new 2');
   await world.limitInbox(undefined);
   const channel = later === 'the same class again' ? 'team' : 'other';
@@ -198,7 +198,7 @@ test('a lost end is noticed though the new post at the cursor is pushed out, and
   await post('old 1', 'old 2');
   await world.fannedOut(5);
   await next.stop();
-  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await reboot(cutPower);
   await eventually(() => quiet.post('team', 'owed'));
   await post('at the cursor', 'behind it');
   await keepLastOfEach();
@@ -318,7 +318,7 @@ test('a change of class that is seen before a power cut, and written down behind
   await eventually(() => relay.heldBytes('toServer') > 0);
   keepAway(daemon);
   relay.release();
-  await Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
+  await reboot(cutPower);
   const sent = ['new 1', 'new 2', 'new 3'];
   await post(...sent);
   // The term lasts until it is told that the member store has lost its end.

@@ -1,26 +1,13 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { isPlane3Error } from '@plane3/protocol';
+import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
-import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import { evictAll, keepAway, readUntil, scene } from './power-cuts.ts';
-import { must, NAMES, namesIn, type World } from './world.ts';
+import { evictAll, keepAway, readUntil, reboot, scene, up } from './power-cuts.ts';
+import { must, NAMES, namesIn, World } from './world.ts';
 
 // A shard is to go on from a place that the post at its cursor does not vouch for (ADR 94).
 
 const { chat, inbox } = NAMES.streams;
 const SENT = ['new 1', 'new 2', 'new 3'];
-
-const reboot = (cutPower: () => Promise<void>) =>
-  Promise.all([cutPower(), sleep(YOUNGER_BY_MS_MIN + 100)]);
-
-/** As `cotal up` does it: one repair has to be enough. */
-const up = (world: World) =>
-  world.daemon().catch(async (e: unknown) => {
-    if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
-    must(await goOnBehindLostEnd(world.links));
-    return world.daemon();
-  });
 
 const CASES = ['copies', 'posts', 'copies and posts'].flatMap((lost) =>
   ['has not run since', 'has run', 'outlasts the cut'].map((daemon) => ({ lost, daemon })),
@@ -131,3 +118,30 @@ test.concurrent.for([
   await world.daemon({ shards: 2 });
   await t.expect.poll(() => world.pending(mia)).toBe(1);
 });
+
+test.concurrent.for(['no cursor', 'the cursor of a former channel stream'])(
+  'behind a repair a cut leaves %s',
+  async (which, t) => {
+    const flags = { onRecreated: 'restart' } as const;
+    const world = await World.start({ leaseTtlMs: 120_000 });
+    t.onTestFinished(() => world.stop());
+    if (which !== 'no cursor') {
+      await (await world.daemon()).stop();
+      await world.remakeStream(chat);
+    }
+    const cutPower = world.synced(inbox);
+    const daemon = await world.daemon(flags);
+    const mia = await world.agent('mia');
+    const poster = await world.foreign(await world.agent('poster'));
+    await poster.post('team', 'before the join');
+    await world.joinAs(mia, 'team');
+    await poster.post('team', 'old');
+    await world.fannedOut(2);
+    await daemon.stop();
+    must(await goOnBehindLostEnd(world.links));
+    await cutPower();
+    await eventually(() => poster.post('team', 'new'));
+    await up(world, flags);
+    expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['old', 'new']);
+  },
+);

@@ -34,6 +34,7 @@ export {
   newLifeMark,
 } from './incarnation.ts';
 export { type Lane, OpenWindow, type StoredSink } from './lane.ts';
+export { lastStoredBy } from './last-stored-by.ts';
 export { Link, openLink } from './link.ts';
 export type {
   Denial,

@@ -1,5 +1,12 @@
 import { causeOf, done, type Outcome, refused, SharedReads, unknown } from '@plane3/protocol';
-import type { Frontier, StoreRefusal, WriteRefusal } from './membership.ts';
+import { placeToProve } from './carry-over.ts';
+import type {
+  Frontier,
+  JoinPlace,
+  MembershipRow,
+  StoreRefusal,
+  WriteRefusal,
+} from './membership.ts';
 import type { Decision, Event, KeyEvent } from './model.ts';
 import type { RegistryPorts } from './ports.ts';
 
@@ -11,6 +18,7 @@ export type Question = Extract<
       | 'ask-right'
       | 'read-positions'
       | 'read-age'
+      | 'read-place'
       | 'read-for-sweep'
       | 'write-row'
       | 'remove-row'
@@ -20,8 +28,8 @@ export type Question = Extract<
   }
 >;
 
-/** Reads of ages behind different cursors at a time. */
-const AGE_READS_MAX = 64;
+/** Looks at different posts at a time, for their ages and for the places of joins each. */
+const POST_READS_MAX = 64;
 
 /** A port that throws is a defect of its adapter; what it did is `unknown`, like a lost answer. */
 async function guarded<T>(call: () => Promise<T>, otherwise: (cause: string) => T): Promise<T> {
@@ -38,6 +46,7 @@ export class PortQuestions {
   readonly #frontiers: SharedReads<'frontier', Outcome<Frontier>>;
   readonly #storeSeqs: SharedReads<'last', Outcome<number, StoreRefusal>>;
   readonly #ages: SharedReads<number, Outcome<number | undefined>>;
+  readonly #places: SharedReads<JoinPlace, Outcome<number>>;
 
   constructor(ports: RegistryPorts) {
     const { frontier, store } = ports;
@@ -46,7 +55,11 @@ export class PortQuestions {
     this.#storeSeqs = new SharedReads(() => guarded(() => store.lastSeq(), unknown), 1);
     this.#ages = new SharedReads(
       (cursor) => guarded(() => frontier.ageBehind(cursor), unknown),
-      AGE_READS_MAX,
+      POST_READS_MAX,
+    );
+    this.#places = new SharedReads(
+      (place) => guarded(() => frontier.lastLeftOf(place), unknown),
+      POST_READS_MAX,
     );
   }
 
@@ -69,6 +82,11 @@ export class PortQuestions {
       }
       case 'read-age':
         return { kind: 'age-read', ...at, ageMs: await this.#ages.ask(d.behind) };
+      case 'read-place': {
+        const seq = await this.#places.ask(d.place);
+        const left = seq.kind === 'done' ? done({ ...d.place, seq: seq.value }) : seq;
+        return { kind: 'place-read', ...at, left };
+      }
       case 'write-row':
         return this.#write(d);
       case 'remove-row': {
@@ -95,6 +113,17 @@ export class PortQuestions {
     }
   }
 
+  /** Whether one of the rows was carried over to a place that a later power cut has taken. */
+  async isAnyCarriedTooFar(rows: readonly MembershipRow[]): Promise<Outcome<boolean>> {
+    const places = rows.flatMap((row) => placeToProve(row) ?? []);
+    const lefts = await Promise.all(places.map((place) => this.#places.ask(place)));
+    for (const [i, left] of lefts.entries()) {
+      if (left.kind !== 'done') return left;
+      if (left.value !== places[i]?.seq) return done(true);
+    }
+    return done(false);
+  }
+
   async #frontier(): Promise<Outcome<Frontier>> {
     const { frontier, forgotten } = this.#ports;
     const read = await frontier.read();
@@ -119,6 +148,10 @@ export class PortQuestions {
         return { ...answered, outcome: unknown(`frontier: ${causeOf(end)}`) };
       if (end.value.incarnation === row.incarnation && end.value.seq < row.joinCursor)
         return { kind: 'end-lost' };
+      const isLost = await this.isAnyCarriedTooFar([row]);
+      if (isLost.kind !== 'done')
+        return { ...answered, outcome: unknown(`place of the join: ${causeOf(isLost)}`) };
+      if (isLost.value) return { kind: 'end-lost' };
     }
     const outcome = await guarded(() => this.#ports.store.write(key, row, expected), unknown);
     return { ...answered, outcome };

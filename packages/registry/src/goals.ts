@@ -9,7 +9,7 @@ export type Standing = MembershipState | 'absent' | 'astray';
  * - `rest`: the goal is reached.
  * - `open`: a new generation, as joining.
  * - `catch-up`: copy (join cursor, fence], then activate.
- * - `rebase`: joining again from the start of the present channel stream.
+ * - `rebase`: joining again, in the present channel stream.
  * - `mark-leaving`: set the leave cursor at the frontier.
  * - `close`: take back and dispose of what is pending, then close.
  * - `remove`: the row goes.

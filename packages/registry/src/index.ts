@@ -6,6 +6,7 @@ export type {
   Frontier,
   GenerationState,
   Interval,
+  JoinPlace,
   LeaveCursor,
   MembershipRow,
   MembershipState,

@@ -5,6 +5,7 @@ import { boundOver, intake } from './intake.ts';
 import type {
   Decided,
   Frontier,
+  JoinPlace,
   RightAnswer,
   SeqRange,
   StoredRow,
@@ -116,6 +117,9 @@ function answered(s: State, event: Extract<Event, KeyEvent>, out: Out): void {
     case 'age-read':
       ageRead(s, t, event.ageMs, out);
       return;
+    case 'place-read':
+      placeRead(s, t, event.left, out);
+      return;
     case 'write-answered':
       writeAnswered(s, t, event.outcome, out);
       return;
@@ -190,6 +194,15 @@ function ageRead(s: State, t: Task, age: Outcome<number | undefined>, out: Out):
     return;
   }
   t.positions = { ...t.positions, behind: { ageMs: age.value } };
+  advance(s, t, out);
+}
+
+function placeRead(s: State, t: Task, left: Outcome<JoinPlace>, out: Out): void {
+  if (left.kind !== 'done') {
+    backOff(s, t, `place of the join: ${causeOf(left)}`, out);
+    return;
+  }
+  t.positions &&= { ...t.positions, left: left.value };
   advance(s, t, out);
 }
 

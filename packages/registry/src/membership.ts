@@ -18,6 +18,13 @@ export interface SeqRange {
   readonly to: number;
 }
 
+/** The posts that came before a join. By their time they are told from others that a power cut has put in their places. */
+export interface JoinPlace {
+  readonly seq: number;
+  /** None of them was stored later, by the broker's clock; ms since the epoch. */
+  readonly atMs: number;
+}
+
 /**
  * A member's time in a channel: the posts with `joinCursor < seq <= leaveCursor`. Both cursors
  * are sequences of one incarnation of the channel stream.
@@ -28,6 +35,8 @@ export interface Interval {
   readonly incarnation: string;
   readonly joinCursor: number;
   readonly cursorSource: CursorSource;
+  /** Handed on to the interval of the next incarnation, whose cursor may lie further on. Absent: none, or not known. */
+  readonly joinedBehind?: JoinPlace;
   readonly leaveCursor?: number;
   /** Posts of the interval that were gone, or could not be shown to be kept, when it began. */
   readonly lost?: SeqRange;
@@ -66,6 +75,8 @@ export interface Frontier {
   readonly incarnation: string;
   /** Last sequence of the channel stream. */
   readonly seq: number;
+  /** No post up to there was stored later. Without it a lost end can move a join back (ADR 95). */
+  readonly atMs?: number;
   /** Each time that the stream lost its end, the latest first. Up to `lastSeq` its posts were left, and decided. */
   readonly earlier?: readonly { readonly incarnation: string; readonly lastSeq: number }[];
   /** The latest leave of which no row is left. The registry puts it here, from its port `forgotten`. */

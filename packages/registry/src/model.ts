@@ -3,6 +3,7 @@ import type {
   CursorSource,
   Decided,
   Frontier,
+  JoinPlace,
   LeaveCursor,
   MembershipRow,
   PortRefusal,
@@ -113,6 +114,7 @@ export type Waiting =
   | 'right'
   | 'positions'
   | 'age'
+  | 'place'
   | 'write'
   | 'read-back'
   | 'decided'
@@ -127,6 +129,8 @@ interface Positions {
   readonly storeSeq: number;
   /** Of what lies behind the claimed cursor; read only where it decides. */
   readonly behind?: { readonly ageMs: number | undefined };
+  /** What is left of the posts before the join; likewise. */
+  readonly left?: JoinPlace;
 }
 
 /** The work on one (channel, lifecycle); there is at most one, so its steps are serialised. */
@@ -296,6 +300,7 @@ export type Event =
             readonly storeSeq: Outcome<number>;
           }
         | { readonly kind: 'age-read'; readonly ageMs: Outcome<number | undefined> }
+        | { readonly kind: 'place-read'; readonly left: Outcome<JoinPlace> }
         | { readonly kind: 'write-answered'; readonly outcome: Outcome<number, WriteRefusal> }
         | {
             readonly kind: 'row-read';
@@ -326,6 +331,7 @@ export type Decision =
         | { readonly kind: 'read-positions'; readonly withStoreSeq: boolean }
         /** Of the oldest post that is kept behind a claimed cursor. */
         | { readonly kind: 'read-age'; readonly behind: number }
+        | { readonly kind: 'read-place'; readonly place: JoinPlace }
         | {
             readonly kind: 'write-row';
             readonly row: MembershipRow;

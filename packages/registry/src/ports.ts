@@ -2,6 +2,7 @@ import type { Lifecycle, LifecycleKey, Outcome } from '@plane3/protocol';
 import type {
   Decided,
   Frontier,
+  JoinPlace,
   LeaveCursor,
   MembershipRow,
   RightAnswer,
@@ -72,6 +73,11 @@ export interface FrontierReader {
    * kept there. Asked only where it decides about a claimed cursor.
    */
   ageBehind(cursor: number): Promise<Outcome<number | undefined>>;
+  /**
+   * `place.seq`, unless the stream ends before it or has younger posts up to there: then the last one that is left of
+   * those before the join, or 0. Asked only for a membership of an earlier incarnation.
+   */
+  lastLeftOf(place: JoinPlace): Promise<Outcome<number>>;
 }
 
 /** How far fan-out has decided. In memory: the answer is there at once. */

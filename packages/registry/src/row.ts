@@ -2,6 +2,7 @@ import { isChannel, type LifecycleKey, parseJson, parseLifecycle } from '@plane3
 import type {
   CursorSource,
   Interval,
+  JoinPlace,
   MembershipRow,
   MembershipState,
   SeqRange,
@@ -53,6 +54,9 @@ export const intervalJson = (i: Interval): Interval => ({
   incarnation: i.incarnation,
   joinCursor: i.joinCursor,
   cursorSource: i.cursorSource,
+  ...(i.joinedBehind === undefined
+    ? {}
+    : { joinedBehind: { seq: i.joinedBehind.seq, atMs: i.joinedBehind.atMs } }),
   ...(i.leaveCursor === undefined ? {} : { leaveCursor: i.leaveCursor }),
   ...(i.lost === undefined ? {} : { lost: { from: i.lost.from, to: i.lost.to } }),
 });
@@ -84,9 +88,10 @@ export function decodeRow(key: string, bytes: Uint8Array): MembershipRow | undef
 }
 
 function intervalOf(v: Record<string, unknown>): Interval | undefined {
-  const { generation, incarnation, joinCursor, cursorSource, leaveCursor, lost } = v;
+  const { generation, incarnation, joinCursor, cursorSource, joinedBehind, leaveCursor, lost } = v;
   if (!isCount(generation) || generation === 0 || typeof incarnation !== 'string') return undefined;
   if (!isCount(joinCursor) || !isSource(cursorSource)) return undefined;
+  if (joinedBehind !== undefined && !isPlace(joinedBehind)) return undefined;
   if (leaveCursor !== undefined && !isCount(leaveCursor)) return undefined;
   if (lost !== undefined && !isRange(lost)) return undefined;
   return {
@@ -94,6 +99,7 @@ function intervalOf(v: Record<string, unknown>): Interval | undefined {
     incarnation,
     joinCursor,
     cursorSource,
+    ...(joinedBehind === undefined ? {} : { joinedBehind }),
     ...(leaveCursor === undefined ? {} : { leaveCursor }),
     ...(lost === undefined ? {} : { lost }),
   };
@@ -107,5 +113,7 @@ export const isCount = (x: unknown): x is number =>
 const isSource = (x: unknown): x is CursorSource => x === 'client' || x === 'frontier';
 const isState = (x: unknown): x is MembershipState =>
   x === 'joining' || x === 'active' || x === 'leaving' || x === 'closed';
+const isPlace = (x: unknown): x is JoinPlace =>
+  isRecord(x) && isCount(x['seq']) && isCount(x['atMs']);
 const isRange = (x: unknown): x is SeqRange =>
   isRecord(x) && isCount(x['from']) && isCount(x['to']);

@@ -154,7 +154,10 @@ export class Registry {
       if (joined > now.value.seq)
         return refused('end-lost', `it ends at ${now.value.seq}, and ${joined} was seen`);
     }
-    const isLost = (await this.#ports.isAnyPlaceLost?.(incarnation, owed)) ?? done(false);
+    const joining = owed.map(({ row }) => row).filter((row) => row.state === 'joining');
+    let isLost: Outcome<boolean, string> = await this.#questions.isAnyCarriedTooFar(joining);
+    if (isLost.kind === 'done' && !isLost.value)
+      isLost = (await this.#ports.isAnyPlaceLost?.(incarnation, owed)) ?? isLost;
     if (isLost.kind !== 'done') return unknown(`join cursor: ${causeOf(isLost)}`);
     return isLost.value
       ? refused('end-lost', 'it has other posts than a join has seen')

@@ -1,8 +1,9 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
+import { carryOver } from './carry-over.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
-import type { Frontier, LeaveCursor, MembershipRow, StoredRow } from './membership.ts';
+import type { LeaveCursor, MembershipRow, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
 import { NAME_MEAN_MAX } from './row-index.ts';
@@ -116,6 +117,7 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     return;
   }
   const cursor = joinCursorOf(claimed, frontier, behind?.ageMs, before, s.settings);
+  const [seq, atMs] = [cursor.joinCursor, frontier.atMs];
   const row: MembershipRow = {
     channel: t.channel,
     member: t.member,
@@ -123,38 +125,26 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     generation: nextGeneration(before?.generation, storeSeq),
     incarnation: frontier.incarnation,
     ...cursor,
+    ...(seq === 0 || atMs === undefined ? {} : { joinedBehind: { seq, atMs } }),
     writer: s.writer,
     past: [],
   };
   write(s, t, row, out);
 }
 
-/**
- * Where the posts begin that the membership has not had. A stream that was made anew has no others. One
- * that lost its end, or was put back, still has some of an interval that counted in it: those before
- * that interval may lie behind a leave, and those in it are copied only if it is the row's own and active.
- */
-function startOf(row: MembershipRow, { incarnation, seq, earlier = [] }: Frontier): number {
-  let leftSeq = seq;
-  for (const life of [{ incarnation, lastSeq: leftSeq }, ...earlier]) {
-    leftSeq = Math.min(leftSeq, life.lastSeq);
-    const interval = [...row.past, row].findLast((i) => i.incarnation === life.incarnation);
-    if (interval === undefined) continue;
-    const isCopied = interval === row && row.state !== 'joining';
-    return isCopied ? leftSeq : Math.min(interval.joinCursor, leftSeq);
-  }
-  return 0;
-}
-
-/**
- * Owed from the start of the present channel stream, as a new generation. What the old stream's
- * interval still has in the store stays owed too.
- */
+/** A new generation in the present channel stream. What the old interval still has in the store stays owed too. */
 function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
   if (t.positions === undefined) {
     readPositions(s, t, true, out);
     return;
   }
+  const { frontier, storeSeq, left } = t.positions;
+  const { servedSeq, joinedBehind: place } = carryOver(row, frontier);
+  if (left === undefined && place !== undefined && place.seq >= servedSeq) {
+    out.push({ kind: 'read-place', ...ask(s, t, 'place'), place });
+    return;
+  }
+  const joinedBehind = left ?? place;
   s.counters.rebased++;
   write(
     s,
@@ -163,10 +153,11 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
       channel: t.channel,
       member: t.member,
       state: 'joining',
-      generation: nextGeneration(row.generation, t.positions.storeSeq),
+      generation: nextGeneration(row.generation, storeSeq),
       incarnation: s.incarnation,
-      joinCursor: startOf(row, t.positions.frontier),
+      joinCursor: Math.max(servedSeq, left?.seq ?? 0),
       cursorSource: 'frontier',
+      ...(joinedBehind?.seq ? { joinedBehind } : {}),
       writer: s.writer,
       past: [...row.past, intervalJson(row)].slice(-PAST_INTERVALS_MAX),
     },

@@ -244,13 +244,12 @@ describe('sweeps', () => {
     const p = await started(space, {
       settings: { ...settings, compactionsMax: 4 },
       ports: {
-        frontier: {
+        frontier: space.frontierWith({
           read: () => {
             reads++;
             return space.chat.read();
           },
-          ageBehind: (cursor) => space.chat.ageBehind(cursor),
-        },
+        }),
       },
     });
     for (let i = 0; i < 10; i++) {
@@ -278,10 +277,9 @@ describe('sweeps', () => {
       settings,
       store: (s) => Object.assign(s, { isCurrent: () => current }),
       ports: {
-        frontier: {
+        frontier: space.frontierWith({
           read: async () => (readable ? space.chat.read() : unknown('down')),
-          ageBehind: (cursor) => space.chat.ageBehind(cursor),
-        },
+        }),
       },
     });
     await joinAndLeave(q);

@@ -145,10 +145,9 @@ describe('join', () => {
     let healthy = true;
     const p = await started(space, {
       ports: {
-        frontier: {
+        frontier: space.frontierWith({
           read: async () => (healthy ? space.chat.read() : unknown('down')),
-          ageBehind: (cursor) => space.chat.ageBehind(cursor),
-        },
+        }),
       },
     });
     healthy = false;
@@ -237,6 +236,7 @@ describe('rows', () => {
       incarnation: '1',
       joinCursor: 1,
       cursorSource: 'frontier',
+      joinedBehind: { seq: 1, atMs: 0 },
       writer: expect.stringMatching(/^w\d+$/),
       past: [],
     });

@@ -26,7 +26,7 @@ describe('leave', () => {
     const space = new Space();
     let leaving = false;
     const frontier: FrontierReader = {
-      ageBehind: (cursor) => space.chat.ageBehind(cursor),
+      ...space.frontierWith({}),
       read: async () => {
         const read = await space.chat.read();
         // Posts go on, and fan-out with them, between the frontier and the row that names it.

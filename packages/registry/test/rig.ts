@@ -4,6 +4,7 @@ import {
   type Boundary,
   type CatchUpRange,
   encodeRow,
+  type FrontierReader,
   type MembershipRow,
   type MembershipStore,
   membershipKey,
@@ -69,6 +70,16 @@ export class Space {
   post(channel: string): number {
     this.posts.push(channel);
     return this.chat.post();
+  }
+
+  /** The channel stream, with some answers as the test says. */
+  frontierWith(own: Partial<FrontierReader>): FrontierReader {
+    return {
+      read: () => this.chat.read(),
+      ageBehind: (cursor) => this.chat.ageBehind(cursor),
+      lastLeftOf: (place) => this.chat.lastLeftOf(place),
+      ...own,
+    };
   }
 
   copiesOf(who: Lifecycle): string[] {

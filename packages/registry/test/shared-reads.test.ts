@@ -20,6 +20,7 @@ class Counted implements FrontierReader {
     this.reads++;
     return this.#space.chat.read();
   }
+  lastLeftOf: FrontierReader['lastLeftOf'] = (place) => this.#space.chat.lastLeftOf(place);
   async ageBehind(cursor: number): Promise<Outcome<number | undefined>> {
     this.ages.push(cursor);
     this.agesOpenMax = Math.max(this.agesOpenMax, ++this.agesOpen);
@@ -107,7 +108,7 @@ describe('a burst of joins', () => {
     for (let i = 0; i < 5; i++) space.post('team');
     const ages = new Held<number, number | undefined>();
     const p = await started(space, {
-      ports: { frontier: { read: () => space.chat.read(), ageBehind: (c) => ages.call(c) } },
+      ports: { frontier: space.frontierWith({ ageBehind: (c) => ages.call(c) }) },
     });
     const asked = p.registry.join({ lifecycle: alice, channel: 'team', joinCursor: 2 });
     await expect.poll(() => ages.waiting.length).toBe(1);
@@ -131,7 +132,7 @@ it('a leave never uses a frontier that was being read before it asked', async ()
     return seen;
   };
   const p = await started(space, {
-    ports: { frontier: { read, ageBehind: (c) => space.chat.ageBehind(c) } },
+    ports: { frontier: space.frontierWith({ read }) },
   });
   ok(await p.registry.join({ lifecycle: alice, channel: 'team' }));
   holding = true;

@@ -1,6 +1,6 @@
 import { done, lifecycleKey, refused, unknown } from '@plane3/protocol';
 import type { MembershipRow, StoredRow, StoreSink } from '@plane3/registry';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { alice, bob, boot, codeOf, lifecycle, ok, Space, started } from './rig.ts';
 
 const team = { lifecycle: alice, channel: 'team' };
@@ -195,7 +195,7 @@ describe('views', () => {
       const p = await started(space);
       const { incarnation } = space.chat;
       await expect
-        .poll(() => space.rowOf(alice, 'team'))
+        .poll(() => space.rowOf(alice, 'team'), { interval: 1 })
         .toMatchObject({ incarnation, state: 'active' });
       await p.registry.stop();
       return space.rowOf(alice, 'team')?.joinCursor;
@@ -214,6 +214,42 @@ describe('views', () => {
         expect(await joinCursorAfterStart(space)).toBe(joinCursor);
       },
     );
+
+    it('whatever two cuts leave of posts and copies; and all that is new is in it', async () => {
+      const cuts = [0, 1, 2, 3, 4].flatMap((left) =>
+        Array.from({ length: left + 1 }, (_, copied) => ({ left, copied })),
+      );
+      for (const two of cuts.flatMap((first) => cuts.map((second) => [first, second]))) {
+        const space = await joinedLate();
+        space.chat.post();
+        let before = 3;
+        for (const [i, { left, copied }] of two.entries()) {
+          space.chat.loseEnd(left, `life${i}`, copied);
+          while (space.chat.post() < 5);
+          before = Math.min(before, left);
+          expect(await joinCursorAfterStart(space), JSON.stringify(two)).toBe(
+            Math.max(before, copied),
+          );
+        }
+      }
+    });
+
+    it('a cut between the look at them and the new row is a lost end, for this start and the next', async () => {
+      const space = await joinedLate();
+      space.chat.loseEnd(3, '2', 0);
+      const lastLeftOf = vi
+        .fn(space.frontierWith({}).lastLeftOf)
+        .mockImplementationOnce(async () => {
+          space.chat.loseEnd(1, '2');
+          while (space.chat.post() < 5);
+          return done(3);
+        });
+      const p = await started(space, { ports: { frontier: space.frontierWith({ lastLeftOf }) } });
+      await expect.poll(() => p.reports.at(-1)?.event).toBe('registry.end-lost');
+      expect(await boot(space).registry.start()).toMatchObject({ reason: 'end-lost' });
+      space.chat.loseEnd(5, '3');
+      expect(await joinCursorAfterStart(space)).toBe(1);
+    });
 
     it('and those that come are in it, when the stream is put back shorter than the join', async () => {
       const space = await joinedLate();

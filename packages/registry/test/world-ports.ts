@@ -38,6 +38,8 @@ export function resolve(w: WorldView, e: Exclude<Effect, { kind: 'bound' }>, mod
       });
       return;
     }
+    case 'read-place':
+      throw new Error('this stream names no times, so no row has a place');
     case 'read-row': {
       const outcome = mode === 'lost' ? unknown('lost') : done(w.rows.get(e.key));
       w.send({ ...at, kind: 'row-read', outcome });

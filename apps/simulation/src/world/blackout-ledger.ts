@@ -114,9 +114,7 @@ export class BlackoutLedger extends Ledger {
     // No credential is narrowed here, so live copies go on.
     if (by === 'broker') return;
     const out = this.#wasOut.get(key);
-    // The repair may move a join back (ADR 34).
-    if (isBehind(out?.after) && !isBehind(out?.upTo) && !this.sometimes.has('repair asked for'))
-      breaks('nothing from before a join');
+    if (isBehind(out?.after) && !isBehind(out?.upTo)) breaks('nothing from before a join');
     if (isBehind(this.#away.get(key)?.behind)) breaks('nothing without a right');
   }
 

@@ -44,6 +44,18 @@ export const frontierContract: readonly Case<FrontierHarness>[] = [
     assert.equal(doneOf(await frontier.ageBehind(last + 10)), undefined);
   }),
 
+  one('of the place of a join the posts are left that the frontier has seen', async (h) => {
+    await h.post();
+    await h.post();
+    const { seq, atMs = 0 } = doneOf(await h.frontier.read());
+    const leftOf = async (seq: number) => doneOf(await h.frontier.lastLeftOf({ seq, atMs }));
+    assert.equal(await leftOf(seq + 1), seq);
+    await h.pass(5);
+    await h.post();
+    await h.post();
+    for (let at = 1; at < seq + 4; at++) assert.equal(await leftOf(at), Math.min(at, seq));
+  }),
+
   one('a recreated stream is another incarnation', async ({ frontier, post, recreate }) => {
     await post();
     const before = doneOf(await frontier.read());

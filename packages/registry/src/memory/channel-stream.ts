@@ -1,5 +1,5 @@
 import { done, type Outcome } from '@plane3/protocol';
-import type { Frontier } from '../membership.ts';
+import type { Frontier, JoinPlace } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
 
 /** The end of a channel stream in memory, with a broker's clock of its own. */
@@ -33,16 +33,24 @@ export class MemoryChannelStream implements FrontierReader {
     this.#storedAtMs = [];
   }
 
-  /** As after a power cut: nothing is left behind `lastSeq`, where new posts go. */
-  loseEnd(lastSeq: number, incarnation: string): void {
-    this.#earlier = [{ incarnation: this.#incarnation, lastSeq }, ...(this.#earlier ?? [])];
+  /** As after a power cut, which takes 1 ms: nothing is left behind `lastSeq`, where new posts go. Up to `copiedSeq` copies are left too. */
+  loseEnd(lastSeq: number, incarnation: string, copiedSeq = lastSeq): void {
+    this.nowMs++;
+    this.#earlier = [
+      { incarnation: this.#incarnation, lastSeq: copiedSeq },
+      ...(this.#earlier ?? []),
+    ];
     this.#incarnation = incarnation;
     this.#storedAtMs.length = lastSeq;
   }
 
   async read(): Promise<Outcome<Frontier>> {
-    const at = { incarnation: this.#incarnation, seq: this.lastSeq };
+    const at = { incarnation: this.#incarnation, seq: this.lastSeq, atMs: this.nowMs };
     return done(this.#earlier === undefined ? at : { ...at, earlier: this.#earlier });
+  }
+
+  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<number>> {
+    return done(this.#storedAtMs.findLastIndex((ms, i) => i < seq && ms <= atMs) + 1);
   }
 
   async ageBehind(cursor: number): Promise<Outcome<number | undefined>> {

@@ -1,6 +1,13 @@
-import { brokerTimeOf, earlierLivesOf, incarnationOf, JetStreamApi, type Link } from '@plane3/link';
+import {
+  brokerTimeOf,
+  earlierLivesOf,
+  incarnationOf,
+  JetStreamApi,
+  type Link,
+  lastStoredBy,
+} from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
-import type { Frontier } from '../membership.ts';
+import type { Frontier, JoinPlace } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
 
 /** What the broker's clock said, and when (monotonic) that was heard. */
@@ -14,7 +21,7 @@ const BROKER_TIME_AGE_MS_MAX = 10_000;
 
 /**
  * The end of the channel stream by its leader. Needs the stream's info and, for the age of a
- * claimed cursor, a read of one message; ages are by the broker's clock on both ends.
+ * claimed cursor and the place of a join, reads of single messages; ages are by the broker's clock on both ends.
  */
 export class NatsFrontier implements FrontierReader {
   readonly #api: JetStreamApi;
@@ -32,9 +39,12 @@ export class NatsFrontier implements FrontierReader {
     const { state } = info.value;
     this.#time = { brokerMs: brokerTimeOf(info.value), heardMs: performance.now() };
     const earlier = earlierLivesOf(info.value);
+    // The time of a last post that is gone may be forgotten.
+    const lastMs = Date.parse(state.last_ts);
     return done({
       incarnation: incarnationOf(info.value),
       seq: state.last_seq,
+      atMs: lastMs > 0 ? lastMs : this.#time.brokerMs,
       ...(earlier.length === 0 ? {} : { earlier }),
     });
   }
@@ -46,6 +56,20 @@ export class NatsFrontier implements FrontierReader {
     const now = await this.#brokerNowMs();
     if (now.kind !== 'done') return now;
     return done(Math.max(0, now.value - Date.parse(oldest.value.time)));
+  }
+
+  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<number>> {
+    const there = await this.#api.atSeq(this.#stream, seq);
+    if (there.kind !== 'done') return there;
+    if (there.value !== undefined && Date.parse(there.value.time) <= atMs) return done(seq);
+    // Mostly it was evicted. In this order: the stream may be growing past a lost end.
+    const end = await this.read();
+    if (end.kind !== 'done') return end;
+    const young = await this.#api.firstSince(this.#stream, atMs + 1);
+    if (young.kind !== 'done') return young;
+    const isLost =
+      there.value !== undefined || end.value.seq < seq || (young.value?.seq ?? seq + 1) <= seq;
+    return isLost ? lastStoredBy(this.#api, this.#stream, seq, atMs) : done(seq);
   }
 
   async #brokerNowMs(): Promise<Outcome<number>> {
