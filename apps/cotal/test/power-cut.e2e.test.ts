@@ -70,6 +70,28 @@ it('S147 copies whose posts a power cut took are handed over, and what is posted
   await waits('bob', 1);
 });
 
+it('a member store is restored from a backup of before the repair', async () => {
+  const loseCopies = await synced(streams.inbox);
+  await post('one');
+  await waits('bob', 1);
+  const folder = path.join(mesh.root, 'backup');
+  await mesh.ok('backup', folder);
+  await post('two');
+  const losePosts = await synced(streams.chat);
+  await post('gone');
+  await waits('bob', 3);
+  await mesh.ok('down');
+  losePosts();
+  await mesh.ok('up');
+  await mesh.ok('down');
+  loseCopies();
+  await mesh.ok('restore', folder);
+  await mesh.ok('up');
+  await post('three');
+  await waits('bob', 3);
+  expect(await texts('bob')).toEqual(['one', 'two', 'three']);
+});
+
 it('S147 who joined just before a power cut is owed what is posted after it', async () => {
   await post('one');
   await waits('bob', 1);

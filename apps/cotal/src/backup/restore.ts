@@ -358,8 +358,10 @@ async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void
 async function requireCursorsWithin(links: AdminLinks, names: SpaceNames): Promise<void> {
   const chat = proved(await (await apiOf(links, 'space')).streamInfo(names.streams.chat));
   const end = chat.state.last_seq;
-  const beyond = proved(await cursorsOf(await apiOf(links, 'vault'), names)).find(
-    (c) => c.incarnation !== incarnationOf(chat) || c.seq > end,
+  // The daemon judges one of before a repair, as behind a power cut (ADR 94).
+  const earlier = earlierLivesOf(chat).map((life) => life.incarnation);
+  const beyond = proved(await cursorsOf(await apiOf(links, 'vault'), names)).find((c) =>
+    c.incarnation === incarnationOf(chat) ? c.seq > end : !earlier.includes(c.incarnation),
   );
   if (beyond === undefined) return;
   throw new Plane3Error('failed-precondition', {
