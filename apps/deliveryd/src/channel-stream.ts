@@ -1,4 +1,4 @@
-import { incarnationOf, type JetStreamApi } from '@plane3/link';
+import { earlierLivesOf, incarnationOf, type JetStreamApi } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import { must } from './must.ts';
 
@@ -11,6 +11,7 @@ export class ChannelStream {
   readonly #name: string;
   readonly #onReplaced: (detail: string) => void;
   #incarnation = '';
+  #lives: readonly string[] = [];
   #replaced = false;
 
   /** `onReplaced`: everything has to be read again; called once. */
@@ -23,12 +24,18 @@ export class ChannelStream {
   async read(): Promise<string> {
     const info = must('channel stream', await this.#api.streamInfo(this.#name));
     this.#incarnation = incarnationOf(info);
+    this.#lives = [this.#incarnation, ...earlierLivesOf(info).map((life) => life.incarnation)];
     return this.#incarnation;
   }
 
   /** As it was read. */
   get incarnation(): string {
     return this.#incarnation;
+  }
+
+  /** That incarnation, and those that it had before it lost its end. */
+  get lives(): readonly string[] {
+    return this.#lives;
   }
 
   /** Sequence of the last post. */

@@ -23,6 +23,7 @@ import type { ChannelStream } from './channel-stream.ts';
 import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
+import type { LeftChannels } from './left-channels.ts';
 import { isCopyOfLostPost, isCursorLost, placeOf } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
@@ -35,6 +36,7 @@ export interface FanOutNeeds {
   readonly chat: JetStreamApi;
   readonly inbox: JetStreamApi;
   readonly watch: StoreWatch;
+  readonly leaves: LeftChannels;
   readonly losses: GapLedger;
   readonly stream: ChannelStream;
   readonly rights: RightsDirectory;
@@ -145,6 +147,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
         membersOf: (channel, seq) => n.registry.membersOf(channel, seq),
         resolveMention: (name) => mentionOfShard(shard, n.rights.resolveMention(name)),
         mayRead: (member, channel) => n.rights.mayRead(member, channel),
+        hasLeft: (member, post) => n.leaves.hasEnded(member, post, n.stream.lives),
         isCurrent: () =>
           n.stream.isCurrent &&
           n.rights.isCurrent &&

@@ -1,3 +1,4 @@
+import type { SoundPost } from '@plane3/fan-out';
 import { type Bucket, type Link, readBucket } from '@plane3/link';
 import { done, type LifecycleKey, OneAtATime, type Outcome, parseRecord } from '@plane3/protocol';
 import type { EntryFacts } from '@plane3/reader';
@@ -79,14 +80,32 @@ export class LeftChannels {
   }
 
   isOver({ entry, channel, storedAt }: EntryFacts): boolean {
-    const notes = this.#notes.get(entry.member);
-    if (notes === undefined) return false;
+    // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
+    return this.#leavesSince(storedAt, entry.member, channel).some(([, incarnation, seq]) =>
+      entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present(),
+    );
+  }
+
+  /**
+   * The same of a post that is decided again: its new copy would be younger than the leave.
+   *
+   * @param lives the incarnations that its stream has had
+   */
+  hasEnded(
+    member: LifecycleKey,
+    post: Pick<SoundPost, 'channel' | 'seq' | 'storedAtMs'>,
+    lives: readonly string[],
+  ): boolean {
+    return this.#leavesSince(post.storedAtMs, member, post.channel).some(
+      ([, incarnation, seq]) => post.seq <= seq && lives.includes(incarnation),
+    );
+  }
+
+  #leavesSince(atMs: number, member: LifecycleKey, channel: string): Note[] {
+    const notes = this.#notes.get(member);
+    if (notes === undefined) return [];
     const digest = digestOf(channel);
-    return notes.some(([d, incarnation, seq, at]) => {
-      if (d !== digest || storedAt > at) return false;
-      // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
-      return entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present();
-    });
+    return notes.filter(([d, , , at]) => d === digest && atMs <= at);
   }
 
   note(member: LifecycleKey, leave: Leave): Promise<Outcome<void, never>> {

@@ -41,6 +41,18 @@ test.each([
   expect([isOver(differs), isOver(differs, 'local.eve.uid')]).toEqual([expected, false]);
 });
 
+test.each([
+  ['its last one', {}, true],
+  ['a later one, though the clock was set back', { seq: 11, at: 1 }, false],
+  ['one that got the sequence again', { at: 5_001 }, false],
+  ['one of another channel', { channel: 'talk.more' }, false],
+  ['one of a stream that was made anew', { incarnation: 'other' }, false],
+])('a leave and a post that is decided behind a repair: %s', async (_, differs, expected) => {
+  await leave();
+  const { incarnation, at: storedAtMs, ...post } = { ...LEAVE, ...differs };
+  expect(leaves.hasEnded(BOB, { ...post, storedAtMs }, ['now', incarnation])).toBe(expected);
+});
+
 test('it ends none of a later channel stream, though the clock was set back', async () => {
   await leave();
   present = 'later';

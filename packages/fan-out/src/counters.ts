@@ -30,6 +30,7 @@ export const noCounts = (): Counters => ({
     'unauthorised',
     'self',
     'same-member',
+    'left',
     'over-budget',
   ),
 });

@@ -96,6 +96,8 @@ function withMentions(
     seen.add(member);
     if (!directory.mayRead(member, post.channel)) return 'unauthorised';
     if (!budget.charge(post.from, post.seq, post.storedAtMs)) return 'over-budget';
+    // Charged all the same, as it was the first time.
+    if (directory.hasLeft?.(member, post) === true) return 'left';
     const owed = { member, generation: MENTION_GENERATION, kind: 'mention' } as const;
     copies.push(hasRoom(owed, post) ? owed : { over: true, ...owed });
     return 'copied';

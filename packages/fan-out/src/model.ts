@@ -44,6 +44,7 @@ export type MentionOutcome =
   | 'unauthorised'
   | 'self'
   | 'same-member'
+  | 'left'
   | 'over-budget';
 
 /** A copy that the decision calls for. */

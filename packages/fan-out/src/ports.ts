@@ -8,6 +8,7 @@ import type {
   FoundCopy,
   Post,
   PullEnd,
+  SoundPost,
   SourceState,
 } from './model.ts';
 
@@ -251,6 +252,8 @@ export interface Directory {
   /** A lowercased name among the rights rows of those not retired; never presence. */
   resolveMention(name: string): Lifecycle | 'none' | 'ambiguous';
   mayRead(member: LifecycleKey, channel: string): boolean;
+  /** Whether a leave has ended this mention. Without it a store that lost its cursor gets such mentions again. */
+  hasLeft?(member: LifecycleKey, post: Pick<SoundPost, 'channel' | 'seq' | 'storedAtMs'>): boolean;
   /** Whether every view behind it is proved current. While not, fan-out waits; it does not guess. */
   isCurrent(): boolean;
   /**

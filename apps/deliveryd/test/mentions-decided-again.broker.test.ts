@@ -1,0 +1,34 @@
+import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { eventually } from '@plane3/testkit';
+import { expect, test } from 'vitest';
+import { readUntil, scene, up } from './power-cuts.ts';
+import { must, NAMES } from './world.ts';
+
+const { chat, inbox } = NAMES.streams;
+
+test.concurrent.for([
+  { lost: [inbox], isRepaired: false },
+  { lost: [inbox], isRepaired: true },
+  { lost: [inbox, chat], isRepaired: false },
+  { lost: [inbox, chat], isRepaired: true },
+])(
+  'a leave ends the old mentions and no new one; $lost cut, repaired: $isRepaired',
+  async (c, t) => {
+    const { world, daemon, mia } = await scene({}, 'mia', t.onTestFinished);
+    await world.channel('team', 'live');
+    const sam = await world.foreign(await world.agent('sam'));
+    const mention = (text: string) =>
+      eventually(() => sam.post('team', text, { mentions: ['mia'] }));
+    await t.expect.poll(() => world.stateRow('class.team')).toBe(true);
+    const cutPower = world.synced(...c.lost);
+    await world.fannedOut(await mention('ended'));
+    expect(await world.callAs(mia, 'leave', { channel: 'team' })).toMatchObject({ disposed: 1 });
+    await daemon.stop();
+    await cutPower();
+    await mention('new 1');
+    await mention('new 2');
+    if (c.isRepaired) must(await goOnBehindLostEnd(world.links));
+    await up(world);
+    expect(await readUntil(await world.foreign(mia), 'new 2')).toEqual(['new 1', 'new 2']);
+  },
+);
