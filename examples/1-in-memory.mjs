@@ -49,7 +49,7 @@ const registry = new Registry(
     frontier: {
       read: async () => done({ incarnation: chat.incarnation, seq: chat.lastSeq }),
       ageBehind: async () => done(undefined),
-      lastLeftOf: async ({ seq }) => done(seq),
+      lastLeftOf: async ({ seq }) => done({ seq, isLost: false }),
     },
     position: { decided: () => ({ incarnation: chat.incarnation, seq: fanOut.decided() ?? 0 }) },
     catchUp: { copy: async () => done({}) },

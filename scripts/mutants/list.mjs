@@ -161,7 +161,12 @@ export const MUTANTS = [
       'Math.max((previous ?? 0) + 1, storeSeq)',
       'Math.max(previous ?? 0, storeSeq)',
     ],
+    ['a claim reaches behind a leave of before a repair', 'claimed < leftAt', 'false'],
     ['a closed row is forgotten early', 'closedMs > s.windowAgeMs + s.compactMarginMs', 'true'],
+  ]),
+  ...of('registry', 'carry-over.ts', [
+    ['a join notes nothing', 'seq === 0 || atMs === undefined', 'true'],
+    ['a cut behind the look at a place goes unseen', 'past.length > 0', 'false'],
   ]),
   ...of('registry', 'goals.ts', [
     [

@@ -1,6 +1,6 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
 import { expect, test } from 'vitest';
-import { readUntil, reboot, scene, up } from './power-cuts.ts';
+import { evictAll, readUntil, reboot, scene, up } from './power-cuts.ts';
 import { must, NAMES } from './world.ts';
 
 // Posts are copied again from before a leave, and the member has joined again since (ADR 95).
@@ -43,3 +43,20 @@ test.concurrent.for([
     expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(owed);
   },
 );
+
+test.concurrent('new posts that were evicted from the places before a join are told as a gap', async (t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  const cutPower = world.synced(chat, inbox);
+  await post('old 1', 'old 2');
+  await world.joinAs(mia, 'team');
+  await daemon.stop();
+  await cutPower();
+  must(await goOnBehindLostEnd(world.links));
+  await post(...SENT);
+  await evictAll(world);
+  await post('kept');
+  await up(world);
+  await readUntil(await world.foreign(mia), 'kept');
+  const { gaps } = await world.callAs(mia, 'list', {});
+  expect(gaps).toContainEqual(expect.objectContaining({ from: 1, to: 3 }));
+});

@@ -4,6 +4,7 @@ import type {
   Frontier,
   JoinPlace,
   MembershipRow,
+  PlaceLeft,
   StoreRefusal,
   WriteRefusal,
 } from './membership.ts';
@@ -46,7 +47,7 @@ export class PortQuestions {
   readonly #frontiers: SharedReads<'frontier', Outcome<Frontier>>;
   readonly #storeSeqs: SharedReads<'last', Outcome<number, StoreRefusal>>;
   readonly #ages: SharedReads<number, Outcome<number | undefined>>;
-  readonly #places: SharedReads<JoinPlace, Outcome<number>>;
+  readonly #places: SharedReads<JoinPlace, Outcome<PlaceLeft>>;
 
   constructor(ports: RegistryPorts) {
     const { frontier, store } = ports;
@@ -83,8 +84,8 @@ export class PortQuestions {
       case 'read-age':
         return { kind: 'age-read', ...at, ageMs: await this.#ages.ask(d.behind) };
       case 'read-place': {
-        const seq = await this.#places.ask(d.place);
-        const left = seq.kind === 'done' ? done({ ...d.place, seq: seq.value }) : seq;
+        const o = await this.#places.ask(d.place);
+        const left = o.kind === 'done' ? done({ ...d.place, seq: o.value.seq }) : o;
         return { kind: 'place-read', ...at, left };
       }
       case 'write-row':
@@ -116,10 +117,9 @@ export class PortQuestions {
   /** Whether one of the rows was carried over to a place that a later power cut has taken. */
   async isAnyCarriedTooFar(rows: readonly MembershipRow[]): Promise<Outcome<boolean>> {
     const places = rows.flatMap((row) => placeToProve(row) ?? []);
-    const lefts = await Promise.all(places.map((place) => this.#places.ask(place)));
-    for (const [i, left] of lefts.entries()) {
+    for (const left of await Promise.all(places.map((place) => this.#places.ask(place)))) {
       if (left.kind !== 'done') return left;
-      if (left.value !== places[i]?.seq) return done(true);
+      if (left.value.isLost) return done(true);
     }
     return done(false);
   }

@@ -1,7 +1,18 @@
-import type { Frontier, JoinPlace, MembershipRow } from './membership.ts';
+import { isLifeOf } from './join-cursor.ts';
+import type { Frontier, Interval, JoinPlace, MembershipRow } from './membership.ts';
+
+/** What a join behind `seq` writes down, in case that the stream loses its end. */
+export function noteOfJoin(
+  seq: number,
+  { atMs, earlier }: Frontier,
+): Pick<Interval, 'joinedBehind'> {
+  if (seq === 0 || atMs === undefined) return {};
+  const firstLife = earlier?.at(-1)?.incarnation;
+  return { joinedBehind: { seq, atMs, ...(firstLife === undefined ? {} : { firstLife }) } };
+}
 
 /** A membership of an earlier incarnation goes on behind the later of these two (ADR 95). */
-export interface CarryOver {
+interface CarryOver {
   /** Up to here it has had its posts. */
   readonly servedSeq: number;
   /** What is left of these is not its own, however little is copied. */
@@ -12,10 +23,8 @@ export interface CarryOver {
  * A stream that was made anew has only posts that the membership has not had. One that lost its end, or was put back,
  * still has some of an interval that counted in it: those are copied only if it is the row's own and active.
  */
-export function carryOver(
-  row: MembershipRow,
-  { incarnation, seq, earlier = [] }: Frontier,
-): CarryOver {
+export function carryOver(row: MembershipRow, frontier: Frontier): CarryOver {
+  const { incarnation, seq, earlier = [] } = frontier;
   let leftSeq = seq;
   for (const life of [{ incarnation, lastSeq: leftSeq }, ...earlier]) {
     leftSeq = Math.min(leftSeq, life.lastSeq);
@@ -26,7 +35,8 @@ export function carryOver(
     const servedSeq = joinCursor === joinedBehind?.seq ? 0 : Math.min(joinCursor, leftSeq);
     return { servedSeq, joinedBehind };
   }
-  return { servedSeq: 0, joinedBehind: undefined };
+  const isSameStream = isLifeOf(frontier, row.joinedBehind?.firstLife);
+  return { servedSeq: 0, joinedBehind: isSameStream ? row.joinedBehind : undefined };
 }
 
 /**

@@ -10,6 +10,7 @@ export type {
   LeaveCursor,
   MembershipRow,
   MembershipState,
+  PlaceLeft,
   RightAnswer,
   SeqRange,
   StoredRow,

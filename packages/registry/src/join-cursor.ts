@@ -18,6 +18,10 @@ type Window = Pick<Settings, 'windowPosts' | 'windowAgeMs'>;
  */
 type Claim = 'none' | 'too-far' | 'by-age' | 'holds';
 
+/** Whether it is the stream's incarnation, or was before that lost its end: then posts of that time may be left. */
+export const isLifeOf = (frontier: Frontier, incarnation: string | undefined): boolean =>
+  [frontier, ...(frontier.earlier ?? [])].some((life) => life.incarnation === incarnation);
+
 function claimOf(
   claimed: number | undefined,
   frontier: Frontier,
@@ -30,6 +34,9 @@ function claimOf(
     return 'none';
   // What is left of before the loss of the end may belong to an interval that a leave has ended.
   if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
+  // A repair may go back further than the posts are lost. Or they are new ones: so the member is told.
+  const leftAt = Math.min(before?.leaveCursor ?? 0, frontier.seq);
+  if (claimed < leftAt && isLifeOf(frontier, before?.incarnation)) return 'too-far';
   // Rows are forgotten by the window of their time, which may have been narrower.
   if (claimed < (frontier.forgottenSeq ?? 0)) return 'too-far';
   if (frontier.seq - claimed > window.windowPosts) return 'too-far';
@@ -80,7 +87,7 @@ export function mayBeForgotten(
   s: Window & Pick<Settings, 'compactMarginMs'>,
 ): boolean {
   if (row.state !== 'closed' || row.past.length > 0) return false;
-  if (row.incarnation !== frontier.incarnation) return true; // its cursors bind no claim
+  if (!isLifeOf(frontier, row.incarnation)) return true; // its cursors bind no claim
   if (frontier.seq - (row.leaveCursor ?? 0) > s.windowPosts) return true;
   return closedMs > s.windowAgeMs + s.compactMarginMs;
 }
@@ -90,7 +97,7 @@ export function mayBeForgotten(
  * it began to count: the rest of it is gone.
  */
 export const leaveCursorOf = (row: MembershipRow, frontier: Frontier): number =>
-  frontier.incarnation === row.incarnation
+  isLifeOf(frontier, row.incarnation)
     ? Math.max(frontier.seq, row.leaveCursor ?? row.joinCursor)
     : (row.leaveCursor ?? row.joinCursor);
 

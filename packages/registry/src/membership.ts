@@ -23,6 +23,15 @@ export interface JoinPlace {
   readonly seq: number;
   /** None of them was stored later, by the broker's clock; ms since the epoch. */
   readonly atMs: number;
+  /** The oldest incarnation of a stream that has had several: a power cut may take the mark of a later one. */
+  readonly firstLife?: string;
+}
+
+export interface PlaceLeft {
+  /** The last of its posts that is kept; 0: none. Behind it new posts may have come and gone. */
+  readonly seq: number;
+  /** Not just evicted: the stream ends before the place, or has a younger post up to there. */
+  readonly isLost: boolean;
 }
 
 /**

@@ -5,6 +5,7 @@ import type {
   JoinPlace,
   LeaveCursor,
   MembershipRow,
+  PlaceLeft,
   RightAnswer,
   SeqRange,
   StoredRow,
@@ -73,11 +74,8 @@ export interface FrontierReader {
    * kept there. Asked only where it decides about a claimed cursor.
    */
   ageBehind(cursor: number): Promise<Outcome<number | undefined>>;
-  /**
-   * `place.seq`, unless the stream ends before it or has younger posts up to there: then the last one that is left of
-   * those before the join, or 0. Asked only for a membership of an earlier incarnation.
-   */
-  lastLeftOf(place: JoinPlace): Promise<Outcome<number>>;
+  /** Asked only for a membership that began in another incarnation (ADR 95). */
+  lastLeftOf(place: JoinPlace): Promise<Outcome<PlaceLeft>>;
 }
 
 /** How far fan-out has decided. In memory: the answer is there at once. */

@@ -54,11 +54,15 @@ export const intervalJson = (i: Interval): Interval => ({
   incarnation: i.incarnation,
   joinCursor: i.joinCursor,
   cursorSource: i.cursorSource,
-  ...(i.joinedBehind === undefined
-    ? {}
-    : { joinedBehind: { seq: i.joinedBehind.seq, atMs: i.joinedBehind.atMs } }),
+  ...(i.joinedBehind === undefined ? {} : { joinedBehind: placeJson(i.joinedBehind) }),
   ...(i.leaveCursor === undefined ? {} : { leaveCursor: i.leaveCursor }),
   ...(i.lost === undefined ? {} : { lost: { from: i.lost.from, to: i.lost.to } }),
+});
+
+const placeJson = ({ seq, atMs, firstLife }: JoinPlace): JoinPlace => ({
+  seq,
+  atMs,
+  ...(firstLife === undefined ? {} : { firstLife }),
 });
 
 /** `undefined` for whatever is not a whole row of exactly this key; never throws. */
@@ -114,6 +118,9 @@ const isSource = (x: unknown): x is CursorSource => x === 'client' || x === 'fro
 const isState = (x: unknown): x is MembershipState =>
   x === 'joining' || x === 'active' || x === 'leaving' || x === 'closed';
 const isPlace = (x: unknown): x is JoinPlace =>
-  isRecord(x) && isCount(x['seq']) && isCount(x['atMs']);
+  isRecord(x) &&
+  isCount(x['seq']) &&
+  isCount(x['atMs']) &&
+  typeof (x['firstLife'] ?? '') === 'string';
 const isRange = (x: unknown): x is SeqRange =>
   isRecord(x) && isCount(x['from']) && isCount(x['to']);

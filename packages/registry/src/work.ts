@@ -1,5 +1,5 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
-import { carryOver } from './carry-over.ts';
+import { carryOver, noteOfJoin } from './carry-over.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
@@ -117,7 +117,6 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     return;
   }
   const cursor = joinCursorOf(claimed, frontier, behind?.ageMs, before, s.settings);
-  const [seq, atMs] = [cursor.joinCursor, frontier.atMs];
   const row: MembershipRow = {
     channel: t.channel,
     member: t.member,
@@ -125,7 +124,7 @@ function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): v
     generation: nextGeneration(before?.generation, storeSeq),
     incarnation: frontier.incarnation,
     ...cursor,
-    ...(seq === 0 || atMs === undefined ? {} : { joinedBehind: { seq, atMs } }),
+    ...noteOfJoin(cursor.joinCursor, frontier),
     writer: s.writer,
     past: [],
   };

@@ -68,3 +68,18 @@ it('a row of an earlier channel stream binds no claim and may go at once', () =>
   const row = closedAt(1_000);
   expect(mayBeForgotten(row, 0, { incarnation: 'y', seq: 0 }, WINDOW)).toBe(true);
 });
+
+it('one of before a repair binds claims and stays, however far back that went', () => {
+  const repaired = { incarnation: 'y', seq: 4, earlier: [{ incarnation: 'x', lastSeq: 0 }] };
+  const cursorsOf = (row: MembershipRow) =>
+    [0, 2, 3, 4].map((claimed) => joinCursorOf(claimed, repaired, 0, row, WINDOW));
+  const told = (from: number) => ({
+    joinCursor: 4,
+    cursorSource: 'frontier',
+    lost: { from, to: 4 },
+  });
+  const held = (joinCursor: number) => ({ joinCursor, cursorSource: 'client' });
+  expect(cursorsOf(closedAt(3))).toEqual([told(1), told(3), held(3), held(4)]);
+  expect(cursorsOf(closedAt(9))).toEqual([told(1), told(3), told(4), held(4)]);
+  expect(mayBeForgotten(closedAt(3), 0, repaired, WINDOW)).toBe(false);
+});

@@ -21,7 +21,10 @@ const interval: fc.Arbitrary<Interval> = fc.record(
     incarnation: fc.stringMatching(/^[0-9a-z]{1,14}$/),
     joinCursor: count,
     cursorSource: fc.constantFrom('client' as const, 'frontier' as const),
-    joinedBehind: fc.record({ seq: count, atMs: count }),
+    joinedBehind: fc.record(
+      { seq: count, atMs: count, firstLife: fc.string() },
+      { requiredKeys: ['seq', 'atMs'] },
+    ),
     lost: fc.record({ from: count, to: count }),
   },
   { requiredKeys: ['generation', 'incarnation', 'joinCursor', 'cursorSource'] },

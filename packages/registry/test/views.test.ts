@@ -181,8 +181,7 @@ describe('views', () => {
 
   describe('posts from before a join stay out of it', () => {
     /** Alice joins behind three posts. */
-    async function joinedLate(): Promise<Space> {
-      const space = new Space();
+    async function joinedLate(space = new Space()): Promise<Space> {
       const p = await started(space);
       for (let i = 0; i < 3; i++) space.post('team');
       p.decide();
@@ -242,7 +241,7 @@ describe('views', () => {
         .mockImplementationOnce(async () => {
           space.chat.loseEnd(1, '2');
           while (space.chat.post() < 5);
-          return done(3);
+          return done({ seq: 3, isLost: false });
         });
       const p = await started(space, { ports: { frontier: space.frontierWith({ lastLeftOf }) } });
       await expect.poll(() => p.reports.at(-1)?.event).toBe('registry.end-lost');
@@ -250,6 +249,18 @@ describe('views', () => {
       space.chat.loseEnd(5, '3');
       expect(await joinCursorAfterStart(space)).toBe(1);
     });
+
+    it.each(['1', 'anew'])(
+      'when it was joined behind a repair of which stream %s knows nothing',
+      async (life) => {
+        const repaired = new Space();
+        repaired.chat.loseEnd(0, '2');
+        const space = await joinedLate(repaired);
+        space.chat.recreate(life);
+        while (space.chat.post() < 5);
+        expect(await joinCursorAfterStart(space)).toBe(life === '1' ? 3 : 0);
+      },
+    );
 
     it('and those that come are in it, when the stream is put back shorter than the join', async () => {
       const space = await joinedLate();

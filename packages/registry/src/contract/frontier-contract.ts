@@ -49,11 +49,12 @@ export const frontierContract: readonly Case<FrontierHarness>[] = [
     await h.post();
     const { seq, atMs = 0 } = doneOf(await h.frontier.read());
     const leftOf = async (seq: number) => doneOf(await h.frontier.lastLeftOf({ seq, atMs }));
-    assert.equal(await leftOf(seq + 1), seq);
+    assert.deepEqual(await leftOf(seq + 1), { seq, isLost: true });
     await h.pass(5);
     await h.post();
     await h.post();
-    for (let at = 1; at < seq + 4; at++) assert.equal(await leftOf(at), Math.min(at, seq));
+    for (let at = 1; at < seq + 4; at++)
+      assert.deepEqual(await leftOf(at), { seq: Math.min(at, seq), isLost: at > seq });
   }),
 
   one('a recreated stream is another incarnation', async ({ frontier, post, recreate }) => {

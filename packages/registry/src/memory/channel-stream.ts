@@ -1,5 +1,5 @@
 import { done, type Outcome } from '@plane3/protocol';
-import type { Frontier, JoinPlace } from '../membership.ts';
+import type { Frontier, JoinPlace, PlaceLeft } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
 
 /** The end of a channel stream in memory, with a broker's clock of its own. */
@@ -49,8 +49,9 @@ export class MemoryChannelStream implements FrontierReader {
     return done(this.#earlier === undefined ? at : { ...at, earlier: this.#earlier });
   }
 
-  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<number>> {
-    return done(this.#storedAtMs.findLastIndex((ms, i) => i < seq && ms <= atMs) + 1);
+  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<PlaceLeft>> {
+    const left = this.#storedAtMs.findLastIndex((ms, i) => i < seq && ms <= atMs) + 1;
+    return done({ seq: left, isLost: left < seq });
   }
 
   async ageBehind(cursor: number): Promise<Outcome<number | undefined>> {

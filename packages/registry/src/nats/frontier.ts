@@ -7,7 +7,7 @@ import {
   lastStoredBy,
 } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
-import type { Frontier, JoinPlace } from '../membership.ts';
+import type { Frontier, JoinPlace, PlaceLeft } from '../membership.ts';
 import type { FrontierReader } from '../ports.ts';
 
 /** What the broker's clock said, and when (monotonic) that was heard. */
@@ -58,18 +58,20 @@ export class NatsFrontier implements FrontierReader {
     return done(Math.max(0, now.value - Date.parse(oldest.value.time)));
   }
 
-  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<number>> {
+  async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<PlaceLeft>> {
     const there = await this.#api.atSeq(this.#stream, seq);
     if (there.kind !== 'done') return there;
-    if (there.value !== undefined && Date.parse(there.value.time) <= atMs) return done(seq);
-    // Mostly it was evicted. In this order: the stream may be growing past a lost end.
+    if (there.value !== undefined && Date.parse(there.value.time) <= atMs)
+      return done({ seq, isLost: false });
+    // The end first: the stream may be growing past the place.
     const end = await this.read();
     if (end.kind !== 'done') return end;
-    const young = await this.#api.firstSince(this.#stream, atMs + 1);
-    if (young.kind !== 'done') return young;
-    const isLost =
-      there.value !== undefined || end.value.seq < seq || (young.value?.seq ?? seq + 1) <= seq;
-    return isLost ? lastStoredBy(this.#api, this.#stream, seq, atMs) : done(seq);
+    const left = await lastStoredBy(this.#api, this.#stream, seq, atMs);
+    if (left.kind !== 'done') return left;
+    const next = await this.#api.nextOf(this.#stream, '>', left.value + 1);
+    if (next.kind !== 'done') return next;
+    const isLost = end.value.seq < seq || (next.value !== undefined && next.value.seq <= seq);
+    return done({ seq: left.value, isLost });
   }
 
   async #brokerNowMs(): Promise<Outcome<number>> {
