@@ -15,7 +15,7 @@ import {
   NatsPostJournal,
   NatsPostSource,
 } from '@plane3/fan-out/nats';
-import { earlierLivesOf, type JetStreamApi } from '@plane3/link';
+import { copiedLivesOf, type JetStreamApi } from '@plane3/link';
 import { done, type Outcome, refused } from '@plane3/protocol';
 import type { Registry } from '@plane3/registry';
 import type { ChannelClasses } from './channel-classes.ts';
@@ -94,7 +94,7 @@ function endJudge(
  * is to begin at the first post has lost that since, and the copies with it (ADR 95).
  */
 export async function requireCopiesOfMembers(
-  { names, settings }: EngineParts,
+  { names, settings, shard }: EngineParts,
   stores: Pick<Stores, 'chat' | 'cursor'>,
   registry: Registry,
 ): Promise<Outcome<void, string>> {
@@ -102,7 +102,7 @@ export async function requireCopiesOfMembers(
   if (joining + active === 0) return done(undefined);
   const info = await stores.chat.streamInfo(names.streams.chat);
   if (info.kind !== 'done') return info;
-  const countedSeq = earlierLivesOf(info.value)[0]?.lastSeq ?? 0;
+  const countedSeq = copiedLivesOf(info.value, shard.index)[0]?.lastSeq ?? 0;
   if (countedSeq === 0) return done(undefined);
   const stored = await stores.cursor();
   if (stored.kind !== 'done') return stored;

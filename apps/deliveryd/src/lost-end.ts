@@ -1,5 +1,4 @@
 import {
-  Bucket,
   earlierLivesOf,
   incarnationOf,
   JetStreamApi,
@@ -8,18 +7,8 @@ import {
   newLifeMark,
   type StreamInfo,
 } from '@plane3/link';
-import {
-  bucketStream,
-  bucketSubject,
-  done,
-  type Outcome,
-  type SpaceNames,
-  streamIncarnation,
-} from '@plane3/protocol';
-import { parseMembershipKey } from '@plane3/registry';
+import { done, type Outcome, type SpaceNames, streamIncarnation } from '@plane3/protocol';
 import { hasPassedLostPosts, passedAtMs, placeOf } from './lost-places.ts';
-import { shardOfMember } from './shard.ts';
-import { readShardCount } from './shard-count.ts';
 import { cursorsOf, type StoredCursor } from './stored-cursor.ts';
 
 export type RepairProfile = 'delivery' | 'backup-vault' | 'provisioner';
@@ -53,46 +42,22 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const info = await posts.streamInfo(chat);
   if (info.kind !== 'done') return info;
   const incarnation = incarnationOf(info.value);
-  const vault = await links.get('backup-vault');
-  const cursors = await cursorsOf(new JetStreamApi(vault), names);
+  const cursors = await cursorsOf(await apiOf('backup-vault'), names);
   if (cursors.kind !== 'done') return cursors;
-  const ofThisStream = cursors.value.filter((c) => placeOf(c, info.value) !== undefined);
-  const isUncopied = await hasMemberWithoutCursor(vault, names, ofThisStream);
-  if (isUncopied.kind !== 'done') return isUncopied;
-  const end = await leftForAll(posts, info.value, isUncopied.value ? [] : cursors.value);
+  const end = await leftForAll(posts, info.value, cursors.value);
   if (end.kind !== 'done') return end;
   const lastSeq = end.value.left;
+  const shards = cursors.value
+    .filter((c) => placeOf(c, info.value) !== undefined)
+    .map((c) => c.shard);
   const next = streamIncarnation(new Date().toISOString());
-  const mark = newLifeMark(next, { incarnation, lastSeq }, ...earlierLivesOf(info.value));
+  const mark = newLifeMark(next, { incarnation, lastSeq, shards }, ...earlierLivesOf(info.value));
   const { config } = info.value;
   const updated = await (await apiOf('provisioner')).call(`STREAM.UPDATE.${chat}`, {
     ...config,
     metadata: { ...config.metadata, ...mark },
   });
   return updated.kind === 'done' ? end : updated;
-}
-
-/** Then nothing says what was copied for it. A shard that has never run has no members. */
-async function hasMemberWithoutCursor(
-  vault: Link,
-  { buckets }: SpaceNames,
-  cursors: readonly StoredCursor[],
-): Promise<Outcome<boolean>> {
-  const shards = await readShardCount(new Bucket(vault, undefined, buckets.state));
-  if (shards.kind !== 'done') return shards;
-  const count = shards.value ?? 1;
-  if (cursors.length >= count) return done(false);
-  const head = bucketSubject(buckets.members, '');
-  const rows = await new JetStreamApi(vault).streamInfo(bucketStream(buckets.members), {
-    subjectsFilter: `${head}>`,
-  });
-  if (rows.kind !== 'done') return rows;
-  const withCursor = new Set(cursors.map((c) => c.shard));
-  return done(
-    Object.keys(rows.value.state.subjects ?? {})
-      .flatMap((subject) => parseMembershipKey(subject.slice(head.length)) ?? [])
-      .some(({ member }) => !withCursor.has(shardOfMember(member, count))),
-  );
 }
 
 /** By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life. */

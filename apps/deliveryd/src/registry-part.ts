@@ -44,7 +44,7 @@ export function registryOf(p: EngineParts, n: RegistryNeeds): Registry {
   return new Registry(
     {
       store: membershipsOfShard(n.memberships, shard),
-      frontier: new NatsFrontier(connections.space, names.streams.chat),
+      frontier: new NatsFrontier(connections.space, names.streams.chat, shard.index),
       position: { decided: n.decided },
       catchUp: {
         copy: (range) => catchUpJoin({ ...n, fanOut: n.fanOut(), reader: n.reader() }, range),

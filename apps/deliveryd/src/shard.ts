@@ -29,7 +29,7 @@ export interface Shard {
 
 export const SHARDS_MAX = 64;
 
-export function shardOfMember(member: string, count: number): number {
+function shardOfMember(member: string, count: number): number {
   const named = parseLifecycle(member) ?? parsePrincipal(member);
   return named === undefined ? 0 : shardOf(principalId(named), count);
 }

@@ -98,26 +98,33 @@ test.concurrent('a cursor that has passed nothing but evicted posts hides no los
   expect(await readUntil(await world.foreign(mia), 'new 3')).toEqual(SENT);
 });
 
-test.concurrent.for([
-  { has: 'a member', left: 0 },
-  { has: 'no member', left: 1 },
-])('with a shard that has no cursor and $has, the repair counts $left as left', async (c, t) => {
-  const name = namesIn(c.has === 'a member' ? 1 : 0, 'mia').next().value;
-  const first = { shards: 2, shard: [0] };
-  const { world, daemon, mia, post } = await scene(first, name, t.onTestFinished);
-  const cutPower = world.synced(inbox);
-  const second = await world.daemon({ shards: 2, shard: [1] });
-  await world.joinAs(mia, 'team');
-  await Promise.all([daemon.stop(), second.stop()]);
-  await cutPower();
-  const alone = await world.daemon(first);
-  await post('owed');
-  await world.fannedOut(1);
-  await alone.stop();
-  expect(must(await goOnBehindLostEnd(world.links)).left).toBe(c.left);
-  await world.daemon({ shards: 2 });
-  await t.expect.poll(() => world.pending(mia)).toBe(1);
-});
+test.concurrent.for(['before', 'behind'])(
+  'a shard loses its only cursor %s a repair: its members get their posts, and no others twice',
+  async (when, t) => {
+    const first = { shards: 2, shard: [0] };
+    const { world, daemon, mia, post } = await scene(
+      first,
+      namesIn(0, 'mia').next().value,
+      t.onTestFinished,
+    );
+    const ned = await world.agent(namesIn(1, 'ned').next().value ?? '');
+    await world.joinAs(mia, 'team');
+    await post('before ned', 'owed');
+    await world.fannedOut(2);
+    const cutPower = world.synced(inbox);
+    const second = await world.daemon({ shards: 2, shard: [1] });
+    await world.joinAs(ned, 'team', 1);
+    await t.expect.poll(() => world.pending(ned)).toBe(1);
+    await Promise.all([daemon.stop(), second.stop()]);
+    if (when === 'before') await cutPower();
+    must(await goOnBehindLostEnd(world.links));
+    if (when === 'behind') await cutPower();
+    await post('new');
+    await up(world, { shards: 2 });
+    expect(await readUntil(await world.foreign(ned), 'new')).toEqual(['owed', 'new']);
+    expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['before ned', 'owed', 'new']);
+  },
+);
 
 test.concurrent.for(['no cursor', 'the cursor of a former channel stream'])(
   'behind a repair a cut leaves %s',

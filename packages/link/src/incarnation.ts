@@ -5,6 +5,8 @@ const KEY = 'cotal-incarnation';
 const INCARNATION = /^[0-9a-z]{1,16}$/;
 const EARLIER_KEY = 'cotal-earlier';
 const EARLIER = /^([0-9a-z]{1,16})\.([0-9]{1,15})$/;
+/** Apart from the lives, which an older daemon has to read too: `<incarnation>.<shard>.<shard>,…` */
+const SHARDS_KEY = 'cotal-earlier-shards';
 /** Lives that are remembered: power may fail again before the memberships of the new one are on disk. */
 const EARLIER_MAX = 16;
 
@@ -28,6 +30,8 @@ export function incarnationOf(info: Pick<StreamInfo, 'created' | 'config'>): str
 export interface EarlierLife {
   readonly incarnation: string;
   readonly lastSeq: number;
+  /** Those that had copied the messages up to there; absent: all. */
+  readonly shards?: readonly number[];
 }
 
 /**
@@ -43,11 +47,30 @@ export const newLifeMark = (
     .slice(0, EARLIER_MAX)
     .map((life) => `${life.incarnation}.${life.lastSeq}`)
     .join(','),
+  [SHARDS_KEY]: earlier
+    .slice(0, EARLIER_MAX)
+    .flatMap(({ incarnation, shards }) => (shards ? [incarnation, ...shards].join('.') : []))
+    .join(','),
 });
 
 /** The latest first. */
-export const earlierLivesOf = (info: Pick<StreamInfo, 'config'>): EarlierLife[] =>
-  (info.config.metadata?.[EARLIER_KEY] ?? '').split(',').flatMap((text) => {
+export function earlierLivesOf({ config }: Pick<StreamInfo, 'config'>): EarlierLife[] {
+  const listed = (key: string): string[] => (config.metadata?.[key] ?? '').split(',');
+  const counted = listed(SHARDS_KEY).map((text) => text.split('.'));
+  return listed(EARLIER_KEY).flatMap((text) => {
     const [, incarnation, lastSeq] = EARLIER.exec(text) ?? [];
-    return incarnation === undefined ? [] : [{ incarnation, lastSeq: Number(lastSeq) }];
+    if (incarnation === undefined) return [];
+    const shards = counted
+      .find(([of]) => of === incarnation)
+      ?.slice(1)
+      .map(Number);
+    return { incarnation, lastSeq: Number(lastSeq), ...(shards === undefined ? {} : { shards }) };
   });
+}
+
+/** The same with how far one shard had copied them: not at all where the repair found no cursor of it. */
+export const copiedLivesOf = (info: Pick<StreamInfo, 'config'>, shard: number): EarlierLife[] =>
+  earlierLivesOf(info).map(({ incarnation, lastSeq, shards }) => ({
+    incarnation,
+    lastSeq: shards?.includes(shard) === false ? 0 : lastSeq,
+  }));

@@ -27,6 +27,7 @@ export type { BatchRead } from './direct-batch.ts';
 export { type HeaderList, SharedHeaders } from './header-block.ts';
 export { headerOf } from './header-of.ts';
 export {
+  copiedLivesOf,
   type EarlierLife,
   earlierLivesOf,
   incarnationMark,

@@ -1,6 +1,6 @@
 import {
   brokerTimeOf,
-  earlierLivesOf,
+  copiedLivesOf,
   incarnationOf,
   JetStreamApi,
   type Link,
@@ -26,11 +26,14 @@ const BROKER_TIME_AGE_MS_MAX = 10_000;
 export class NatsFrontier implements FrontierReader {
   readonly #api: JetStreamApi;
   readonly #stream: string;
+  readonly #shard: number;
   #time: BrokerTime | undefined;
 
-  constructor(link: Link, stream: string) {
+  /** `shard`: whose memberships go by it. */
+  constructor(link: Link, stream: string, shard = 0) {
     this.#api = new JetStreamApi(link);
     this.#stream = stream;
+    this.#shard = shard;
   }
 
   async read(): Promise<Outcome<Frontier>> {
@@ -38,7 +41,7 @@ export class NatsFrontier implements FrontierReader {
     if (info.kind !== 'done') return info;
     const { state } = info.value;
     this.#time = { brokerMs: brokerTimeOf(info.value), heardMs: performance.now() };
-    const earlier = earlierLivesOf(info.value);
+    const earlier = copiedLivesOf(info.value, this.#shard);
     // The time of a last post that is gone may be forgotten.
     const lastMs = Date.parse(state.last_ts);
     return done({
