@@ -201,7 +201,7 @@ export class ChannelClasses {
     const record = await config.get(key);
     if (record.kind !== 'done') return record;
     const recordAtMs =
-      record.value === undefined || record.value.revision < (kept?.row.saidIn ?? 0)
+      record.value?.revision !== saidIn || saidIn < (kept?.row.saidIn ?? 0)
         ? undefined
         : Number(BigInt(rfc3339ToNs(record.value.time)) / NS_PER_MS);
     const at = { incarnation, lastSeq: last.value, recordAtMs };

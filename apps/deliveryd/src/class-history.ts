@@ -159,7 +159,7 @@ export function followed(
  * copy too many costs little, one too few is a lost post. Nor do times tell the order for sure,
  * since the broker's clock may have been set back: only what comes from now on is behind it.
  *
- * `recordAtMs` is `undefined` where the record is gone, or older than one that was seen.
+ * `recordAtMs` is `undefined` where the record is gone, written once more since it said `now`, or older than one that was seen.
  */
 export function caughtUp(
   row: ClassRow,

@@ -1,6 +1,9 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { Bucket } from '@plane3/link';
+import { done } from '@plane3/protocol';
+import { setChannel } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { readUntil, scene, up } from './power-cuts.ts';
 import { must, NAMES } from './world.ts';
 
@@ -32,3 +35,27 @@ test.concurrent.for([
     expect(await readUntil(await world.foreign(mia), 'new 2')).toEqual(['new 1', 'new 2']);
   },
 );
+
+test('a start dates no change of class by a record that is written beside it (seed 100580960)', async (t) => {
+  const { world, daemon, mia } = await scene();
+  await world.channel('team', 'live');
+  await daemon.stop();
+  const sam = await world.foreign(await world.agent('sam'));
+  await sam.post('team', 'owed', { mentions: ['mia'] });
+  must(await setChannel(world.links, 'team', { deliveryClass: 'durable' }));
+  const { get } = Bucket.prototype;
+  const spy = vi.spyOn(Bucket.prototype, 'get').mockImplementation(async function (
+    this: Bucket,
+    key,
+  ) {
+    if (key !== 'team') return get.call(this, key);
+    spy.mockRestore();
+    must(await setChannel(world.links, 'team', { deliveryClass: 'live' }));
+    const record = must(await this.get(key));
+    return done(record && { ...record, time: new Date(0).toISOString() }); // the clock was set back
+  });
+  t.onTestFinished(() => spy.mockRestore());
+  await world.daemon();
+  await sam.post('team', 'new', { mentions: ['mia'] });
+  expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['owed', 'new']);
+});
