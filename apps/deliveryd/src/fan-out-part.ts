@@ -147,7 +147,7 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
         membersOf: (channel, seq) => n.registry.membersOf(channel, seq),
         resolveMention: (name) => mentionOfShard(shard, n.rights.resolveMention(name)),
         mayRead: (member, channel) => n.rights.mayRead(member, channel),
-        hasLeft: (member, post) => n.leaves.hasEnded(member, post, n.stream.lives),
+        hasLeft: (member, post) => n.leaves.hasEnded(member, post),
         isCurrent: () =>
           n.stream.isCurrent &&
           n.rights.isCurrent &&

@@ -41,7 +41,7 @@ const digestOf = (channel: string): string =>
 function withLeave(notes: readonly Note[], { channel, incarnation, seq, at }: Leave): Note[] {
   const digest = digestOf(channel);
   const stays = ([d, of, seqBefore, atBefore]: Note): boolean =>
-    d !== digest || (of === incarnation && (seqBefore > seq || atBefore > at));
+    d !== digest || seqBefore > seq || (of === incarnation && atBefore > at);
   return [[digest, incarnation, seq, at] as const, ...notes.filter(stays)].slice(0, LEAVES_MAX);
 }
 
@@ -53,19 +53,19 @@ function withLeave(notes: readonly Note[], { channel, incarnation, seq, at }: Le
 export class LeftChannels {
   readonly #link: Link;
   readonly #bucket: StateBucket;
-  readonly #present: () => string;
+  readonly #lives: () => readonly string[];
   readonly #notes = new Map<LifecycleKey, readonly Note[]>();
   readonly #turns = new OneAtATime<LifecycleKey>();
 
   constructor(o: {
     readonly link: Link;
     readonly bucket: StateBucket;
-    /** The incarnation of the channel stream. */
-    readonly present: () => string;
+    /** The incarnations that the channel stream has had, the present one first. */
+    readonly lives: () => readonly string[];
   }) {
     this.#link = o.link;
     this.#bucket = o.bucket;
-    this.#present = o.present;
+    this.#lives = o.lives;
   }
 
   async load(): Promise<Outcome<void>> {
@@ -80,25 +80,25 @@ export class LeftChannels {
   }
 
   isOver({ entry, channel, storedAt }: EntryFacts): boolean {
-    // A leave takes all of earlier channel streams. Only beside the present one is another known to be earlier.
+    // A leave takes all of earlier channel streams.
     return this.#leavesSince(storedAt, entry.member, channel).some(([, incarnation, seq]) =>
-      entry.incarnation === incarnation ? entry.seq <= seq : incarnation === this.#present(),
+      entry.incarnation === incarnation
+        ? entry.seq <= seq
+        : this.#ageOf(entry.incarnation) > this.#ageOf(incarnation),
     );
   }
 
-  /**
-   * The same of a post that is decided again: its new copy would be younger than the leave.
-   *
-   * @param lives the incarnations that its stream has had
-   */
-  hasEnded(
-    member: LifecycleKey,
-    post: Pick<SoundPost, 'channel' | 'seq' | 'storedAtMs'>,
-    lives: readonly string[],
-  ): boolean {
+  /** The same of a post that is decided again: its new copy would be younger than the leave. */
+  hasEnded(member: LifecycleKey, post: Pick<SoundPost, 'channel' | 'seq' | 'storedAtMs'>): boolean {
     return this.#leavesSince(post.storedAtMs, member, post.channel).some(
-      ([, incarnation, seq]) => post.seq <= seq && lives.includes(incarnation),
+      ([, incarnation, seq]) => post.seq <= seq && this.#lives().includes(incarnation),
     );
+  }
+
+  /** In lives. Of two former streams neither is known to be the earlier. */
+  #ageOf(incarnation: string): number {
+    const age = this.#lives().indexOf(incarnation);
+    return age < 0 ? Number.POSITIVE_INFINITY : age;
   }
 
   #leavesSince(atMs: number, member: LifecycleKey, channel: string): Note[] {

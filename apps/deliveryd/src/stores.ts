@@ -103,7 +103,7 @@ export function storesOf(p: EngineParts): Stores {
     leaves: new LeftChannels({
       link: connections.vault,
       bucket: state,
-      present: () => stream.incarnation,
+      lives: () => stream.lives,
     }),
     forgotten: new ForgottenLeaveRow(state, shard.index),
   };

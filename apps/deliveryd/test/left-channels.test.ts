@@ -9,16 +9,17 @@ const LEAVE: Leave = { channel: 'talk', incarnation: 'dyq2h8kcv1ab', seq: 10, at
 
 let leaves: LeftChannels;
 let present: string;
+let earlier: string[];
 let answer: Outcome<number, PublishRefusal>;
 let rowBytes: number;
 beforeEach(() => {
-  [present, answer] = [LEAVE.incarnation, done(1)];
+  [present, earlier, answer] = [LEAVE.incarnation, [], done(1)];
   const put = async (_key: string, row: Uint8Array) => {
     rowBytes = row.length;
     return answer;
   };
   const bucket = { name: 'state', put, remove: async () => answer };
-  leaves = new LeftChannels({ link: {} as Link, bucket, present: () => present });
+  leaves = new LeftChannels({ link: {} as Link, bucket, lives: () => [present, ...earlier] });
 });
 
 const leave = (differs: Partial<Leave> = {}) => leaves.note(BOB, { ...LEAVE, ...differs });
@@ -50,7 +51,22 @@ test.each([
 ])('a leave and a post that is decided behind a repair: %s', async (_, differs, expected) => {
   await leave();
   const { incarnation, at: storedAtMs, ...post } = { ...LEAVE, ...differs };
-  expect(leaves.hasEnded(BOB, { ...post, storedAtMs }, ['now', incarnation])).toBe(expected);
+  [present, earlier] = ['now', [incarnation]];
+  expect(leaves.hasEnded(BOB, { ...post, storedAtMs })).toBe(expected);
+});
+
+test('behind repairs it ends those of the lives before its own, and of none since', async () => {
+  await leave();
+  [present, earlier] = ['now', ['since', LEAVE.incarnation, 'before']];
+  const over = ['now', 'since', 'before'].filter((incarnation) => isOver({ incarnation }));
+  expect(over).toEqual(['before']);
+});
+
+test('a leave that is repeated while posts are copied again takes nothing from the first', async () => {
+  await leave();
+  [present, earlier] = ['now', [LEAVE.incarnation]];
+  await leave({ incarnation: present, seq: 2, at: 9_000 });
+  expect(leaves.hasEnded(BOB, { ...LEAVE, storedAtMs: 1 })).toBe(true);
 });
 
 test('it ends none of a later channel stream, though the clock was set back', async () => {

@@ -4,7 +4,7 @@ import type { Settings } from './model.ts';
 export interface JoinCursor {
   readonly joinCursor: number;
   readonly cursorSource: CursorSource;
-  /** What lies between the claim and the frontier, where the claim is too old to be kept. */
+  /** What lies between the claim and the cursor, where the claim cannot be kept. */
   readonly lost?: SeqRange;
 }
 
@@ -34,9 +34,6 @@ function claimOf(
     return 'none';
   // What is left of before the loss of the end may belong to an interval that a leave has ended.
   if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
-  // A repair may go back further than the posts are lost. Or they are new ones: so the member is told.
-  const leftAt = Math.min(before?.leaveCursor ?? 0, frontier.seq);
-  if (claimed < leftAt && isLifeOf(frontier, before?.incarnation)) return 'too-far';
   // Rows are forgotten by the window of their time, which may have been narrower.
   if (claimed < (frontier.forgottenSeq ?? 0)) return 'too-far';
   if (frontier.seq - claimed > window.windowPosts) return 'too-far';
@@ -71,6 +68,10 @@ export function joinCursorOf(
   const tooOld = claim === 'by-age' && (behindAgeMs ?? 0) > window.windowAgeMs;
   if (claim === 'too-far' || tooOld)
     return { ...atFrontier, lost: { from: claimed + 1, to: frontier.seq } };
+  // A leave of before a repair. The posts up to there may be new ones, so the member is told.
+  const leftAt = Math.min(before?.leaveCursor ?? 0, frontier.seq);
+  if (claimed < leftAt && isLifeOf(frontier, before?.incarnation))
+    return { ...atFrontier, joinCursor: leftAt, lost: { from: claimed + 1, to: leftAt } };
   return { joinCursor: claimed, cursorSource: 'client' };
 }
 

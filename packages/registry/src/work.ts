@@ -3,7 +3,7 @@ import { carryOver, noteOfJoin } from './carry-over.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
-import type { LeaveCursor, MembershipRow, StoredRow } from './membership.ts';
+import type { LeaveCursor, MembershipRow, SeqRange, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
 import { NAME_MEAN_MAX } from './row-index.ts';
@@ -168,9 +168,12 @@ function readPositions(s: State, t: Task, withStoreSeq: boolean, out: Out): void
   out.push({ kind: 'read-positions', ...ask(s, t, 'positions'), withStoreSeq });
 }
 
+const spanOf = (a: SeqRange | undefined, b: SeqRange | undefined): SeqRange | undefined =>
+  a && b ? { from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) } : (a ?? b);
+
 function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
   if (t.caughtUp?.generation === row.generation) {
-    const lost = t.caughtUp.lost ?? row.lost;
+    const lost = spanOf(row.lost, t.caughtUp.lost);
     const active = { ...row, state: 'active', writer: s.writer } as const;
     write(s, t, lost === undefined ? active : { ...active, lost }, out);
     return;
@@ -305,7 +308,8 @@ function finish(s: State, t: Task, out: Out): void {
     s.counters.leaves++;
     const data = {
       channel: t.channel,
-      leaveCursor: row?.leaveCursor ?? 0,
+      // A client would hold off new mentions in the places of an earlier life.
+      leaveCursor: t.wrote || row?.incarnation === s.incarnation ? (row?.leaveCursor ?? 0) : 0,
       disposed: t.disposed,
     };
     answer(s, out, asked.request, {

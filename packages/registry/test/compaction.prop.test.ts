@@ -73,13 +73,13 @@ it('one of before a repair binds claims and stays, however far back that went', 
   const repaired = { incarnation: 'y', seq: 4, earlier: [{ incarnation: 'x', lastSeq: 0 }] };
   const cursorsOf = (row: MembershipRow) =>
     [0, 2, 3, 4].map((claimed) => joinCursorOf(claimed, repaired, 0, row, WINDOW));
-  const told = (from: number) => ({
-    joinCursor: 4,
+  const told = (from: number, to = 4) => ({
+    joinCursor: to,
     cursorSource: 'frontier',
-    lost: { from, to: 4 },
+    lost: { from, to },
   });
   const held = (joinCursor: number) => ({ joinCursor, cursorSource: 'client' });
-  expect(cursorsOf(closedAt(3))).toEqual([told(1), told(3), held(3), held(4)]);
+  expect(cursorsOf(closedAt(3))).toEqual([told(1, 3), told(3, 3), held(3), held(4)]);
   expect(cursorsOf(closedAt(9))).toEqual([told(1), told(3), told(4), held(4)]);
   expect(mayBeForgotten(closedAt(3), 0, repaired, WINDOW)).toBe(false);
 });

@@ -179,6 +179,22 @@ describe('views', () => {
     expect(late).toMatchObject({ joinCursor: 5, lost: { from: 2, to: 5 } });
   });
 
+  it('a leave of before a lost end names no place of now, and a claim loses no more than its places', async () => {
+    const space = new Space();
+    const before = await started(space);
+    ok(await before.registry.join(team));
+    while (space.chat.post() < 2);
+    ok(await before.registry.leave(team));
+    await before.registry.stop();
+    space.chat.loseEnd(0, '2');
+    while (space.chat.post() < 5);
+    space.lost = { from: 3, to: 3 };
+    const { registry } = await started(space);
+    expect(ok(await registry.leave(team)).leaveCursor).toBe(0);
+    const joined = ok(await registry.join({ ...team, joinCursor: 0 }));
+    expect(joined).toMatchObject({ joinCursor: 2, lost: { from: 1, to: 3 } });
+  });
+
   describe('posts from before a join stay out of it', () => {
     /** Alice joins behind three posts. */
     async function joinedLate(space = new Space()): Promise<Space> {
