@@ -28,12 +28,7 @@ export class ChannelStream {
     return this.#incarnation;
   }
 
-  /** As it was read. */
-  get incarnation(): string {
-    return this.#incarnation;
-  }
-
-  /** That incarnation, and those that it had before it lost its end. */
+  /** Its incarnation as it was read, and those that it had before it lost its end. */
   get lives(): readonly string[] {
     return this.#lives;
   }

@@ -1,6 +1,6 @@
 import type { DeadLetterFacts, Explained } from '@plane3/endpoint';
 import type { GapLedger } from '@plane3/fan-out';
-import { earlierLivesOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
+import { copiedLivesOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
 import {
   done,
   judgePost,
@@ -30,6 +30,7 @@ export interface ExplainerParts {
   /** Of the space account. */
   readonly chat: JetStreamApi;
   readonly names: SpaceNames;
+  readonly shardIndex: number;
   readonly reader: Reader;
   readonly registry: Registry;
   readonly gaps: GapLedger;
@@ -74,7 +75,7 @@ export class Explainer {
     if (info.kind !== 'done') return info;
     // Of a stream that lost its end the posts before that keep their sequences, and are of its earlier life.
     let incarnation = incarnationOf(info.value);
-    for (const life of earlierLivesOf(info.value)) {
+    for (const life of copiedLivesOf(info.value, this.#p.shardIndex)) {
       if (seq > life.lastSeq) break;
       incarnation = life.incarnation;
     }

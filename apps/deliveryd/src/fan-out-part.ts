@@ -122,7 +122,12 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
   return new FanOut(
     {
       source: new CarefulSource({
-        source: new NatsPostSource({ link: connections.space, api: n.chat, names }),
+        source: new NatsPostSource({
+          link: connections.space,
+          api: n.chat,
+          names,
+          shard: shard.index,
+        }),
         journal: new NatsPostJournal({ link, publisher, bucket, shard: shard.index }),
         ...p.time,
         incarnation: p.incarnation,

@@ -20,7 +20,7 @@ export interface RepairLinks {
   get(profile: RepairProfile): Promise<Link>;
 }
 
-/** Sequences of the channel stream. */
+/** Sequences of the channel stream, by the shard that goes back furthest. */
 export interface LostEnd {
   /** The last post that a shard had copied. */
   readonly copied: number;
@@ -44,43 +44,31 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const incarnation = incarnationOf(info.value);
   const cursors = await cursorsOf(await apiOf('backup-vault'), names);
   if (cursors.kind !== 'done') return cursors;
-  const end = await leftForAll(posts, info.value, cursors.value);
-  if (end.kind !== 'done') return end;
-  const lastSeq = end.value.left;
-  const shards = cursors.value
-    .filter((c) => placeOf(c, info.value) !== undefined)
-    .map((c) => c.shard);
+  let end: LostEnd | undefined;
+  const places: number[] = [];
+  // Each by itself: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
+  for (const cursor of cursors.value) {
+    const place = placeOf(cursor, info.value);
+    if (place === undefined) continue; // it begins at the first post anyway
+    const left = await lastLeft(posts, info.value, cursor, place);
+    if (left.kind !== 'done') return left;
+    places[cursor.shard] = left.value;
+    if (end === undefined || left.value < end.left) end = { copied: cursor.seq, left: left.value };
+  }
+  end ??= { copied: 0, left: 0 };
+  const life = {
+    incarnation,
+    lastSeq: end.left,
+    copiedSeqs: Array.from(places, (seq) => seq ?? 0),
+  };
   const next = streamIncarnation(new Date().toISOString());
-  const mark = newLifeMark(next, { incarnation, lastSeq, shards }, ...earlierLivesOf(info.value));
+  const mark = newLifeMark(next, life, ...earlierLivesOf(info.value));
   const { config } = info.value;
   const updated = await (await apiOf('provisioner')).call(`STREAM.UPDATE.${chat}`, {
     ...config,
     metadata: { ...config.metadata, ...mark },
   });
-  return updated.kind === 'done' ? end : updated;
-}
-
-/** By each: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life. */
-async function leftForAll(
-  posts: JetStreamApi,
-  info: StreamInfo,
-  cursors: readonly StoredCursor[],
-): Promise<Outcome<LostEnd>> {
-  let end: LostEnd | undefined;
-  // Until each agrees, as its daemon has to: the place only falls, and twice only where times are out of order.
-  for (let isAgreed = false; !isAgreed; ) {
-    isAgreed = true;
-    for (const cursor of cursors) {
-      const place = placeOf(cursor, info);
-      if (place === undefined) continue; // it begins at the first post anyway
-      const left = await lastLeft(posts, info, cursor, Math.min(place, end?.left ?? place));
-      if (left.kind !== 'done') return left;
-      if (left.value === end?.left) continue;
-      end = { copied: cursor.seq, left: left.value };
-      isAgreed = false;
-    }
-  }
-  return done(end ?? { copied: 0, left: 0 });
+  return updated.kind === 'done' ? done(end) : updated;
 }
 
 /** The last post that is left of those that the cursor has passed up to `seq`. */
@@ -92,8 +80,10 @@ async function lastLeft(
 ): Promise<Outcome<number>> {
   const isLost = await hasPassedLostPosts(posts, info, cursor, seq);
   if (isLost.kind !== 'done') return isLost;
-  if (!isLost.value) return done(seq);
+  if (!isLost.value || seq === 0) return done(seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
   const endSeq = Math.min(seq - 1, info.state.last_seq);
-  return lastStoredBy(posts, info.config.name, endSeq, passedAtMs(cursor));
+  const left = await lastStoredBy(posts, info.config.name, endSeq, passedAtMs(cursor));
+  // Until its daemon will agree: the place only falls.
+  return left.kind === 'done' ? lastLeft(posts, info, cursor, left.value) : left;
 }

@@ -1,6 +1,6 @@
 import type { ScannedCopy } from '@plane3/fan-out';
 import {
-  earlierLivesOf,
+  copiedLivesOf,
   incarnationOf,
   type JetStreamApi,
   type KvEntry,
@@ -17,7 +17,7 @@ import {
   type SpaceNames,
   storedEntryId,
 } from '@plane3/protocol';
-import { type Cursor, type StoredCursor, storedCursor } from './stored-cursor.ts';
+import { type StoredCursor, storedCursor } from './stored-cursor.ts';
 
 /** More than the clocks of a cluster's brokers differ, and less than a machine takes to start. */
 export const YOUNGER_BY_MS_MIN = 2_000;
@@ -97,9 +97,12 @@ const isYounger = (m: StoredMessage, atMs: number): boolean =>
   Date.parse(m.time) - atMs >= YOUNGER_BY_MS_MIN;
 
 /** Behind which post its shard goes on, by the repairs since; `undefined`: it counts in another stream. */
-export function placeOf({ incarnation, seq }: Cursor, info: StreamInfo): number | undefined {
+export function placeOf(
+  { incarnation, seq, shard }: StoredCursor,
+  info: StreamInfo,
+): number | undefined {
   if (incarnation === incarnationOf(info)) return seq;
-  const leftSeq = lastSeqLeftOf(incarnation, earlierLivesOf(info));
+  const leftSeq = lastSeqLeftOf(incarnation, copiedLivesOf(info, shard));
   return leftSeq === undefined ? undefined : Math.min(seq, leftSeq);
 }
 

@@ -5,7 +5,6 @@ import { inboxCursorSubject } from '@plane3/protocol';
 import type { EntryStore } from '@plane3/reader';
 import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
-import type { ClassParts } from './channel-classes.ts';
 import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
@@ -28,7 +27,7 @@ export interface Stores {
   readonly inbox: JetStreamApi;
   readonly stream: ChannelStream;
   readonly isAnyPlaceLost: PlaceJudge;
-  readonly cursor: ClassParts['cursor'];
+  readonly cursor: () => ReturnType<typeof storedCursor>;
   readonly watch: StoreWatch;
   readonly entries: EntryStore;
   readonly rights: RightsDirectory;

@@ -1,4 +1,5 @@
-import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { cursorsOf, goOnBehindLostEnd } from '@plane3/deliveryd';
+import { JetStreamApi } from '@plane3/link';
 import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { evictAll, keepAway, readUntil, reboot, scene, up } from './power-cuts.ts';
@@ -123,6 +124,30 @@ test.concurrent.for(['before', 'behind'])(
     await up(world, { shards: 2 });
     expect(await readUntil(await world.foreign(ned), 'new')).toEqual(['owed', 'new']);
     expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['before ned', 'owed', 'new']);
+  },
+);
+
+test.concurrent.for([0, 1])(
+  'a repair does not send shard %i back to where the other one is',
+  async (ahead, t) => {
+    const { world, daemon, mia, post } = await scene(
+      { shards: 2 },
+      namesIn(ahead, 'mia').next().value,
+      t.onTestFinished,
+    );
+    const ned = await world.agent(namesIn(1 - ahead, 'ned').next().value ?? '');
+    for (const member of [mia, ned]) await world.joinAs(member, 'team');
+    await daemon.stop();
+    const alone = await world.daemon({ shards: 2, shard: [ahead] });
+    await post('old');
+    const vault = new JetStreamApi(await world.links.get('backup-vault'));
+    await eventually(async () => must(await cursorsOf(vault, NAMES)).some((c) => c.seq === 1));
+    await alone.stop();
+    must(await goOnBehindLostEnd(world.links));
+    await post('new');
+    await world.daemon({ shards: 2 });
+    for (const member of [mia, ned])
+      expect(await readUntil(await world.foreign(member), 'new')).toEqual(['old', 'new']);
   },
 );
 

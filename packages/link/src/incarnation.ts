@@ -5,7 +5,7 @@ const KEY = 'cotal-incarnation';
 const INCARNATION = /^[0-9a-z]{1,16}$/;
 const EARLIER_KEY = 'cotal-earlier';
 const EARLIER = /^([0-9a-z]{1,16})\.([0-9]{1,15})$/;
-/** Apart from the lives, which an older daemon has to read too: `<incarnation>.<shard>.<shard>,…` */
+/** Apart from the lives, which an older daemon has to read too: `<incarnation>.<seq of shard 0>.<of shard 1>,…` */
 const SHARDS_KEY = 'cotal-earlier-shards';
 /** Lives that are remembered: power may fail again before the memberships of the new one are on disk. */
 const EARLIER_MAX = 16;
@@ -30,8 +30,8 @@ export function incarnationOf(info: Pick<StreamInfo, 'created' | 'config'>): str
 export interface EarlierLife {
   readonly incarnation: string;
   readonly lastSeq: number;
-  /** Those that had copied the messages up to there; absent: all. */
-  readonly shards?: readonly number[];
+  /** By shard: up to where it had copied those that are left, none for one beyond the list. Absent: each up to `lastSeq`. */
+  readonly copiedSeqs?: readonly number[];
 }
 
 /**
@@ -49,7 +49,9 @@ export const newLifeMark = (
     .join(','),
   [SHARDS_KEY]: earlier
     .slice(0, EARLIER_MAX)
-    .flatMap(({ incarnation, shards }) => (shards ? [incarnation, ...shards].join('.') : []))
+    .flatMap(({ incarnation, copiedSeqs }) =>
+      copiedSeqs ? [incarnation, ...copiedSeqs].join('.') : [],
+    )
     .join(','),
 });
 
@@ -60,17 +62,21 @@ export function earlierLivesOf({ config }: Pick<StreamInfo, 'config'>): EarlierL
   return listed(EARLIER_KEY).flatMap((text) => {
     const [, incarnation, lastSeq] = EARLIER.exec(text) ?? [];
     if (incarnation === undefined) return [];
-    const shards = counted
+    const copiedSeqs = counted
       .find(([of]) => of === incarnation)
       ?.slice(1)
       .map(Number);
-    return { incarnation, lastSeq: Number(lastSeq), ...(shards === undefined ? {} : { shards }) };
+    return {
+      incarnation,
+      lastSeq: Number(lastSeq),
+      ...(copiedSeqs === undefined ? {} : { copiedSeqs }),
+    };
   });
 }
 
 /** The same with how far one shard had copied them: not at all where the repair found no cursor of it. */
 export const copiedLivesOf = (info: Pick<StreamInfo, 'config'>, shard: number): EarlierLife[] =>
-  earlierLivesOf(info).map(({ incarnation, lastSeq, shards }) => ({
+  earlierLivesOf(info).map(({ incarnation, lastSeq, copiedSeqs }) => ({
     incarnation,
-    lastSeq: shards?.includes(shard) === false ? 0 : lastSeq,
+    lastSeq: copiedSeqs === undefined ? lastSeq : copiedSeqs[shard] || 0,
   }));

@@ -1,6 +1,6 @@
 import {
   batchRoomOf,
-  earlierLivesOf,
+  copiedLivesOf,
   incarnationOf,
   type JetStreamApi,
   type Link,
@@ -56,6 +56,7 @@ export class NatsPostSource implements PostSource {
   private readonly prefix: string;
   private readonly stream: string;
   private readonly durable: string;
+  private readonly shard: number;
   private readonly lists: { readonly ofChannel: SubjectLists; readonly ofAll: SubjectLists };
   /** Of the last run. */
   private consumer: string | undefined;
@@ -64,12 +65,15 @@ export class NatsPostSource implements PostSource {
     readonly link: Link;
     readonly api: JetStreamApi;
     readonly names: SpaceNames;
+    /** Whose place behind a lost end it names; default 0. */
+    readonly shard?: number;
   }) {
     this.link = o.link;
     this.api = o.api;
     this.prefix = o.names.prefix;
     this.stream = o.names.streams.chat;
     this.durable = o.names.durables.fanout;
+    this.shard = o.shard ?? 0;
     this.lists = {
       ofChannel: new SubjectLists(o.api, this.stream, LIST_BYTES_MAX.ofChannel),
       ofAll: new SubjectLists(o.api, this.stream, LIST_BYTES_MAX.ofAll),
@@ -80,7 +84,7 @@ export class NatsPostSource implements PostSource {
     const o = await this.api.streamInfo(this.stream);
     if (o.kind !== 'done') return toRead(o);
     const { state } = o.value;
-    const earlier = earlierLivesOf(o.value);
+    const earlier = copiedLivesOf(o.value, this.shard);
     return done({
       incarnation: incarnationOf(o.value),
       firstSeq: state.first_seq,
