@@ -362,7 +362,7 @@ class DeliveryEngine implements Engine {
         ...this.#p.host,
         ...deliveryHandlers({
           ...this.#stores,
-      shardIndex: this.#p.shard.index,
+          shardIndex: this.#p.shard.index,
           names,
           registry: this.#registry,
           reader: this.#reader,

@@ -44,23 +44,10 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
   const incarnation = incarnationOf(info.value);
   const cursors = await cursorsOf(await apiOf('backup-vault'), names);
   if (cursors.kind !== 'done') return cursors;
-  let end: LostEnd | undefined;
-  const places: number[] = [];
-  // Each by itself: a shard that was behind has noticed nothing, and may stand among the new posts by now, or in an earlier life.
-  for (const cursor of cursors.value) {
-    const place = placeOf(cursor, info.value);
-    if (place === undefined) continue; // it begins at the first post anyway
-    const left = await lastLeft(posts, info.value, cursor, place);
-    if (left.kind !== 'done') return left;
-    places[cursor.shard] = left.value;
-    if (end === undefined || left.value < end.left) end = { copied: cursor.seq, left: left.value };
-  }
-  end ??= { copied: 0, left: 0 };
-  const life = {
-    incarnation,
-    lastSeq: end.left,
-    copiedSeqs: Array.from(places, (seq) => seq ?? 0),
-  };
+  const places = await placesOfShards(posts, info.value, cursors.value);
+  if (places.kind !== 'done') return places;
+  const { end, copiedSeqs } = places.value;
+  const life = { incarnation, lastSeq: end.left, copiedSeqs };
   const next = streamIncarnation(new Date().toISOString());
   const mark = newLifeMark(next, life, ...earlierLivesOf(info.value));
   const { config } = info.value;
@@ -69,6 +56,35 @@ export async function goOnBehindLostEnd(links: RepairLinks): Promise<Outcome<Los
     metadata: { ...config.metadata, ...mark },
   });
   return updated.kind === 'done' ? done(end) : updated;
+}
+
+/**
+ * One that only lags takes no other back. One that has passed lost posts takes all: a shard that was behind has
+ * noticed nothing, and may stand among the new posts by now.
+ */
+async function placesOfShards(
+  posts: JetStreamApi,
+  info: StreamInfo,
+  cursors: readonly StoredCursor[],
+): Promise<Outcome<{ readonly end: LostEnd; readonly copiedSeqs: readonly number[] }>> {
+  const seqs: number[] = [];
+  let end: LostEnd | undefined;
+  let soundSeq = Number.POSITIVE_INFINITY;
+  // Until each agrees, as its daemon has to: that only falls, and twice only where times are out of order.
+  for (let before = -1; before !== soundSeq; ) {
+    before = soundSeq;
+    for (const cursor of cursors) {
+      const place = placeOf(cursor, info);
+      if (place === undefined) continue; // it begins at the first post anyway
+      const seq = Math.min(place, soundSeq);
+      const left = await lastLeft(posts, info, cursor, seq);
+      if (left.kind !== 'done') return left;
+      if (left.value < seq) soundSeq = left.value;
+      if (left.value < (end?.left ?? seq + 1)) end = { copied: cursor.seq, left: left.value };
+      seqs[cursor.shard] = left.value;
+    }
+  }
+  return done({ end: end ?? { copied: 0, left: 0 }, copiedSeqs: Array.from(seqs, (s) => s ?? 0) });
 }
 
 /** The last post that is left of those that the cursor has passed up to `seq`. */
@@ -80,10 +96,8 @@ async function lastLeft(
 ): Promise<Outcome<number>> {
   const isLost = await hasPassedLostPosts(posts, info, cursor, seq);
   if (isLost.kind !== 'done') return isLost;
-  if (!isLost.value || seq === 0) return done(seq);
+  if (!isLost.value) return done(seq);
   // Whatever was posted since is younger than all that was copied. It may be the posts of a night.
   const endSeq = Math.min(seq - 1, info.state.last_seq);
-  const left = await lastStoredBy(posts, info.config.name, endSeq, passedAtMs(cursor));
-  // Until its daemon will agree: the place only falls.
-  return left.kind === 'done' ? lastLeft(posts, info, cursor, left.value) : left;
+  return lastStoredBy(posts, info.config.name, endSeq, passedAtMs(cursor));
 }

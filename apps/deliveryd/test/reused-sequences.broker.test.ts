@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cursorsOf, goOnBehindLostEnd } from '@plane3/deliveryd';
-import { Bucket, JetStreamApi } from '@plane3/link';
+import { Bucket, earlierLivesOf, JetStreamApi } from '@plane3/link';
 import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { setChannel } from '@plane3/space/nats';
@@ -224,6 +224,11 @@ test('the repair goes by the shard that has seen the loss, though another one ha
   await eventually(async () => must(await cursorsOf(vault, NAMES)).some((c) => c.seq === 4));
   await second.stop();
   expect(must(await goOnBehindLostEnd(world.links))).toEqual({ copied: 3, left: 1 });
+  // The other one too: a join of its own in a lost place may have hidden new posts from it.
+  const posts = new JetStreamApi(await world.links.get('delivery'));
+  expect(earlierLivesOf(must(await posts.streamInfo(chat)))).toMatchObject([
+    { copiedSeqs: [1, 1] },
+  ]);
 });
 
 test.concurrent.for(['before', 'after'])(

@@ -120,8 +120,8 @@ test.concurrent.for(['before', 'behind'])(
     if (when === 'before') await cutPower();
     must(await goOnBehindLostEnd(world.links));
     if (when === 'behind') await cutPower();
-    await post('new');
     await up(world, { shards: 2 });
+    await post('new'); // not before: a shard may copy it in the refused start, and again behind the repair
     expect(await readUntil(await world.foreign(ned), 'new')).toEqual(['owed', 'new']);
     expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['before ned', 'owed', 'new']);
   },
@@ -146,7 +146,10 @@ test.concurrent.for([0, 1])(
     must(await goOnBehindLostEnd(world.links));
     await post('new');
     await world.daemon({ shards: 2 });
-    for (const member of [mia, ned])
+    // It has asked while no daemon answered.
+    const late = await world.agent(namesIn(ahead, 'late').next().value ?? '');
+    await world.joinAs(late, 'team', 0);
+    for (const member of [mia, ned, late])
       expect(await readUntil(await world.foreign(member), 'new')).toEqual(['old', 'new']);
   },
 );

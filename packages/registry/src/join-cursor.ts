@@ -33,7 +33,7 @@ function claimOf(
   if (before?.incarnation === frontier.incarnation && claimed < (before.leaveCursor ?? 0))
     return 'none';
   // What is left of before the loss of the end may belong to an interval that a leave has ended.
-  if (claimed < (frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
+  if (claimed < (frontier.repairSeq ?? frontier.earlier?.[0]?.lastSeq ?? 0)) return 'too-far';
   // Rows are forgotten by the window of their time, which may have been narrower.
   if (claimed < (frontier.forgottenSeq ?? 0)) return 'too-far';
   if (frontier.seq - claimed > window.windowPosts) return 'too-far';

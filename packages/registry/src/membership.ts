@@ -88,6 +88,8 @@ export interface Frontier {
   readonly atMs?: number;
   /** Each time that the stream lost its end, the latest first. Up to `lastSeq` its posts were left, and decided. */
   readonly earlier?: readonly { readonly incarnation: string; readonly lastSeq: number }[];
+  /** Where the latest repair went back to for the shard furthest behind; default: as for this one. */
+  readonly repairSeq?: number;
   /** The latest leave of which no row is left. The registry puts it here, from its port `forgotten`. */
   readonly forgottenSeq?: number;
 }

@@ -1,6 +1,7 @@
 import {
   brokerTimeOf,
   copiedLivesOf,
+  earlierLivesOf,
   incarnationOf,
   JetStreamApi,
   type Link,
@@ -42,13 +43,17 @@ export class NatsFrontier implements FrontierReader {
     const { state } = info.value;
     this.#time = { brokerMs: brokerTimeOf(info.value), heardMs: performance.now() };
     const earlier = copiedLivesOf(info.value, this.#shard);
+    const repairSeq = Math.min(
+      earlierLivesOf(info.value)[0]?.lastSeq ?? 0,
+      earlier[0]?.lastSeq ?? 0,
+    );
     // The time of a last post that is gone may be forgotten.
     const lastMs = Date.parse(state.last_ts);
     return done({
       incarnation: incarnationOf(info.value),
       seq: state.last_seq,
       atMs: lastMs > 0 ? lastMs : this.#time.brokerMs,
-      ...(earlier.length === 0 ? {} : { earlier }),
+      ...(earlier.length === 0 ? {} : { earlier, repairSeq }),
     });
   }
 
