@@ -49,6 +49,8 @@ export interface ClassParts {
   /** The last post of the channel stream. */
   readonly frontier: () => Promise<Outcome<number>>;
   readonly isAnyPlaceLost: PlaceJudge;
+  /** Fan-out asks that too, but too late: behind the repair new posts in lost places meet what the row said last. */
+  readonly isCursorLost: () => Promise<Outcome<boolean>>;
   /** A row, or the posts that it names, are lost: the term has to end, and the next start tells which. */
   readonly onRowLost: (why: string) => void;
 }
@@ -152,7 +154,8 @@ export class ChannelClasses {
     if (last.kind !== 'done') return last;
     if (seq > last.value)
       return refused('end-lost', `it ends at ${last.value}, and ${seq} was seen`);
-    const isLost = await this.#p.isAnyPlaceLost(incarnation, places);
+    let isLost = await this.#p.isAnyPlaceLost(incarnation, places);
+    if (seq > 0 && isLost.kind === 'done' && !isLost.value) isLost = await this.#p.isCursorLost();
     if (isLost.kind !== 'done') return isLost;
     return isLost.value
       ? refused('end-lost', 'it has other posts than a change of class has seen')

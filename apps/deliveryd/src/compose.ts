@@ -87,6 +87,7 @@ class DeliveryEngine implements Engine {
       cursor: stores.cursor,
       frontier: stores.stream.frontier,
       isAnyPlaceLost: stores.isAnyPlaceLost,
+      isCursorLost: stores.isCursorLost,
       onRowLost: p.onFenceLost,
     });
     const holdsFence = () => holdsStoreFence(p, stores.inbox);

@@ -24,7 +24,7 @@ import type { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
 import type { Revisions } from './forgotten-rows.ts';
 import type { LeftChannels } from './left-channels.ts';
-import { isCopyOfLostPost, isCursorLost, placeOf } from './lost-places.ts';
+import { isCopyOfLostPost, placeOf } from './lost-places.ts';
 import type { RightsDirectory } from './rights.ts';
 import type { Shard } from './shard.ts';
 import { copiesOfShard, mentionOfShard } from './shard-ports.ts';
@@ -36,6 +36,7 @@ export interface FanOutNeeds {
   readonly chat: JetStreamApi;
   readonly inbox: JetStreamApi;
   readonly watch: StoreWatch;
+  readonly isCursorLost: Stores['isCursorLost'];
   readonly leaves: LeftChannels;
   readonly losses: GapLedger;
   readonly stream: ChannelStream;
@@ -65,7 +66,7 @@ export function limitsOfShard({ count }: Pick<Shard, 'count'>): Partial<Limits> 
 
 /** Joins and classes are looked at by their own starts, and here behind that: a term may outlast a power cut. */
 function endJudge(
-  { names, connections, shard }: EngineParts,
+  { names, connections }: EngineParts,
   n: FanOutNeeds,
 ): NonNullable<FanOutPorts['isEndLost']> {
   let { brokerRun } = connections.space;
@@ -83,7 +84,7 @@ function endJudge(
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
         if (kept.kind !== 'done') return kept;
       }
-    const isLost = isCursorUnproved ? await isCursorLost(streams, shard.index) : done(false);
+    const isLost = isCursorUnproved ? await n.isCursorLost() : done(false);
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
     return isCopyOfLostPost(streams, latest, !connections.vault.isClustered);
   };

@@ -11,7 +11,7 @@ import type { EngineParts } from './engine.ts';
 import { ForgottenLeaveRow } from './forgotten-leaves.ts';
 import { HoldList } from './holds.ts';
 import { LeftChannels } from './left-channels.ts';
-import { type PlaceJudge, placeJudge } from './lost-places.ts';
+import { isCursorLost, type PlaceJudge, placeJudge } from './lost-places.ts';
 import { presenceOf } from './presence.ts';
 import { RightsDirectory } from './rights.ts';
 import { entriesOfShard } from './shard-ports.ts';
@@ -27,6 +27,7 @@ export interface Stores {
   readonly inbox: JetStreamApi;
   readonly stream: ChannelStream;
   readonly isAnyPlaceLost: PlaceJudge;
+  readonly isCursorLost: () => ReturnType<typeof isCursorLost>;
   readonly cursor: () => ReturnType<typeof storedCursor>;
   readonly watch: StoreWatch;
   readonly entries: EntryStore;
@@ -80,6 +81,7 @@ export function storesOf(p: EngineParts): Stores {
     inbox,
     stream,
     isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
+    isCursorLost: () => isCursorLost({ space: chat, vault: inbox, names }, shard.index),
     cursor: () => storedCursor(inbox, names, shard.index),
     watch,
     entries: entriesOfShard(

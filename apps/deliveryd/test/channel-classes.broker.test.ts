@@ -36,6 +36,7 @@ async function viewed() {
       cursor: async () => done(cursor()),
       frontier,
       isAnyPlaceLost: async () => done(false),
+      isCursorLost: async () => done(false),
       onRowLost: () => {},
     });
     made.push(classes);

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
 import { Bucket } from '@plane3/link';
 import { done } from '@plane3/protocol';
@@ -35,6 +36,26 @@ test.concurrent.for([
     expect(await readUntil(await world.foreign(mia), 'new 2')).toEqual(['new 1', 'new 2']);
   },
 );
+
+test.concurrent('a change of class behind a lost end hides not what the new posts have met (seed 100597552)', async (t) => {
+  const { world, daemon, mia, post } = await scene({}, 'mia', t.onTestFinished);
+  const sam = await world.foreign(await world.agent('sam'));
+  const cutPower = world.synced(chat);
+  await post('durable, and lost');
+  await world.fannedOut(1);
+  await world.channel('team', 'live');
+  await daemon.stop();
+  await cutPower();
+  await eventually(() => sam.post('team', 'owed', { mentions: ['mia'] }));
+  await sleep(2); // posts and changes are told apart by whole milliseconds
+  await eventually(async () =>
+    must(await setChannel(world.links, 'team', { deliveryClass: 'durable' })),
+  );
+  await up(world);
+  await world.joinAs(mia, 'team');
+  await post('new');
+  expect(await readUntil(await world.foreign(mia), 'new')).toEqual(['owed', 'new']);
+});
 
 test('a start dates no change of class by a record that is written beside it (seed 100580960)', async (t) => {
   const { world, daemon, mia } = await scene();
