@@ -129,7 +129,7 @@ it('what is posted after a power cut and before anybody serves again is owed, ho
   const since = ['three', 'four', 'five', 'six', 'seven'];
   for (const text of since) await post(text);
   const up = await mesh.run('up');
-  expect(up.stderr).toContain('those up to 1 are left');
+  expect(up.stderr).toContain('posts behind 1 are copied anew');
   await waits('bob', 7);
   expect(await texts('bob')).toEqual(['one', 'two', ...since]);
 });
