@@ -10,7 +10,6 @@ export class ChannelStream {
   readonly #api: JetStreamApi;
   readonly #name: string;
   readonly #onReplaced: (detail: string) => void;
-  #incarnation = '';
   #lives: readonly string[] = [];
   #replaced = false;
 
@@ -23,9 +22,9 @@ export class ChannelStream {
 
   async read(): Promise<string> {
     const info = must('channel stream', await this.#api.streamInfo(this.#name));
-    this.#incarnation = incarnationOf(info);
-    this.#lives = [this.#incarnation, ...earlierLivesOf(info).map((life) => life.incarnation)];
-    return this.#incarnation;
+    const incarnation = incarnationOf(info);
+    this.#lives = [incarnation, ...earlierLivesOf(info).map((life) => life.incarnation)];
+    return incarnation;
   }
 
   /** Its incarnation as it was read, and those that it had before it lost its end. */
@@ -46,7 +45,7 @@ export class ChannelStream {
 
   /** Somebody met this one. */
   met(incarnation: string): void {
-    if (this.#replaced || incarnation === this.#incarnation) return;
+    if (this.#replaced || incarnation === this.#lives[0]) return;
     this.#replaced = true;
     this.#onReplaced('the channel stream was made anew');
   }

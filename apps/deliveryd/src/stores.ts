@@ -75,13 +75,14 @@ export function storesOf(p: EngineParts): Stores {
   });
   const rights = new RightsDirectory(connections.vault, names, freshnessMs);
   const stream = new ChannelStream(chat, names.streams.chat, p.onFenceLost);
+  const streams = { space: chat, vault: inbox, names };
   const state = new Bucket(connections.vault, p.termWrites, names.buckets.state);
   return {
     chat,
     inbox,
     stream,
-    isAnyPlaceLost: placeJudge({ space: chat, vault: inbox, names, shard: shard.index }),
-    isCursorLost: () => isCursorLost({ space: chat, vault: inbox, names }, shard.index),
+    isAnyPlaceLost: placeJudge({ ...streams, shard: shard.index }),
+    isCursorLost: () => isCursorLost(streams, shard.index),
     cursor: () => storedCursor(inbox, names, shard.index),
     watch,
     entries: entriesOfShard(

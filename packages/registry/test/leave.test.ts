@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { done, lifecycleKey, MENTION_GENERATION, unknown } from '@plane3/protocol';
-import { type Boundary, DEFAULT_SETTINGS, type FrontierReader } from '@plane3/registry';
+import { type Boundary, DEFAULT_SETTINGS } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
 import { alice, bob, codeOf, dispose, Held, ok, Space, started } from './rig.ts';
 
@@ -25,8 +25,7 @@ describe('leave', () => {
   it('ends the interval above every post that was copied while it was under way', async () => {
     const space = new Space();
     let leaving = false;
-    const frontier: FrontierReader = {
-      ...space.frontierWith({}),
+    const frontier = space.frontierWith({
       read: async () => {
         const read = await space.chat.read();
         // Posts go on, and fan-out with them, between the frontier and the row that names it.
@@ -34,7 +33,7 @@ describe('leave', () => {
         if (leaving) p.decide();
         return read;
       },
-    };
+    });
     const copied: string[] = [];
     const close = async (b: Boundary) => {
       copied.push(...space.copiesOf(alice));
