@@ -7,13 +7,15 @@
 //   node scripts/crash.mjs --kills 10 --faults credential-lifetime --creds-lifetime-s 20
 // Three brokers instead of one, of which the leader dies, one is cut off, all are restarted in turn:
 //   node scripts/crash.mjs --cluster --kills 10
+// Power cuts of a real file system beneath `--sync always`; takes Linux, root and `mkfs.TYPE`:
+//   node scripts/crash.mjs --disk ext4 --kills 20
 // No fault, but a look at memory, consumers, descriptors and store before and after:
 //   npm run soak -- --minutes 30
 // Exit 1: something owed was lost, something was released that must not be, an entry was left in
 // the store although all was confirmed, one fault repeated more than a member's window, or a
 // connection ended because its credential was over.
 // Build first (scripts/bootstrap.mjs).
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,10 +23,11 @@ import { parseArgs } from 'node:util';
 import { Caller } from '../packages/endpoint/dist/nats/index.js';
 import { limitsOf, settingsOf } from '../packages/reader/dist/index.js';
 import { AdminLinks, Agents, setChannel } from '../packages/space/dist/nats/index.js';
+import { mountDisk } from '../packages/testkit/dist/index.js';
 import { buildBundles } from './bundles.mjs';
 import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
 import { CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
-import { FAULTS, HITS } from './crash/faults.mjs';
+import { DISK_FAULTS, FAULTS, HITS } from './crash/faults.mjs';
 import { duplicatesPerKill, judge, Ledger } from './crash/ledger.mjs';
 import { ChatLog, leftBehind, must, noise, patiently, sum } from './crash/looks.mjs';
 import { usage } from './crash/mesh.mjs';
@@ -46,7 +49,7 @@ const { windowEntries: WINDOW, heldMax: HELD_MAX } = limitsOf(settingsOf());
 
 /** Of the one broker that a mesh starts itself, or only on demand. */
 const NOT_IN_CLUSTER = ['credential-lifetime', 'broker-kill', 'broker-stall', 'both-kill'];
-const ALL_FAULTS = { ...FAULTS, ...CLUSTER_FAULTS };
+const ALL_FAULTS = { ...FAULTS, ...CLUSTER_FAULTS, ...DISK_FAULTS };
 
 const { values: flags } = parseArgs({
   options: {
@@ -54,6 +57,7 @@ const { values: flags } = parseArgs({
     seed: { type: 'string', default: String(Date.now() % 100_000) },
     faults: { type: 'string' },
     cluster: { type: 'boolean', default: false },
+    disk: { type: 'string' },
     minutes: { type: 'string' },
     shards: { type: 'string', default: '1' },
     rate: { type: 'string', default: '8' },
@@ -70,8 +74,8 @@ const NAMED = ['ann', 'bob', 'cyd', 'dan', 'fox', 'gus', 'old', 'pat', 'sue'];
 const CROWD = Array.from({ length: Number(flags.crowd) }, (_, n) => `c${n}`);
 
 const usualFaults = flags.cluster
-  ? Object.keys(ALL_FAULTS).filter((f) => !NOT_IN_CLUSTER.includes(f))
-  : Object.keys(FAULTS).filter((f) => f !== 'credential-lifetime');
+  ? Object.keys({ ...FAULTS, ...CLUSTER_FAULTS }).filter((f) => !NOT_IN_CLUSTER.includes(f))
+  : Object.keys(flags.disk ? DISK_FAULTS : FAULTS).filter((f) => f !== 'credential-lifetime');
 
 /** Mulberry32: the same seed makes the same choices, not the same interleaving. */
 function seeded(seed) {
@@ -260,6 +264,9 @@ async function main() {
     if (flags.cluster) {
       mesh.cluster = new Cluster(mesh);
       await mesh.cluster.start();
+    } else if (flags.disk) {
+      mkdirSync(mesh.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
+      mesh.disk = await mountDisk(mesh.paths.jetStreamFolder, flags.disk);
     }
     await mesh.up();
     await mesh.takeOver();
@@ -355,6 +362,7 @@ async function report(world, people, posters, soak) {
   const bad =
     result.lost +
     result.leaked +
+    (flags.disk ? result.broker_lost : 0) +
     result.store_left +
     result.expiry_disconnects +
     result.standing_credentials_refused +

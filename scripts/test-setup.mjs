@@ -56,6 +56,9 @@ function reap() {
 /** What a test forgot would live on for minutes, without the folder that it reads. */
 function endRun(dir) {
   reapProcesses(dir);
+  const mounted = read('/proc/self/mounts').split(' ');
+  for (const disk of mounted.filter((m) => m.startsWith(`${dir}/`)))
+    spawnSync('umount', ['--lazy', disk]);
   rmSync(dir, { recursive: true, force: true });
 }
 

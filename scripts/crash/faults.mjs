@@ -74,3 +74,12 @@ export const FAULTS = {
     signal(mesh.daemonPid(), 'SIGTERM');
   },
 };
+
+export const DISK_FAULTS = {
+  /** The store keeps what had reached its disk. The daemon is on that machine, or on another. */
+  async 'power-cut'(mesh, random) {
+    if (random() < 0.5) await mesh.disk.syncNames();
+    if (random() < 0.5) signal(mesh.daemonPid(), 'SIGKILL');
+    await mesh.killBroker(0, mesh.disk.cutPower);
+  },
+};

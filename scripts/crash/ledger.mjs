@@ -177,8 +177,10 @@ export function judge(ledger, chat, members, isLive) {
     const why = leakOf(ledger, r);
     return why === undefined ? [] : [{ why, ...r }];
   });
-  const stored = new Set(chat.map((p) => p.seq));
-  const brokerLost = [...ledger.posts].filter(([, seq]) => seq !== undefined && !stored.has(seq));
+  const stored = new Map(chat.map((p) => [p.seq, p.marker]));
+  const brokerLost = [...ledger.posts].filter(
+    ([marker, seq]) => seq !== undefined && stored.get(seq) !== marker,
+  );
   return { owed, lost, leaked, duplicates, brokerLost };
 }
 

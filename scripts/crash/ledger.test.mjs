@@ -154,3 +154,10 @@ test('a fault is charged with what no other one can have made', () => {
   expect(most([...some(50, 1_500, 2_000), ...some(48, 2_700, 2_900)])).toBe(98);
   expect(most([...some(70, 1_500, 4_000), ...some(70, 3_100, 4_000)])).toBe(76);
 });
+
+test('a post that the broker has lost is missed, though another has its sequence', () => {
+  const ledger = new Ledger();
+  ledger.posts.set('lost', 1).set('new', 1);
+  const chat = [{ seq: 1, from: ANN, channel: 'team', marker: 'new', mentions: [], id: 'new' }];
+  expect(judge(ledger, chat, [], () => false).brokerLost).toEqual([['lost', 1]]);
+});

@@ -32,6 +32,8 @@ export class Mesh {
     /** Of a cluster: all its brokers' addresses; else `up` starts one. */
     this.server = undefined;
     this.cluster = undefined;
+    /** Of the store, where its power is to be cut. */
+    this.disk = undefined;
     /** What `up` said when it failed. */
     this.upFailures = [];
     this.rivals = [];
@@ -52,6 +54,7 @@ export class Mesh {
           'up',
           ...['--lease-ttl', `${this.leaseTtlMs}ms`],
           ...(this.server === undefined ? [] : ['--server', this.server, '--replicas', '3']),
+          ...(this.disk === undefined ? [] : ['--sync', 'always']),
           ...(this.credsLifetimeMs === undefined
             ? []
             : ['--creds-lifetime', `${this.credsLifetimeMs}ms`]),
@@ -76,6 +79,7 @@ export class Mesh {
       if (r.exitCode === null && r.signalCode === null) r.kill('SIGKILL');
     await this.#cli('down').catch((e) => this.upFailures.push(`down: ${e.stderr ?? e}`));
     await this.cluster?.down();
+    await this.disk?.remove();
   }
 
   get record() {

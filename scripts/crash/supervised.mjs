@@ -96,12 +96,12 @@ export class SupervisedMesh extends Mesh {
   }
 
   /** Kills the broker and starts it again, as it was started first. */
-  async killBroker(awayMs) {
+  async killBroker(awayMs, meanwhile = () => {}) {
     const { brokerPid: recordFile, brokerConfig, brokerLog } = this.paths;
     const known = JSON.parse(readFileSync(recordFile, 'utf8'));
     await stopProcess(known, { signal: 'SIGKILL' });
     this.#brokersKilled++;
-    await sleep(awayMs);
+    await Promise.all([sleep(awayMs), meanwhile()]);
     if (this.#isStopping) return;
     const where = ['-a', '127.0.0.1', '-p', String(this.record.ports.client)];
     const args = ['-c', brokerConfig, ...where, '-l', brokerLog];

@@ -1,0 +1,69 @@
+import { execFile } from 'node:child_process';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { promisify } from 'node:util';
+
+/** The image is sparse. */
+const SIZE = '4G';
+/** Of the image, which is copied again if the kernel has written to it meanwhile. */
+const COPIES_MAX = 20;
+/** Column of `/sys/block/NAME/stat`. */
+const REQUESTS_OPEN_AT = 8;
+
+const run = async (program: string, ...args: string[]): Promise<string> =>
+  (await promisify(execFile)(program, args)).stdout.trim();
+
+export interface Disk {
+  /** Everything reaches the disk, as it does within half a minute. */
+  sync(): Promise<void>;
+  /** Names of files reach the disk and their content need not, as whenever any program syncs a file of its own. */
+  syncNames(): Promise<void>;
+  /** The folder holds only what had reached the disk. Whoever has a file open there must be dead before. */
+  cutPower(): Promise<void>;
+  remove(): Promise<void>;
+}
+
+/**
+ * Mounts a real file system of its own on an empty folder, with its image beside that (ADR 96).
+ * Throws where that is not possible: it takes Linux, root, loop devices and `mkfs.<type>`.
+ */
+export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
+  const image = `${folder}.img`;
+  const mount = () => run('mount', '-o', 'loop', image, folder);
+  try {
+    await run('truncate', '--size', SIZE, image);
+    await run(`mkfs.${type}`, '-q', image);
+    await mount();
+  } catch (e) {
+    await rm(image, { force: true });
+    throw e;
+  }
+  return {
+    async sync() {
+      await run('sync', '--file-system', folder);
+    },
+    syncNames: () => writeFile(join(folder, 'of-another-program'), 'x', { flush: true }),
+    async cutPower() {
+      const left = `${image}.left`;
+      await copyAtOneMoment(folder, image, left);
+      await run('umount', folder); // writes the rest, to an image that is thrown away
+      await rename(left, image);
+      await mount();
+    },
+    async remove() {
+      await run('umount', '--lazy', folder);
+      await rm(image);
+    },
+  };
+}
+
+async function copyAtOneMoment(folder: string, image: string, to: string): Promise<void> {
+  const device = basename(await run('findmnt', '--noheadings', '-o', 'SOURCE', folder));
+  const counts = async () => (await readFile(`/sys/block/${device}/stat`, 'utf8')).trim();
+  for (let n = 0; n < COPIES_MAX; n++) {
+    const before = await counts();
+    await run('cp', '--sparse=always', image, to);
+    if (before.split(/\s+/)[REQUESTS_OPEN_AT] === '0' && before === (await counts())) return;
+  }
+  throw new Error(`${device} does not come to rest`);
+}
