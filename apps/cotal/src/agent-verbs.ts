@@ -22,6 +22,7 @@ import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
 import { revoking } from './revoking.ts';
 import { table } from './table.ts';
+import { syncStore } from './unsynced.ts';
 
 export interface AgentFlags {
   readonly read?: readonly string[];
@@ -82,6 +83,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
       await lock.release();
     }
   });
+  syncStore(mesh);
   report(mesh, issued);
   warnOfStreamInfo(mesh, issued);
   warnOfSkipped(mesh, issued);
@@ -106,6 +108,7 @@ export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedA
   const issued = await withAdmin(mesh, async (l) =>
     proved(await agentsOf(mesh, l).renew(who(actor))),
   );
+  syncStore(mesh);
   warnOfSkipped(mesh, issued);
   return issued;
 }

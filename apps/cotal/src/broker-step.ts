@@ -24,7 +24,7 @@ import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { storeSettings } from './store-room.ts';
-import { removePlanted } from './stored-consumers.ts';
+import { removePlanted, removeTorn } from './stored-consumers.ts';
 import { noteUnsynced, requireClockBeyondStore, stopOwnBroker } from './unsynced.ts';
 
 export interface UpFlags {
@@ -216,7 +216,7 @@ export async function ensureBroker(
   }
   // One that takes more is for a restore alone. If that was cut off, agents could post as much (ADR 83).
   const widened = path.join(ctx.paths.brokerFolder, 'widened');
-  if (existsSync(widened)) await stopOwnBroker(ctx.paths).then(() => rmSync(widened));
+  if (existsSync(widened)) await stopOwnBroker(ctx).then(() => rmSync(widened));
   const before = readMeshRecord(ctx.root, ctx.space);
   const isNew = before === undefined;
   const { tls, transport } = wanted;
@@ -239,7 +239,10 @@ export async function ensureBroker(
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
-  if (trust !== undefined) removePlanted(ctx, trust);
+  if (trust !== undefined) {
+    removePlanted(ctx, trust);
+    removeTorn(ctx, trust);
+  }
   const config = await serverConfig(ctx.paths, trust, {
     host,
     port,

@@ -5,6 +5,7 @@ import { Holder, SETTLE_DEADLINE_MS } from './holder.ts';
 import { requireChannel } from './member-verbs.ts';
 import { proved } from './proved.ts';
 import { table } from './table.ts';
+import { syncStore } from './unsynced.ts';
 
 export async function channelSet(
   mesh: MeshContext,
@@ -15,7 +16,7 @@ export async function channelSet(
   const set = await withAdmin(mesh, async (l) =>
     proved(await setChannel(l, channel, { deliveryClass })),
   );
-  await confirmSeen(mesh, set.revision);
+  await confirmSeen(mesh, set.revision).finally(() => syncStore(mesh));
   const changed = set.before?.deliveryClass !== deliveryClass;
   const value = { channel, class: deliveryClass, revision: set.revision, changed };
   mesh.out.data(value, () =>

@@ -58,17 +58,18 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
 }
 
 /** A broker may read its store for an hour, and whoever waits for it has the turn so long. */
-export async function stopStarting({ paths }: Context): Promise<void> {
-  const found = await findBroker(paths.brokerPid);
-  if (found.kind === 'running' && !found.record.ready) await stopOwnBroker(paths);
+export async function stopStarting(ctx: Context): Promise<void> {
+  const found = await findBroker(ctx.paths.brokerPid);
+  if (found.kind === 'running' && !found.record.ready) await stopOwnBroker(ctx);
 }
 
 /** `record`: `undefined` for a mesh that was never recorded. */
 export async function stopAll(
-  { paths, out }: Context,
+  ctx: Context,
   record: MeshRecord | undefined,
   o: { readonly keepBroker: boolean },
 ): Promise<Stopped> {
+  const { paths, out } = ctx;
   out.step('the daemon takes back what is unconfirmed, then the rest stops');
   const starting = await stopStartingDaemon(paths.deliveryStartingPid);
   const recorded = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
@@ -77,7 +78,7 @@ export async function stopAll(
   const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';
-  else if (!o.keepBroker) broker = await stopOwnBroker(paths);
+  else if (!o.keepBroker) broker = await stopOwnBroker(ctx);
   return { daemon, manager, broker };
 }
 

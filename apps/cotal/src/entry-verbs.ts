@@ -6,6 +6,7 @@ import { ask, DAEMON } from './operator-verbs.ts';
 import { ago, isoOf, printable } from './output.ts';
 import { everyPage } from './shards.ts';
 import { table } from './table.ts';
+import { syncStore } from './unsynced.ts';
 
 /** Dead letters and single entries, for people who want to know and to do something about them. */
 
@@ -149,7 +150,7 @@ export async function onDeadLetters(
       const page = await ask(mesh, command, { ...whose, ...some });
       results.push(...page.results);
       return page.next;
-    });
+    }).finally(() => syncStore(mesh));
   } catch (e) {
     const rest = `up to ${IDS_PER_CALL} more may be ${wanted}: cotal dead-letters list`;
     if (results.length > 0) showPart(rest);
@@ -290,6 +291,7 @@ export async function pause(
     member: localAgent(name),
     ...(channel === undefined ? {} : { channel }),
   });
+  syncStore(mesh);
   mesh.out.data(results, () =>
     table(
       ['agent', 'lifecycle', ''],

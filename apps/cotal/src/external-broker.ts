@@ -26,7 +26,7 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
     // Beside nothing at all no stream counts as lost.
     if (!giveUpLost && found.every((r) => r.kind === 'missing')) {
       if (mesh.record.broker !== 'own') throw emptyStore(mesh.record.server);
-      await stopOwnBroker(mesh.paths); // it would not read a store that is put back beneath it
+      await stopOwnBroker(mesh); // it would not read a store that is put back beneath it
       throw emptyStore(mesh.paths.jetStreamFolder);
     }
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);

@@ -7,6 +7,7 @@ import { agentFile, type Identity, identityOf, type MeshContext, requireAuth } f
 import { ago } from './output.ts';
 import { proved } from './proved.ts';
 import { refusalOf } from './refusal.ts';
+import { syncStore } from './unsynced.ts';
 
 export async function identity(
   mesh: MeshContext,
@@ -54,6 +55,7 @@ export const requireChannel = (channel: string): void => {
 export async function join(mesh: MeshContext, channel: string, name: string): Promise<number> {
   requireChannel(channel);
   const report = await withMember(mesh, name, false, (m) => m.join(channel));
+  if (report.durable) syncStore(mesh);
   const value = {
     channel,
     live: report.live,
@@ -105,6 +107,7 @@ export async function leave(mesh: MeshContext, channel: string, name: string): P
     throw new Plane3Error(left.reason === 'rejected' ? 'failed-precondition' : left.reason, {
       detail: left.detail,
     });
+  syncStore(mesh);
   const { leaveCursor, disposed, alreadyLeft } = left.value;
   mesh.out.data({ channel, leave_cursor: leaveCursor, disposed, already_left: alreadyLeft }, () =>
     alreadyLeft

@@ -10,6 +10,7 @@ import { type AdminLinks, Agents, unheardBrokers } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys } from './issued-keys.ts';
 import { proved } from './proved.ts';
+import { syncStore } from './unsynced.ts';
 
 /** These can come between two steps: each has a connection of its own, and the row may be refused. */
 const OF_ANY_STEP: readonly ErrorCode[] = [
@@ -74,5 +75,7 @@ export async function revoking<T>(
         'it may be half done, with the old key still valid or no new one given: repeat this command after the repair',
       );
     throw e;
+  } finally {
+    syncStore(mesh);
   }
 }

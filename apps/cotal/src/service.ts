@@ -15,7 +15,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { type LocatedBroker, locateBroker, runningOf } from '@plane3/broker';
 import { ERRORS, type ErrorCode, Plane3Error } from '@plane3/protocol';
-import { makeFolders, readMeshRecord } from '@plane3/space';
+import { makeFolders, readMeshRecord, syncFolder } from '@plane3/space';
 import type { Context } from './context.ts';
 import { followedDaemon } from './daemon-step.ts';
 import { lastWords } from './last-words.ts';
@@ -117,9 +117,10 @@ export async function serviceInstall(ctx: Context, scope: Scope): Promise<number
   const link = enabledLink(ctx, scope);
   try {
     mkdirSync(path.dirname(link), { recursive: true });
-    writeFileSync(file, text, { mode: 0o644 });
+    writeFileSync(file, text, { mode: 0o644, flush: true });
     rmSync(link, { force: true });
     symlinkSync(file, link);
+    for (const made of [file, link]) syncFolder(path.dirname(made));
   } catch (cause) {
     throw new Plane3Error('settings-invalid', {
       detail: `cannot write ${file}: ${(cause as NodeJS.ErrnoException).code ?? ''}`,

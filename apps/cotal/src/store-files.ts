@@ -1,15 +1,10 @@
 // The files of an own broker's store.
-import {
-  closeSync,
-  fsyncSync,
-  lstatSync,
-  openSync,
-  readdirSync,
-  type Stats,
-  statSync,
-} from 'node:fs';
+import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import path from 'node:path';
-import { isErrno } from '@plane3/space';
+import { isErrno, syncFile, syncFolder } from '@plane3/space';
+
+/** Where the store has a disk of its own. Only root may look into it. */
+const OF_FILE_SYSTEM = Buffer.from('lost+found');
 
 /**
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
@@ -18,12 +13,17 @@ import { isErrno } from '@plane3/space';
 function* below(
   place: Buffer,
   stat: (place: Buffer) => Stats = lstatSync,
+  isPassedOver: (folder: Buffer) => boolean = () => false,
 ): Generator<readonly [Buffer, Stats]> {
   const found = unlessGone(() => stat(place));
   if (found === undefined) return;
-  const names = found.isDirectory() ? unlessGone(() => readdirSync(place, 'buffer')) : [];
+  const names =
+    found.isDirectory() && !isPassedOver(place)
+      ? unlessGone(() => readdirSync(place, 'buffer'))
+      : [];
   for (const name of names ?? [])
-    yield* below(Buffer.concat([place, Buffer.from(path.sep), name]), stat);
+    if (!name.equals(OF_FILE_SYSTEM))
+      yield* below(Buffer.concat([place, Buffer.from(path.sep), name]), stat, isPassedOver);
   yield [place, found];
 }
 
@@ -54,16 +54,20 @@ export function lastWrittenAtMs(folder: string): number {
   return atMs;
 }
 
-/** A broker does not sync what it unpacks of a copy, whatever its `sync_interval`, nor when it ends. */
-export function syncBelow(folder: string): void {
-  for (const [place, found] of below(inside(folder))) {
-    if (!found.isFile() && !found.isDirectory()) continue;
-    const fd = unlessGone(() => openSync(place, 'r'));
-    if (fd === undefined) continue;
-    try {
-      fsyncSync(fd);
-    } finally {
-      closeSync(fd);
-    }
+/** Also behind links. Of a folder that is passed over only the names in it are synced. */
+export function syncBelow(folder: string, isPassedOver?: (folder: Buffer) => boolean): void {
+  for (const [place, found] of below(inside(folder), statSync, isPassedOver)) {
+    if (found.isFile()) unlessGone(() => syncFile(place));
+    if (found.isDirectory()) unlessGone(() => syncFolder(place));
   }
+}
+
+/** Folders with an empty file of one of these names. */
+export function foldersWithEmpty(folder: string, names: readonly string[]): Buffer[] {
+  return [...below(inside(folder))].flatMap(([place, found]) => {
+    const at = place.lastIndexOf(path.sep);
+    const isOne =
+      found.isFile() && found.size === 0 && names.includes(place.toString('utf8', at + 1));
+    return isOne ? [place.subarray(0, at)] : [];
+  });
 }

@@ -1,3 +1,4 @@
+// What an own broker has acknowledged and the disk does not have yet.
 // What is left behind a power cut is told from what is new by the broker's times (ADR 34, 91). A machine without a
 // battery boots with a clock that is behind, and posts made then would pass for old ones: lost in silence (ADR 93).
 import { rm } from 'node:fs/promises';
@@ -6,8 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ownIdentity, readPidFile, type Stopped, stopBroker, writePidRecord } from '@plane3/broker';
 import { YOUNGER_BY_MS_MIN } from '@plane3/deliveryd';
 import { Plane3Error } from '@plane3/protocol';
-import type { Context } from './context.ts';
-import { lastWrittenAtMs } from './store-files.ts';
+import type { Context, MeshContext } from './context.ts';
+import { lastWrittenAtMs, syncBelow } from './store-files.ts';
+import { isConsumersFolder } from './stored-consumers.ts';
 
 type Paths = Context['paths'];
 
@@ -22,11 +24,30 @@ export async function noteUnsynced(paths: Paths, is: boolean): Promise<void> {
   else await rm(noteOf(paths), { force: true });
 }
 
-/** One that ends in order has written everything down. */
-export async function stopOwnBroker(paths: Paths): Promise<Stopped> {
-  const how = await stopBroker(paths.brokerPid);
-  if (how === 'stopped') await noteUnsynced(paths, false);
+/**
+ * For a command that has changed something, before it says so: no power cut undoes that then (ADR 96).
+ * Without the consumers: agents decide how many there are, and one that has lost its state only repeats.
+ */
+export function syncStore(mesh: MeshContext): void {
+  if (mesh.record.broker === 'own') syncOrWarn(mesh, isConsumersFolder);
+}
+
+/** A broker syncs nothing when it ends. */
+export async function stopOwnBroker(ctx: Context): Promise<Stopped> {
+  const how = await stopBroker(ctx.paths.brokerPid);
+  if (syncOrWarn(ctx) && how === 'stopped') await noteUnsynced(ctx.paths, false);
   return how;
+}
+
+/** The change is made by now, and its command has more to do, such as giving out a credential. */
+function syncOrWarn({ paths, out }: Context, isPassedOver?: (folder: Buffer) => boolean): boolean {
+  try {
+    syncBelow(paths.brokerFolder, isPassedOver);
+    return true;
+  } catch (e) {
+    out.warn(`the store was not synced, so a power cut may undo this: ${(e as Error).message}`);
+    return false;
+  }
 }
 
 /** For how long no broker may start yet; 0 unless the machine went down under the last one. */

@@ -26,6 +26,7 @@ import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
+import { syncStore } from './unsynced.ts';
 
 const MANAGER_TIMEOUT_MS = 10_000;
 /** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
@@ -91,6 +92,7 @@ export async function ensureMesh(
   if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await noteIfCopied(mesh, broker.started);
+  syncStore(mesh); // before the credentials, by which the next start expects a store
   await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
   await finishRotation(mesh);
   ctx.out.step('waiting until manager and daemon serve');

@@ -249,3 +249,14 @@ it('a broker that was only killed has lost nothing, and starts by any clock', as
   lastWrittenIn(3_600_000);
   await mesh.ok('up');
 });
+
+it('durables whose descriptions a power cut has left empty are made anew once, not at every start', async () => {
+  await mesh.ok('down');
+  const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
+  for (const file of readdirSync(store, { recursive: true, encoding: 'utf8' }))
+    if (/(-bob-\w+\/meta\.inf|-carol-\w+\/meta\.sum)$/.test(file))
+      writeFileSync(path.join(store, file), '');
+  expect((await mesh.run('up')).stderr).toContain('2 created');
+  await mesh.ok('down');
+  expect((await mesh.run('up')).stderr).not.toContain('created');
+});

@@ -29,3 +29,11 @@ test('the agents count with what they have, or with what a restore will put in i
   writeFileSync(Buffer.concat([odd, Buffer.from('/o.dat')]), Buffer.alloc(2));
   expect(storeSettings(store, 'AGENTS').usedBytes).toEqual({ all: 37, agents: 32 });
 });
+
+test('nobody looks into lost+found of a store that has a disk of its own: only root may', () => {
+  const store = mkdtempSync(path.join(os.tmpdir(), 'store-'));
+  onTestFinished(() => rmSync(store, { recursive: true }));
+  mkdirSync(path.join(store, 'lost+found'));
+  writeFileSync(path.join(store, 'lost+found', '#12'), Buffer.alloc(7));
+  expect(storeSettings(store, 'AGENTS').usedBytes).toEqual({ all: 0, agents: 0 });
+});

@@ -1,10 +1,20 @@
-import { chmodSync, existsSync, lchownSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  lchownSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  statSync,
+} from 'node:fs';
 import { dirname, sep } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 
 /**
  * Files that hold secrets or that another process may read at any moment. A reader sees the old
- * bytes or the new ones, never a part; names reach the disk after their bytes.
+ * bytes or the new ones, never a part; names reach the disk after their bytes, and before a write returns.
  */
 const SECRET_FILE_MODE = 0o600;
 const SECRET_FOLDER_MODE = 0o700;
@@ -22,6 +32,28 @@ function heirOf(path: string): { readonly uid: number; readonly gid: number } | 
   return above.uid === 0 ? undefined : above;
 }
 
+/** Of a folder that may be written and not read, and of file systems that sync no folders. */
+const CANNOT_SYNC = ['EACCES', 'EINVAL', 'ENOTSUP', 'EBADF'];
+
+/** Until then a power cut undoes what was made, renamed or removed in it, even of a file that was synced (ADR 96). */
+export function syncFolder(folder: string | Buffer): void {
+  try {
+    syncFile(folder);
+  } catch (e) {
+    if (!CANNOT_SYNC.some((code) => isErrno(e, code))) throw e;
+  }
+}
+
+/** What any process has written to it is on the disk afterwards. Throws what the file system says. */
+export function syncFile(file: string | Buffer): void {
+  const fd = openSync(file, 'r');
+  try {
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
+  }
+}
+
 /**
  * The folder with those above it that are missing. Node's own `recursive` never returns where a file
  * system makes none and says that the one above is missing, as `/proc` does. Throws what it says.
@@ -36,6 +68,7 @@ export function makeFolders(path: string, mode?: number): void {
   } catch (e) {
     if (!isErrno(e, 'EEXIST')) throw e; // made by another process at this moment
   }
+  syncFolder(dirname(path));
 }
 
 /** Creates the folder for its owner alone, and takes away what an older one granted others. */
@@ -53,13 +86,18 @@ export function writeSecretFile(path: string, data: string | Uint8Array): void {
 /** The same where the caller wants it: a folder that is there belongs to others too. */
 export function writePrivateFile(path: string, data: string | Uint8Array): void {
   makeFolders(dirname(path), SECRET_FOLDER_MODE);
-  writeFileAtomic.sync(path, data, { mode: SECRET_FILE_MODE, chown: heirOf(path) });
+  replace(path, data, SECRET_FILE_MODE);
 }
 
 /** Without secrets, for anyone on the machine to read. */
 export function writePublicFile(path: string, data: string): void {
   makeFolders(dirname(path));
-  writeFileAtomic.sync(path, data, { mode: 0o644, chown: heirOf(path) });
+  replace(path, data, 0o644);
+}
+
+function replace(path: string, data: string | Uint8Array, mode: number): void {
+  writeFileAtomic.sync(path, data, { mode, chown: heirOf(path) });
+  syncFolder(dirname(path));
 }
 
 /** `undefined` only for a file that is not there; every other failure is thrown. */

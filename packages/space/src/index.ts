@@ -22,6 +22,8 @@ export {
   ensureSecretFolder,
   isErrno,
   makeFolders,
+  syncFile,
+  syncFolder,
   writePrivateFile,
   writeSecretFile,
 } from './files.ts';

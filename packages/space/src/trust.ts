@@ -6,7 +6,13 @@ import { createAccount, createOperator, fromSeed, type KeyPair } from '@nats-io/
 import { Plane3Error, spaceNames } from '@plane3/protocol';
 import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
-import { isErrno, isOpenToOthers, readFileIfPresent, writeSecretFile } from './files.ts';
+import {
+  isErrno,
+  isOpenToOthers,
+  readFileIfPresent,
+  syncFolder,
+  writeSecretFile,
+} from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
 import { outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
@@ -93,6 +99,7 @@ export class TrustStore {
       if (!isErrno(e, 'EEXIST')) throw e;
     }
     for (const leftover of leftovers(paths)) unlinkSync(leftover);
+    syncFolder(dirname(paths.trustFile));
     return this.open(space);
   }
 

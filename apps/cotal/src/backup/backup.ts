@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } 
 import path from 'node:path';
 import { takeStartLock } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { COTAL_FOLDER, TrustStore, writeBackupSet } from '@plane3/space';
+import { COTAL_FOLDER, syncFolder, TrustStore, writeBackupSet } from '@plane3/space';
 import { type MeshContext, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
 import { ensureDurables } from '../missing-durables.ts';
@@ -50,6 +50,7 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
     });
     freePlace(target);
     renameSync(draft, target);
+    syncFolder(path.dirname(target));
     const value = {
       folder: target,
       taken_at: new Date(takenAt).toISOString(),

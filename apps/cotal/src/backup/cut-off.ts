@@ -1,7 +1,14 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Link } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { type BackupSet, type SpacePaths, type StreamSpec, writeSecretFile } from '@plane3/space';
+import {
+  type BackupSet,
+  type SpacePaths,
+  type StreamSpec,
+  syncFolder,
+  writeSecretFile,
+} from '@plane3/space';
 import { requireWhole, verifyStreams } from '@plane3/space/nats';
 import { onceReady } from '../once-ready.ts';
 import { proved } from '../proved.ts';
@@ -9,7 +16,10 @@ import { proved } from '../proved.ts';
 /** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
 export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.restoreMark, '');
 
-export const unmarkRoot = (paths: SpacePaths): void => rmSync(paths.restoreMark, { force: true });
+export function unmarkRoot(paths: SpacePaths): void {
+  rmSync(paths.restoreMark, { force: true });
+  syncFolder(dirname(paths.restoreMark));
+}
 
 export const isRootMarked = (paths: SpacePaths): boolean => existsSync(paths.restoreMark);
 

@@ -111,7 +111,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       throw e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
-      if (started) await stopOwnBroker(ctx.paths);
+      if (started) await stopOwnBroker(ctx);
     }
   });
 }
@@ -181,6 +181,7 @@ async function bringBack(
   // A copy of an earlier version has the reads of history of its time too, and an agent's next key pulls from those.
   if (replace.some((s) => s.role === 'chat'))
     proved(await onceReady(vault, () => endListedReads(links)));
+  // A broker does not sync what it unpacks of a copy, whatever its `sync_interval`.
   const sync = (): void => {
     if (ctx.record.broker === 'own') syncBelow(ctx.paths.jetStreamFolder);
   };
