@@ -281,8 +281,11 @@ export class Reader {
     if (term === undefined) return refused('not-started');
     const bar = isMeant(o);
     term.barred.set(bar, o.reason);
+    // The row that ends may have released a generation whose own row a power cut has taken.
+    const isOver = (e: EntryFacts): boolean =>
+      bar(e) || (e.channel === o.channel && term.judge(e).kind !== 'allow');
     try {
-      const back = await term.recaller.takeBack(o.member, bar, 'asked');
+      const back = await term.recaller.takeBack(o.member, isOver, 'asked');
       if (back.kind !== 'done') return back;
       return await disposeOf(term, term.leaver, o);
     } finally {

@@ -46,3 +46,19 @@ test.each(DELAYS_MS)(
     expect(remove).not.toHaveBeenCalled();
   },
 );
+
+test('a leave takes back the copies of a generation whose row is lost, and keeps their entries', async () => {
+  const w = new World();
+  await w.boot();
+  const bob = w.member('bob', ['general'], 3);
+  void w.attach(bob);
+  w.post(bob, { generation: 3 });
+  await w.time.advance(1_000);
+  expect(w.handOver.of(bob)).toHaveLength(1);
+  w.memberships.set(bob, 'general', 3, { kind: 'none' });
+  const inReach = w.reader
+    .dispose({ member: bob, channel: 'general', generation: 1, reason: 'left' })
+    .then(() => w.handOver.of(bob).length);
+  await w.time.advance(1_000);
+  expect([await inReach, w.store.of(bob).length]).toEqual([0, 1]);
+});
