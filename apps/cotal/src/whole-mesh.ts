@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningOf } from '@plane3/broker';
+import { isRepairWanted } from '@plane3/deliveryd';
 import { type ErrorCode, isPlane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
@@ -110,12 +111,13 @@ export async function ensureMesh(
 
 async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
   try {
-    return await ensureDaemon(mesh, o);
+    const daemon = await ensureDaemon(mesh, o);
+    if (daemon.shards === 1 || !proved(await withAdmin(mesh, isRepairWanted))) return daemon;
   } catch (e) {
     if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
-    await repairLostEnd(mesh);
-    return ensureDaemon(mesh, o);
   }
+  await repairLostEnd(mesh);
+  return ensureDaemon(mesh, o);
 }
 
 /** What a space consists of, made or repaired and read back; answers whether something was. */

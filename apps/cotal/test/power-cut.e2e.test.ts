@@ -1,5 +1,4 @@
 import {
-  cpSync,
   existsSync,
   readdirSync,
   readFileSync,
@@ -15,6 +14,7 @@ import { bucketStream, spaceNames } from '@plane3/protocol';
 import { readMeshRecord, spacePaths } from '@plane3/space';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
+import { keptOf } from './store-copies.ts';
 
 const { streams, buckets } = spaceNames('main');
 
@@ -36,16 +36,9 @@ const texts = async (name: string) => (await mesh.mail(name)).map((m) => m.text)
 /** What the disk has of a stream; answers how the broker gets that again. */
 async function synced(stream: string): Promise<() => void> {
   await mesh.ok('down');
-  const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
-  const found = readdirSync(store, { recursive: true, encoding: 'utf8' });
-  const folder = path.join(store, found.find((f) => path.basename(f) === stream) ?? '?');
-  const kept = path.join(mesh.root, `${stream}.kept`);
-  cpSync(folder, kept, { recursive: true });
+  const lose = keptOf(mesh, stream);
   await mesh.ok('up');
-  return () => {
-    rmSync(folder, { recursive: true });
-    cpSync(kept, folder, { recursive: true });
-  };
+  return lose;
 }
 
 it('S147 copies whose posts a power cut took are handed over, and what is posted after it as well', async () => {

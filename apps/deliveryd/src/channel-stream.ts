@@ -2,6 +2,8 @@ import { earlierLivesOf, incarnationOf, type JetStreamApi } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import { must } from './must.ts';
 
+const LOOK_EVERY_MS = 5_000;
+
 /**
  * The channel stream in which the memberships and classes of one term count. One that was made
  * anew begins its sequences again, and by the old cursors its posts would be owed to nobody.
@@ -12,6 +14,7 @@ export class ChannelStream {
   readonly #onReplaced: (detail: string) => void;
   #lives: readonly string[] = [];
   #replaced = false;
+  #timer: NodeJS.Timeout | undefined;
 
   /** `onReplaced`: everything has to be read again; called once. */
   constructor(api: JetStreamApi, name: string, onReplaced: (detail: string) => void) {
@@ -25,6 +28,21 @@ export class ChannelStream {
     const incarnation = incarnationOf(info);
     this.#lives = [incarnation, ...earlierLivesOf(info).map((life) => life.incarnation)];
     return incarnation;
+  }
+
+  /** Nothing tells of a repair that was made for another shard, and what this one copies behind it will be copied again. */
+  follow(): void {
+    this.#timer = setTimeout(async () => {
+      const info = await this.#api.streamInfo(this.#name);
+      if (this.#timer === undefined) return;
+      this.follow();
+      if (info.kind === 'done') this.met(incarnationOf(info.value));
+    }, LOOK_EVERY_MS).unref();
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
   }
 
   /** Its incarnation as it was read, and those that it had before it lost its end. */
@@ -47,6 +65,6 @@ export class ChannelStream {
   met(incarnation: string): void {
     if (this.#replaced || incarnation === this.#lives[0]) return;
     this.#replaced = true;
-    this.#onReplaced('the channel stream was made anew');
+    this.#onReplaced('the channel stream was made anew or repaired');
   }
 }

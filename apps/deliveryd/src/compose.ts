@@ -21,6 +21,7 @@ import { Progress } from './progress.ts';
 import { readerOf } from './reader-part.ts';
 import { Receipts } from './receipts/receipts.ts';
 import { registryOf } from './registry-part.ts';
+import { askForRepair } from './repair-wanted.ts';
 import { RightsSettler } from './rights-settler.ts';
 import { proveFlowControl, proveSendRights, unlessStoreDenied } from './send-rights.ts';
 import { loadServeKey, type ServeKey } from './serve-key.ts';
@@ -225,6 +226,7 @@ class DeliveryEngine implements Engine {
     const { publicText } = this.#serveKey;
     await this.#step('instance record', () => recordInstance(this.#p, publicText, this.#sinceMs));
     await this.#step('endpoint', () => this.#open());
+    if (shard.count > 1 && !this.#stopped) stream.follow();
   }
 
   /** By the cursor and by the witness: a power cut may have left either. */
@@ -242,6 +244,8 @@ class DeliveryEngine implements Engine {
   async #step<T>(what: string, begin: () => Promise<Outcome<T, string>>): Promise<T> {
     if (!this.#stopped) {
       const answer = await begin();
+      if (answer.kind === 'refused' && answer.reason === 'end-lost')
+        await askForRepair(this.#p, this.#stores.stream.lives[0]);
       if (!this.#stopped) return must(what, answer);
       await this.#endParts(true);
     }
@@ -278,7 +282,8 @@ class DeliveryEngine implements Engine {
   }
 
   async #endParts(inDoubt: boolean): Promise<void> {
-    const { rights, channels, presence, watch } = this.#stores;
+    const { rights, channels, presence, stream, watch } = this.#stores;
+    stream.stop();
     this.#settler.stop();
     this.#witness.stop();
     this.#classes.stop();
@@ -326,14 +331,11 @@ class DeliveryEngine implements Engine {
   #fanOutEvent(e: FanOutEvent): void {
     const { onFenceLost, onFatal } = this.#p;
     if (e.kind === 'fence-lost') onFenceLost(`store: ${e.detail}`);
-    else if (e.kind === 'store-recreated' && e.refused)
-      onFatal(
-        new Plane3Error(e.recreated.why === 'incarnation' ? 'store-recreated' : 'end-lost', {
-          detail: 'CHAT',
-          context: { ...e },
-        }),
-      );
-    else this.#writeFanOut(e);
+    else if (e.kind === 'store-recreated' && e.refused) {
+      const code = e.recreated.why === 'incarnation' ? 'store-recreated' : 'end-lost';
+      if (code === 'end-lost') void askForRepair(this.#p, e.recreated.found.incarnation);
+      onFatal(new Plane3Error(code, { detail: 'CHAT', context: { ...e } }));
+    } else this.#writeFanOut(e);
     if (e.kind === 'store-recreated' && !e.refused)
       this.#stores.stream.met(e.recreated.found.incarnation);
   }

@@ -23,6 +23,13 @@ import type { RightsDirectory } from './rights.ts';
 type Why = Pick<Explained, 'state'> & Partial<Explained>;
 type Post = Extract<PostVerdict, { kind: 'post' }>;
 
+interface Place {
+  readonly channel: string;
+  readonly seq: number;
+  /** The life of the channel stream in which it was decided. */
+  readonly incarnation: string;
+}
+
 /** Letters of one member that are looked through at a time. */
 const LETTERS_MAX = 5_000;
 
@@ -102,7 +109,9 @@ export class Explainer {
       });
     }
     const post = await this.#p.chat.atSeq(this.#p.names.streams.chat, seq);
-    return post.kind === 'done' ? done(this.#ofPost(lifecycle, channel, seq, post.value)) : post;
+    return post.kind === 'done'
+      ? done(this.#ofPost(lifecycle, { channel, seq, incarnation }, post.value))
+      : post;
   }
 
   async #letterOf(
@@ -123,17 +132,13 @@ export class Explainer {
     return done(undefined);
   }
 
-  #ofPost(
-    lifecycle: Lifecycle,
-    channel: string,
-    seq: number,
-    stored: StoredMessage | undefined,
-  ): Why {
+  #ofPost(lifecycle: Lifecycle, place: Place, stored: StoredMessage | undefined): Why {
+    const { channel, seq } = place;
     const decided = this.#p.decided()?.seq ?? 0;
     if (stored === undefined)
       return seq > decided
         ? why('no-post', 'nothing was posted there yet')
-        : unkept(this.#ofMembership(lifecycle, channel, seq));
+        : unkept(this.#ofMembership(lifecycle, place));
     const post = judgePost(this.#p.names.prefix, stored.subject, stored.body, stored.headerNames());
     if (post.kind !== 'post')
       return { ...why('not-a-post', post.detail.slice(0, 512)), reason: post.anomaly };
@@ -145,11 +150,11 @@ export class Explainer {
     const met = this.#p.classes.classOf(channel, at);
     const row = this.#p.registry.membershipOf(lifecycleKey(lifecycle), channel);
     return met === 'live' || (met === 'either' && row === undefined)
-      ? this.#ofMention(lifecycle, post, seq)
-      : this.#ofMembership(lifecycle, channel, seq);
+      ? this.#ofMention(lifecycle, post, place)
+      : this.#ofMembership(lifecycle, place);
   }
 
-  #ofMention(lifecycle: Lifecycle, post: Post, seq: number): Why {
+  #ofMention(lifecycle: Lifecycle, post: Post, place: Place): Why {
     const member = lifecycleKey(lifecycle);
     const named = mentionedNames(post.message).map((name) => this.#p.rights.resolveMention(name));
     const isNamed = named.some((who) => typeof who !== 'string' && lifecycleKey(who) === member);
@@ -159,36 +164,42 @@ export class Explainer {
     return this.#p.rights.mayRead(member, post.channel)
       ? this.#ofOwed(
           lifecycle,
-          { channel: post.channel, seq },
+          place,
           'the member confirmed its copy, or could not read the channel then, or the sender named too many within a minute',
         )
       : why('live-only', 'the post names it, but it may not read the channel');
   }
 
   /** On a durable channel the intervals of its membership say it. */
-  #ofMembership(lifecycle: Lifecycle, channel: string, seq: number): Why {
+  #ofMembership(lifecycle: Lifecycle, { channel, seq, incarnation }: Place): Why {
     const member = lifecycleKey(lifecycle);
     const row = this.#p.registry.membershipOf(member, channel);
     if (row === undefined) return why('not-a-member', 'it was no durable member of the channel');
     const isCurrent = row.state === 'active' || row.state === 'joining';
-    if (isCurrent && seq > row.joinCursor)
+    const { joinCursor } = row.past.find((i) => i.incarnation === incarnation) ?? row;
+    if (isCurrent && seq > joinCursor)
       return this.#ofOwed(
         lifecycle,
-        { channel, seq },
+        { channel, seq, incarnation },
         'the member confirmed it, or an operator dropped its dead letter',
       );
     const past = [...row.past, row].find(
       (i) => i.joinCursor < seq && i.leaveCursor !== undefined && seq <= i.leaveCursor,
     );
     if (past !== undefined) return why('left', 'posted during a membership that has ended');
-    return why('not-a-member', `it is a durable member from ${row.joinCursor} on`);
+    return why('not-a-member', `it is a durable member from ${joinCursor} on`);
   }
 
   /** Owed and not there. Of a gap that the member has acknowledged the ledger tells no more. */
-  #ofOwed(lifecycle: Lifecycle, at: { channel: string; seq: number }, ways: string): Why {
+  #ofOwed(lifecycle: Lifecycle, at: Place, ways: string): Why {
     const { gaps, registry } = this.#p;
     const member = lifecycleKey(lifecycle);
-    const reason = gaps.lossOf(member, registry.membershipsOf(lifecycle), at);
+    const concerned = [...registry.earlierOf(lifecycle), ...registry.membershipsOf(lifecycle)];
+    const reason = gaps.lossOf(
+      member,
+      concerned.filter((m) => m.incarnation === at.incarnation),
+      at,
+    );
     if (reason !== undefined)
       return { ...why('lost', 'it was not stored for the member, which is told so'), reason };
     const lost = ', or it was never stored and the member has acknowledged the gap';

@@ -17,6 +17,7 @@ export { YOUNGER_BY_MS_MIN } from './lost-places.ts';
 export { fileCredential, type Mesh, resolveMesh } from './mesh.ts';
 export { type DaemonRecord, recordedDaemons } from './process-record.ts';
 export { RenewalLease } from './renewal-lease.ts';
+export { isRepairWanted } from './repair-wanted.ts';
 export type { DeliveryReport } from './report.ts';
 export { runDeliveryd } from './run.ts';
 export { resolveSettings, type Settings, type SettingsInput } from './settings.ts';

@@ -103,7 +103,9 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
     durables: new NatsDurables({ link, names, ackWaitMs }),
     memberships: {
       generationState: (m) =>
-        membershipState(n.registry.generationState(m.member, m.channel, m.generation)),
+        membershipState(
+          n.registry.generationState(m.member, m.channel, m.generation, m.incarnation),
+        ),
     },
     holds: n.holds,
     leaves: n.leaves,

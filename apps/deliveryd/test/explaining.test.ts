@@ -86,12 +86,12 @@ test('a post with a name that several bear is not said to name somebody else', a
 
 test.each([
   ['live', undefined],
-  ['durable', { state: 'active', joinCursor: 0 }],
+  ['durable', { state: 'active', joinCursor: 0, past: [] }],
 ])('what may never have been stored is not called confirmed, on a %s channel', async (is, row) => {
   const told = (loss: string | undefined, hasRow: boolean) =>
     explained({
       classes: { classOf: () => is },
-      registry: { membershipOf: () => row, membershipsOf: () => [] },
+      registry: { membershipOf: () => row, membershipsOf: () => [], earlierOf: () => [] },
       gaps: { lossOf: () => loss, hasRowOf: () => hasRow },
     });
   expect(await told('store-limit', true)).toMatchObject({

@@ -234,6 +234,8 @@ export interface Memberships {
     readonly member: LifecycleKey;
     readonly channel: string;
     readonly generation: number;
+    /** Of the channel stream, as the entry names it. */
+    readonly incarnation: string;
   }): GenerationState;
 }
 

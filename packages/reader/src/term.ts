@@ -239,6 +239,7 @@ export class ReaderTerm implements Term {
               member: e.entry.member,
               channel: e.channel,
               generation: e.entry.generation,
+              incarnation: e.entry.incarnation,
             }),
       leaveBoundary: this.settings.leaveBoundary,
       isMentionOver: e.kind === 'mention' && (this.ports.leaves?.isOver(e) ?? false),

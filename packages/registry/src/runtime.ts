@@ -250,11 +250,25 @@ export class Registry {
     return mayLeaveStore(this.#state, member, channel, generation);
   }
 
-  /** What becomes of an entry of that generation. Anything but `active` keeps it in the store. */
-  generationState(member: LifecycleKey, channel: string, generation: number): GenerationState {
+  /**
+   * What becomes of an entry of that generation. Anything but `active` keeps it in the store.
+   * `incarnation`: that of its post. Without it the repair of a lost end ends a generation whose row is lost.
+   */
+  generationState(
+    member: LifecycleKey,
+    channel: string,
+    generation: number,
+    incarnation?: string,
+  ): GenerationState {
     if (!this.isCurrent()) return { state: 'cannot-tell' };
     const row = this.membershipOf(member, channel);
     if (row === undefined) return { state: 'absent' };
+    if (incarnation !== row.incarnation && isOwedPosts(row)) {
+      const then = row.past.findLast(
+        (i) => i.incarnation === incarnation && i.generation <= generation,
+      );
+      if (then !== undefined) return { state: 'active', interval: then };
+    }
     if (generation === row.generation) return { state: row.state, interval: row };
     // Rows beyond it are lost, as in a power cut. One that is left may release such an entry; none
     // disposes of it.

@@ -2,7 +2,13 @@ import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { carryOver, noteOfJoin } from './carry-over.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
-import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
+import {
+  isAgeDecisive,
+  isLifeOf,
+  joinCursorOf,
+  leaveCursorOf,
+  nextGeneration,
+} from './join-cursor.ts';
 import type { LeaveCursor, MembershipRow, SeqRange, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
@@ -144,6 +150,8 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
     return;
   }
   const joinedBehind = left ?? place;
+  // It is told by the catch-up, which a join that is half done has not had.
+  const lost = row.state === 'joining' && isLifeOf(frontier, row.incarnation) && row.lost;
   s.counters.rebased++;
   write(
     s,
@@ -157,6 +165,7 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
       joinCursor: Math.max(servedSeq, left?.seq ?? 0),
       cursorSource: 'frontier',
       ...(joinedBehind?.seq ? { joinedBehind } : {}),
+      ...(lost ? { lost } : {}),
       writer: s.writer,
       past: [...row.past, intervalJson(row)].slice(-PAST_INTERVALS_MAX),
     },

@@ -1,0 +1,17 @@
+import { cpSync, readdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { spacePaths } from '@plane3/space';
+import type { Mesh } from './cli.ts';
+
+/** Copies the files of a stream; answers how a broker that is down gets them again. */
+export function keptOf(mesh: Mesh, stream: string): () => void {
+  const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
+  const found = readdirSync(store, { recursive: true, encoding: 'utf8' });
+  const folder = path.join(store, found.find((f) => path.basename(f) === stream) ?? '?');
+  const kept = path.join(mesh.root, `${stream}.kept`);
+  cpSync(folder, kept, { recursive: true });
+  return () => {
+    rmSync(folder, { recursive: true });
+    cpSync(kept, folder, { recursive: true });
+  };
+}
