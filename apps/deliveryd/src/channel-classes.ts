@@ -61,6 +61,13 @@ const unsaid = (incarnation: string): ClassRow => ({ incarnation, now: null, cha
 const isOvertaken = (o: Outcome<void>): boolean =>
   o.kind === 'refused' && o.reason === 'wrong-sequence';
 
+function unlessLost(isLost: Outcome<boolean>): Outcome<void> {
+  if (isLost.kind !== 'done') return isLost;
+  return isLost.value
+    ? refused('end-lost', 'it has other posts than a change of class has seen')
+    : done(undefined);
+}
+
 interface Kept {
   readonly row: ClassRow;
   readonly revision: number;
@@ -98,6 +105,10 @@ export class ChannelClasses {
       this.#rows.set(key.slice(PREFIX.length), { row: value, revision });
     const kept = await this.requirePlaces(incarnation);
     if (kept.kind !== 'done') return kept;
+    if ([...this.#keys()].some((key) => !this.#isWrittenDown(key))) {
+      const sound = await this.#requireCursor(incarnation, this.#rows.keys());
+      if (sound.kind !== 'done') return sound;
+    }
     for (const key of this.#keys()) {
       let written = await this.#catchUp(key, incarnation);
       for (let n = 1; n < CATCH_UPS_MAX && isOvertaken(written); n++)
@@ -154,12 +165,14 @@ export class ChannelClasses {
     if (last.kind !== 'done') return last;
     if (seq > last.value)
       return refused('end-lost', `it ends at ${last.value}, and ${seq} was seen`);
-    let isLost = await this.#p.isAnyPlaceLost(incarnation, places);
-    if (seq > 0 && isLost.kind === 'done' && !isLost.value) isLost = await this.#p.isCursorLost();
-    if (isLost.kind !== 'done') return isLost;
-    return isLost.value
-      ? refused('end-lost', 'it has other posts than a change of class has seen')
-      : last;
+    const sound = unlessLost(await this.#p.isAnyPlaceLost(incarnation, places));
+    return sound.kind === 'done' ? last : sound;
+  }
+
+  /** Only before a row is written: it fetches a post. */
+  async #requireCursor(incarnation: string, keys: Iterable<string>): Promise<Outcome<void>> {
+    const namesPost = [...keys].some((key) => (this.#placeOf(key, incarnation)?.seq ?? 0) > 0);
+    return namesPost ? unlessLost(await this.#p.isCursorLost()) : done(undefined);
   }
 
   #placeOf(key: string, incarnation: string): NamedPlace | undefined {
@@ -231,7 +244,8 @@ export class ChannelClasses {
   async #writeDown(key: string, incarnation: string): Promise<Outcome<void>> {
     const { now, saidIn } = this.#wanted(key); // before the end of the stream is asked for
     // Written anew, the row would no longer show that it is older than the posts that it names.
-    const last = await this.requirePlaces(incarnation, [key]);
+    const sound = await this.#requireCursor(incarnation, [key]);
+    const last = sound.kind === 'done' ? await this.requirePlaces(incarnation, [key]) : sound;
     if (last.kind === 'refused' && last.reason === 'end-lost') this.#p.onRowLost(last.detail);
     if (last.kind !== 'done') return last;
     const cursor = await this.#p.cursor();

@@ -70,12 +70,15 @@ function endJudge(
   n: FanOutNeeds,
 ): NonNullable<FanOutPorts['isEndLost']> {
   let { brokerRun } = connections.space;
+  // A single broker loses no end while it runs, and a store that is full brings one recovery after the other.
+  let provedRun: string | undefined;
   const streams = { space: n.chat, vault: n.inbox, names };
   return async ({ incarnation, latest, isCursorUnproved }) => {
     // Not at each recovery: who has acknowledged a notice would be told again and again.
     if (brokerRun !== connections.space.brokerRun) n.losses.doubtPlaces();
     ({ brokerRun } = connections.space);
-    if (n.decided()?.incarnation === incarnation)
+    const run = brokerRun;
+    if (n.decided()?.incarnation === incarnation && provedRun !== run) {
       for (const ask of [
         () => n.registry.requirePlaces(),
         () => n.classes.requirePlaces(incarnation),
@@ -84,6 +87,8 @@ function endJudge(
         if (kept.kind === 'refused' && kept.reason === 'end-lost') return done(true);
         if (kept.kind !== 'done') return kept;
       }
+      if (!connections.space.isClustered) provedRun = run;
+    }
     const isLost = isCursorUnproved ? await n.isCursorLost() : done(false);
     if (isLost.kind !== 'done' || isLost.value || latest === undefined) return isLost;
     return isCopyOfLostPost(streams, latest, !connections.vault.isClustered);

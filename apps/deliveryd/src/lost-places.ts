@@ -119,12 +119,10 @@ export async function hasPassedLostPosts(
   const { postAtMs } = cursor;
   if (seq > state.last_seq) return done(true);
   if (postAtMs !== undefined) {
-    const there = await posts.atSeq(config.name, seq);
+    const there = await posts.storedAtMs(config.name, seq);
     if (there.kind !== 'done') return there;
-    if (there.value !== undefined) {
-      const atMs = Date.parse(there.value.time);
-      return done(seq === cursor.seq ? atMs !== postAtMs : atMs > postAtMs);
-    }
+    const atMs = there.value;
+    if (atMs !== undefined) return done(seq === cursor.seq ? atMs !== postAtMs : atMs > postAtMs);
   }
   const old = await oldUpTo(posts, config.name, seq, passedAtMs(cursor));
   return old.kind === 'done' ? done(old.value < seq) : old;

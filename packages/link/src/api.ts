@@ -1,6 +1,14 @@
 import type { ConsumerConfig, ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/nats-core';
-import { apiSubject, done, type Outcome, refused, shownSubject, unknown } from '@plane3/protocol';
+import {
+  apiSubject,
+  done,
+  type Outcome,
+  refused,
+  SharedReads,
+  shownSubject,
+  unknown,
+} from '@plane3/protocol';
 import {
   API_CODE,
   type ApiError,
@@ -43,7 +51,11 @@ const END_KNOWN_MS = 1_000;
 
 /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
+type StoredAt = Outcome<number | undefined, ApiRefusal>;
 type Settle = (answer: Answer<unknown>) => void;
+
+/** By `<stream> <seq>`. No read waits for another's turn: those who ask bound their own. */
+const timeReads = new WeakMap<Link, SharedReads<string, StoredAt>>();
 
 /**
  * JetStream's API as outcomes. Answered by the stream's leader, bounded in time. A denied subject
@@ -112,6 +124,21 @@ export class JetStreamApi implements ReplySink<Settle> {
     seq: number,
   ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
     return seq < 1 ? done(undefined) : this.#read(stream, { seq });
+  }
+
+  /**
+   * When that message was stored, ms since the epoch; `undefined`: it is not there. The broker tells it only with
+   * the whole message, so those who ask together on a link share one read. No answer is older than its question.
+   */
+  storedAtMs(stream: string, seq: number): Promise<StoredAt> {
+    const read = async (place: string): Promise<StoredAt> => {
+      const [name = '', at] = place.split(' ');
+      const o = await this.atSeq(name, Number(at));
+      return o.kind === 'done' ? done(o.value && Date.parse(o.value.time)) : o;
+    };
+    const reads = timeReads.get(this.#link) ?? new SharedReads(read, Number.POSITIVE_INFINITY);
+    timeReads.set(this.#link, reads);
+    return reads.ask(`${stream} ${seq}`);
   }
 
   /** The first message of `subject`, which may hold wildcards, at or above `fromSeq`. */

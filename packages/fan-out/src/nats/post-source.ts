@@ -10,7 +10,6 @@ import {
   done,
   type Outcome,
   refused,
-  rfc3339ToNs,
   type SpaceNames,
   unknown,
 } from '@plane3/protocol';
@@ -41,9 +40,6 @@ const READ_INACTIVE_MS = 30_000;
 const RUN_INACTIVE_MS = 300_000;
 /** Some 15,000 senders, read with each page of a catch-up; some 100,000 senders and channels. */
 const LIST_BYTES_MAX = { ofChannel: 1 << 20, ofAll: 8 << 20 };
-
-/** As the posts' own times: whole milliseconds, cut off. */
-const msOf = (time: string): number => Number(BigInt(rfc3339ToNs(time)) / BigInt(NS_PER_MS));
 
 /**
  * The stream `CHAT` of the space account through the durable `fanout` (wire contract section 4).
@@ -94,9 +90,8 @@ export class NatsPostSource implements PostSource {
   }
 
   async storedAt(seq: number): Promise<Outcome<number | undefined, ReadRefusal>> {
-    const o = await this.api.atSeq(this.stream, seq);
-    if (o.kind !== 'done') return toRead(o);
-    return done(o.value === undefined ? undefined : msOf(o.value.time));
+    const o = await this.api.storedAtMs(this.stream, seq);
+    return o.kind === 'done' ? o : toRead(o);
   }
 
   async open(fromSeq: number, sink: PostSink): Promise<Outcome<PostRun, ReadRefusal>> {

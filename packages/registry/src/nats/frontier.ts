@@ -67,10 +67,9 @@ export class NatsFrontier implements FrontierReader {
   }
 
   async lastLeftOf({ seq, atMs }: JoinPlace): Promise<Outcome<PlaceLeft>> {
-    const there = await this.#api.atSeq(this.#stream, seq);
+    const there = await this.#api.storedAtMs(this.#stream, seq);
     if (there.kind !== 'done') return there;
-    if (there.value !== undefined && Date.parse(there.value.time) <= atMs)
-      return done({ seq, isLost: false });
+    if (there.value !== undefined && there.value <= atMs) return done({ seq, isLost: false });
     // The end first: the stream may be growing past the place.
     const end = await this.read();
     if (end.kind !== 'done') return end;
