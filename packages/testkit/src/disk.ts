@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rmdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -28,14 +28,19 @@ export interface Disk {
  * Throws where that is not possible: it takes Linux, root, loop devices and `mkfs.<type>`.
  */
 export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
-  const image = `${folder}.img`;
+  // In memory: to write each image to the machine's own disk took seconds, in which other tests' brokers stood still.
+  const images = `${folder}.images`;
+  await mkdir(images);
+  await run('mount', '-t', 'tmpfs', 'images', images);
+  const removeImages = () => run('umount', '--lazy', images).then(() => rmdir(images));
+  const image = join(images, 'disk');
   const mount = () => run('mount', '-o', 'loop', image, folder);
   try {
     await run('truncate', '--size', SIZE, image);
     await run(`mkfs.${type}`, '-q', image);
     await mount();
   } catch (e) {
-    await rm(image, { force: true });
+    await removeImages();
     throw e;
   }
   return {
@@ -52,7 +57,7 @@ export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
     },
     async remove() {
       await run('umount', '--lazy', folder);
-      await rm(image);
+      await removeImages();
     },
   };
 }
