@@ -24,8 +24,9 @@ import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { storeSettings } from './store-room.ts';
-import { removePlanted, removeTorn } from './stored-consumers.ts';
-import { noteUnsynced, requireClockBeyondStore, stopOwnBroker } from './unsynced.ts';
+import { removePlanted } from './stored-consumers.ts';
+import { mendTornStore, warnOfXfs } from './torn-store.ts';
+import { noteStoreRead, noteUnsynced, requireClockBeyondStore, stopOwnBroker } from './unsynced.ts';
 
 export interface UpFlags {
   readonly open?: boolean;
@@ -241,7 +242,8 @@ export async function ensureBroker(
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
   if (trust !== undefined) {
     removePlanted(ctx, trust);
-    removeTorn(ctx, trust);
+    mendTornStore(ctx, trust);
+    if (wanted.sync === 'interval') warnOfXfs(ctx);
   }
   const config = await serverConfig(ctx.paths, trust, {
     host,
@@ -272,6 +274,7 @@ export async function ensureBroker(
     const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
     throw Object.assign(told, { message: e.message });
   });
+  noteStoreRead(ctx.paths);
   const record = located(wanted, running.record.port);
   writeMeshRecord(ctx.root, record);
   return { record, started: true };

@@ -3,8 +3,12 @@ import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import path from 'node:path';
 import { isErrno, syncFile, syncFolder } from '@plane3/space';
 
-/** Where the store has a disk of its own. Only root may look into it. */
-const OF_FILE_SYSTEM = Buffer.from('lost+found');
+/** All of the broker's. Beside it may lie what only root can read, as `lost+found` on a disk of its own. */
+export const accountsFolder = (store: string): string => path.join(store, 'jetstream');
+
+/** `account`: its public key. */
+export const streamFolder = (store: string, account: string, stream: string): string =>
+  path.join(accountsFolder(store), account, 'streams', stream);
 
 /**
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of
@@ -22,8 +26,7 @@ function* below(
       ? unlessGone(() => readdirSync(place, 'buffer'))
       : [];
   for (const name of names ?? [])
-    if (!name.equals(OF_FILE_SYSTEM))
-      yield* below(Buffer.concat([place, Buffer.from(path.sep), name]), stat, isPassedOver);
+    yield* below(Buffer.concat([place, Buffer.from(path.sep), name]), stat, isPassedOver);
   yield [place, found];
 }
 
@@ -62,12 +65,9 @@ export function syncBelow(folder: string, isPassedOver?: (folder: Buffer) => boo
   }
 }
 
-/** Folders with an empty file of one of these names. */
-export function foldersWithEmpty(folder: string, names: readonly string[]): Buffer[] {
-  return [...below(inside(folder))].flatMap(([place, found]) => {
-    const at = place.lastIndexOf(path.sep);
-    const isOne =
-      found.isFile() && found.size === 0 && names.includes(place.toString('utf8', at + 1));
-    return isOne ? [place.subarray(0, at)] : [];
-  });
+export function foldersIn(folder: string): Buffer[] {
+  const top = inside(folder);
+  return [...below(top, lstatSync, (place) => place !== top)].flatMap(([place, found]) =>
+    place !== top && found.isDirectory() ? [place] : [],
+  );
 }

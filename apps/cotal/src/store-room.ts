@@ -3,7 +3,7 @@ import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import { type ServerSettings, storeBytesAllowed, vaultBytesMax } from '@plane3/space';
 import type { MeshContext } from './context.ts';
-import { bytesBelow } from './store-files.ts';
+import { accountsFolder, bytesBelow } from './store-files.ts';
 
 /** Of what the disk has for the store; the rest is for logs, keys and whoever else uses it. */
 const SHARE = 0.85;
@@ -47,8 +47,8 @@ export function storeSettings(
   agentsBytesMin = 0,
 ): Pick<ServerSettings, 'storeBytesMax' | 'usedBytes'> {
   const freeBytes = freeBytesOf(folder);
-  const usedBytes = bytesBelow(folder);
-  const agents = agentsAccount ? bytesBelow(folder, 'jetstream', agentsAccount) : 0;
+  const usedBytes = bytesBelow(accountsFolder(folder));
+  const agents = agentsAccount ? bytesBelow(accountsFolder(folder), agentsAccount) : 0;
   const share = Math.max(SHARE * (freeBytes + usedBytes), usedBytes + MORE_SHARE * freeBytes);
   // An account whose limit is beyond the broker's gets no streams at all.
   const toCome = Math.min(Math.max(0, agentsBytesMin - agents), Math.floor(share) - usedBytes);

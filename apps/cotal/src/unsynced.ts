@@ -1,6 +1,7 @@
 // What an own broker has acknowledged and the disk does not have yet.
 // What is left behind a power cut is told from what is new by the broker's times (ADR 34, 91). A machine without a
 // battery boots with a clock that is behind, and posts made then would pass for old ones: lost in silence (ADR 93).
+import { statSync, utimesSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { ownIdentity, readPidFile, type Stopped, stopBroker, writePidRecord } fr
 import { YOUNGER_BY_MS_MIN } from '@plane3/deliveryd';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context, MeshContext } from './context.ts';
-import { lastWrittenAtMs, syncBelow } from './store-files.ts';
+import { accountsFolder, lastWrittenAtMs, syncBelow } from './store-files.ts';
 import { isConsumersFolder } from './stored-consumers.ts';
 
 type Paths = Context['paths'];
@@ -22,6 +23,14 @@ const noteOf = (paths: Paths): string => path.join(paths.brokerFolder, 'unsynced
 export async function noteUnsynced(paths: Paths, is: boolean): Promise<void> {
   if (is) await writePidRecord(noteOf(paths), await ownIdentity());
   else await rm(noteOf(paths), { force: true });
+}
+
+/** When the last broker had read its store; `undefined`: all that it wrote is on the disk. */
+export const unsyncedSinceMs = (paths: Paths): number | undefined =>
+  statSync(noteOf(paths), { throwIfNoEntry: false })?.mtimeMs;
+
+export function noteStoreRead(paths: Paths): void {
+  if (unsyncedSinceMs(paths) !== undefined) utimesSync(noteOf(paths), new Date(), new Date());
 }
 
 /**
@@ -42,7 +51,8 @@ export async function stopOwnBroker(ctx: Context): Promise<Stopped> {
 /** The change is made by now, and its command has more to do, such as giving out a credential. */
 function syncOrWarn({ paths, out }: Context, isPassedOver?: (folder: Buffer) => boolean): boolean {
   try {
-    syncBelow(paths.brokerFolder, isPassedOver);
+    syncBelow(accountsFolder(paths.jetStreamFolder), isPassedOver);
+    syncBelow(paths.brokerFolder, (f) => path.normalize(f.toString()) === paths.jetStreamFolder);
     return true;
   } catch (e) {
     out.warn(`the store was not synced, so a power cut may undo this: ${(e as Error).message}`);
@@ -55,7 +65,7 @@ async function clockBehindMs(paths: Paths): Promise<number> {
   const note = await readPidFile(noteOf(paths));
   if (note.kind === 'absent') return 0;
   if (note.kind === 'record' && note.record.boot === (await ownIdentity()).boot) return 0;
-  const fromMs = lastWrittenAtMs(paths.jetStreamFolder) + YOUNGER_BY_MS_MIN;
+  const fromMs = lastWrittenAtMs(accountsFolder(paths.jetStreamFolder)) + YOUNGER_BY_MS_MIN;
   return Math.max(0, Math.ceil(fromMs - Date.now()));
 }
 

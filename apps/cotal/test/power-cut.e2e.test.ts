@@ -196,7 +196,7 @@ it('no broker starts behind a power cut while the clock is behind its store: new
   ];
   renameSync(store, moved);
   symlinkSync(moved, store);
-  symlinkSync('loop', `${store}/../loop`);
+  symlinkSync('loop', `${store}/loop`);
   // A service tries again and again, and each try ends by stopping all.
   for (const flags of [['--foreground'], ['--foreground'], []])
     expect(await mesh.run('up', ...flags)).toMatchObject({
@@ -223,7 +223,10 @@ it('a store that cannot be looked through ends no report', async () => {
   await bootBehind(0);
   const store = spacePaths(mesh.root, 'main').jetStreamFolder;
   // Unlike a folder without rights, this stops root as well.
-  symlinkSync(path.join(spacePaths(mesh.root, 'main').brokerFolder, 'unsynced', 'x'), `${store}/x`);
+  symlinkSync(
+    path.join(spacePaths(mesh.root, 'main').brokerFolder, 'unsynced', 'x'),
+    `${store}/jetstream/x`,
+  );
   expect((await mesh.run('status')).stdout).toContain('not running');
 });
 
@@ -241,15 +244,4 @@ it('a broker that was only killed has lost nothing, and starts by any clock', as
   await mesh.ok('down');
   lastWrittenIn(3_600_000);
   await mesh.ok('up');
-});
-
-it('durables whose descriptions a power cut has left empty are made anew once, not at every start', async () => {
-  await mesh.ok('down');
-  const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
-  for (const file of readdirSync(store, { recursive: true, encoding: 'utf8' }))
-    if (/(-bob-\w+\/meta\.inf|-carol-\w+\/meta\.sum)$/.test(file))
-      writeFileSync(path.join(store, file), '');
-  expect((await mesh.run('up')).stderr).toContain('2 created');
-  await mesh.ok('down');
-  expect((await mesh.run('up')).stderr).not.toContain('created');
 });

@@ -3,11 +3,15 @@ import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import type { Mesh } from './cli.ts';
 
-/** Copies the files of a stream; answers how a broker that is down gets them again. */
-export function keptOf(mesh: Mesh, stream: string): () => void {
+export function folderOf(mesh: Mesh, stream: string): string {
   const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
   const found = readdirSync(store, { recursive: true, encoding: 'utf8' });
-  const folder = path.join(store, found.find((f) => path.basename(f) === stream) ?? '?');
+  return path.join(store, found.find((f) => path.basename(f) === stream) ?? '?');
+}
+
+/** Copies the files of a stream; answers how a broker that is down gets them again. */
+export function keptOf(mesh: Mesh, stream: string): () => void {
+  const folder = folderOf(mesh, stream);
   const kept = path.join(mesh.root, `${stream}.kept`);
   cpSync(folder, kept, { recursive: true });
   return () => {

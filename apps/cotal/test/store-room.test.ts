@@ -30,7 +30,7 @@ test('the agents count with what they have, or with what a restore will put in i
   expect(storeSettings(store, 'AGENTS').usedBytes).toEqual({ all: 37, agents: 32 });
 });
 
-test('nobody looks into lost+found of a store that has a disk of its own: only root may', () => {
+test('nobody looks beside the broker’s files: on a disk of their own lies what only root may read', () => {
   const store = mkdtempSync(path.join(os.tmpdir(), 'store-'));
   onTestFinished(() => rmSync(store, { recursive: true }));
   mkdirSync(path.join(store, 'lost+found'));

@@ -14,7 +14,7 @@ const run = async (program: string, ...args: string[]): Promise<string> =>
   (await promisify(execFile)(program, args)).stdout.trim();
 
 export interface Disk {
-  /** Everything reaches the disk, as it does within half a minute. */
+  /** Everything reaches the disk, as it does by itself after a while. */
   sync(): Promise<void>;
   /** Names of files reach the disk and their content need not, as whenever any program syncs a file of its own. */
   syncNames(): Promise<void>;

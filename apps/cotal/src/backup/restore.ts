@@ -31,7 +31,8 @@ import { ensureDurables } from '../missing-durables.ts';
 import { onceReady } from '../once-ready.ts';
 import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
-import { syncBelow } from '../store-files.ts';
+import { accountsFolder, syncBelow } from '../store-files.ts';
+import { moveUnloadedAside } from '../torn-store.ts';
 import { stopOwnBroker } from '../unsynced.ts';
 import {
   awaitFollowers,
@@ -159,7 +160,7 @@ async function bringBack(
     ctx.out.warn(`${s.name} was made anew since the backup: what it has taken since is lost`);
   if (f.dryRun) return coming;
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
-  await clear(links, going);
+  await clear(ctx, links, going);
   const done: Restored[] = [];
   for (const s of replace) {
     ctx.out.step(`putting back ${s.name}, which the broker then reads`);
@@ -183,7 +184,7 @@ async function bringBack(
     proved(await onceReady(vault, () => endListedReads(links)));
   // A broker does not sync what it unpacks of a copy, whatever its `sync_interval`.
   const sync = (): void => {
-    if (ctx.record.broker === 'own') syncBelow(ctx.paths.jetStreamFolder);
+    if (ctx.record.broker === 'own') syncBelow(accountsFolder(ctx.paths.jetStreamFolder));
   };
   sync(); // before anything says that it is finished
   if (f.older) markGoneBack(ctx.paths, set);
@@ -350,9 +351,15 @@ async function bytesIn(links: AdminLinks, streams: readonly Place[]) {
   return bytes;
 }
 
-async function clear(links: AdminLinks, streams: readonly Place[]): Promise<void> {
-  for (const { account, name } of streams.toReversed())
+async function clear(
+  ctx: MeshContext,
+  links: AdminLinks,
+  streams: readonly Place[],
+): Promise<void> {
+  for (const { account, name } of streams.toReversed()) {
     await deleteStream(await apiOf(links, account), name);
+    if (ctx.record.broker === 'own') moveUnloadedAside(ctx, links.trust.accountKey(account), name);
+  }
 }
 
 /** The proof that no post will be passed unseen: each stored position lies within the channel stream. */

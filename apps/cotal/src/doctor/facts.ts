@@ -7,6 +7,7 @@ import type { CredentialState } from '../credentials.ts';
 import type { RenewalReport } from '../renewal.ts';
 import type { Seat } from '../seat.ts';
 import type { StoreRoom } from '../store-room.ts';
+import type { Hole } from '../torn-store.ts';
 
 export type BrokerFacts =
   | {
@@ -16,6 +17,7 @@ export type BrokerFacts =
       readonly external: boolean;
       /** Streams, as the end of its log names them; not known of one elsewhere. */
       readonly damaged?: readonly string[];
+      readonly holes?: readonly Hole[];
     }
   /** Somebody listens at the recorded address, and no record of this root names its process. */
   | {

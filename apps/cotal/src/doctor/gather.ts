@@ -31,6 +31,7 @@ import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
 import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
+import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
 import { damagedIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
@@ -167,7 +168,14 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
     return { kind: 'down', address, external, isClockBehind: await isClockBehind(mesh.paths) };
   if (state === 'serving') {
     const damaged = damagedIn(tailOf(mesh.paths.brokerLog), pid);
-    return { kind: 'serves', address, version: null, external, damaged };
+    return {
+      kind: 'serves',
+      address,
+      version: null,
+      external,
+      damaged,
+      holes: notedHoles(mesh.paths),
+    };
   }
   return { kind: 'not-ours', address, version: null, ...(await strangerOf(mesh)) };
 }

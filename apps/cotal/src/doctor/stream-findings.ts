@@ -1,8 +1,11 @@
 import { isForGood, MADE_ANEW } from '@plane3/space';
+import { holeText } from '../torn-store.ts';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, RESTORE, warning } from './finding.ts';
 
 const NAMED_MAX = 5;
+const FOR_DAMAGE =
+  'stop the mesh, move the folder of that name out of the store, and restore it: see “Damaged files” in docs/limits.md';
 
 /** What is wrong with the streams, and with the durables on them. */
 export function streamFindings({
@@ -14,15 +17,24 @@ export function streamFindings({
   status,
   further,
 }: Facts): Finding[] {
-  const damaged = broker.kind === 'serves' ? (broker.damaged ?? []) : [];
+  const { damaged = [], holes = [] } = broker.kind === 'serves' ? broker : {};
   const found = damaged.map((name) =>
     fault(
       'store-damaged',
       `a file of ${name} is damaged: the broker leaves writes to it unanswered`,
       null,
-      'stop the mesh, move the folder of that name out of the store, and restore it: see “damaged files” in docs/guarantees.md',
+      FOR_DAMAGE,
     ),
   );
+  for (const { stream, note } of holes)
+    found.push(
+      fault(
+        'store-hole',
+        holeText(stream),
+        null,
+        `${FOR_DAMAGE}; then, or to accept the loss, remove ${note}`,
+      ),
+    );
   for (const s of streams ?? []) {
     if (s.kind === 'lost')
       found.push(
