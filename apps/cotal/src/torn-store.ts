@@ -59,7 +59,7 @@ export function mendTornStore(ctx: Context, trust: Trust): void {
       rmSync(consumer, { recursive: true });
     const folder = streamFolder(...place);
     if (isTorn(folder)) removeDescription(ctx, folder);
-    if (IRREPLACEABLE.includes(role)) noteHole(ctx, folder);
+    if (IRREPLACEABLE.includes(role)) noteHole(ctx, folder, role);
   }
 }
 
@@ -71,13 +71,24 @@ function removeDescription({ out }: Context, stream: string): void {
     );
 }
 
-/** Empty files at the end are a lost end, which the daemon finds. Those that a start has met or made stay, and are no news. */
-function noteHole({ paths, out }: Context, stream: string): void {
-  const sinceMs = unsyncedSinceMs(paths);
-  if (sinceMs === undefined) return;
-  const blocks = blocksOf(stream);
-  const last = blocks.findLastIndex((block) => block.size > 0);
-  if (!blocks.some((block, n) => n < last && block.size === 0 && block.mtimeMs > sinceMs)) return;
+/**
+ * Empty files that the last start has met or made stay, and are no news. Those at the end are a lost end, unless
+ * `isCompactionLossy`: then each but the very last may have had old messages.
+ */
+export function hasHole(
+  blocks: readonly Pick<Stats, 'size' | 'mtimeMs'>[],
+  o: { readonly startedAtMs: number; readonly isCompactionLossy: boolean },
+): boolean {
+  const end = blocks.findLastIndex((block) => o.isCompactionLossy || block.size > 0);
+  return blocks.some((block, n) => n < end && block.size === 0 && block.mtimeMs > o.startedAtMs);
+}
+
+function noteHole({ paths, out }: Context, stream: string, role: StreamSpec['role']): void {
+  const startedAtMs = unsyncedSinceMs(paths);
+  // With the end of the member store goes the cursor, so all of that is copied again.
+  const isCompactionLossy = role !== 'inbox' && isOnXfs(paths);
+  if (startedAtMs === undefined || !hasHole(blocksOf(stream), { startedAtMs, isCompactionLossy }))
+    return;
   const name = path.basename(stream);
   writeSecretFile(path.join(paths.brokerFolder, HOLE_NOTE + name), '');
   out.warn(`${holeText(name)}; what to do: cotal doctor`);
@@ -109,8 +120,10 @@ export const notedHoles = ({ brokerFolder }: SpacePaths): Hole[] =>
     .map((name) => ({ stream: name.slice(HOLE_NOTE.length), note: path.join(brokerFolder, name) }));
 
 /** The broker renames a compacted file over the old one and syncs it later. ext4 and btrfs write it first by themselves. */
+const isOnXfs = (paths: SpacePaths): boolean => statfsSync(paths.jetStreamFolder).type === XFS;
+
 export function warnOfXfs({ paths, out }: Context): void {
-  if (statfsSync(paths.jetStreamFolder).type === XFS)
+  if (isOnXfs(paths))
     out.warn(
       'the store lies on XFS, where a power cut can take entries of any age; against that stop the mesh, then: cotal up --sync always',
     );

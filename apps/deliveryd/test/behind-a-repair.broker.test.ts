@@ -61,28 +61,35 @@ test('explain still knows what was lost and what was confirmed', async () => {
   expect(told.map((t) => t.state)).toEqual(['not-a-member', 'lost', 'gone']);
 });
 
-test('a late join that a power cut leaves half done is told its gap', async () => {
-  const flags = { catchUpPosts: 1 };
-  const { world, daemon, mia, post } = await scene(flags);
-  await post('a', 'b', 'c');
-  await world.fannedOut(3);
-  let cut = async () => {};
-  const spy = vi.spyOn(GapLedger.prototype, 'note');
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementationOnce(function (this: GapLedger, ...losses) {
-    cut = world.synced(members, bucketStream(NAMES.buckets.state), chat);
-    this.note(...losses);
-  });
-  await world.joinAs(mia, 'team', 0);
-  await post('lost');
-  await world.fannedOut(4);
-  await daemon.stop();
-  await cut();
-  await up(world, flags);
-  expect(await world.joinAs(mia, 'team', 0)).toMatchObject({ lost: { from: 1, to: 3 } });
-  const { gaps } = await world.callAs(mia, 'list', {});
-  expect(gaps).toMatchObject([{ from: 1, to: 3, reason: 'joined-late' }]);
-});
+test.for([3, 1])(
+  'a late join that a cut leaves half done is told its gap, of the %i posts that are left',
+  async (to) => {
+    const flags = { catchUpPosts: 1 };
+    const { world, daemon, mia, post } = await scene(flags);
+    const texts = ['a', 'b', 'c'];
+    await post(...texts.slice(0, to));
+    const cutPosts = world.synced(chat);
+    await post(...texts.slice(to));
+    await world.fannedOut(3);
+    let cut = async () => {};
+    const spy = vi.spyOn(GapLedger.prototype, 'note');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementationOnce(function (this: GapLedger, ...losses) {
+      cut = world.synced(members, bucketStream(NAMES.buckets.state));
+      this.note(...losses);
+    });
+    await world.joinAs(mia, 'team', 0);
+    await post('lost');
+    await world.fannedOut(4);
+    await daemon.stop();
+    await cut();
+    await cutPosts();
+    await up(world, flags);
+    expect(await world.joinAs(mia, 'team', 0)).toMatchObject({ lost: { from: 1, to } });
+    const { gaps } = await world.callAs(mia, 'list', {});
+    expect(gaps).toMatchObject([{ from: 1, to, reason: 'joined-late' }]);
+  },
+);
 
 test('a shard that alone sees a lost end asks for one repair, and the one that runs follows it', async () => {
   const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(0, 'mia').next().value);

@@ -39,6 +39,15 @@ export function carryOver(row: MembershipRow, frontier: Frontier): CarryOver {
   return { servedSeq: 0, joinedBehind: isSameStream ? row.joinedBehind : undefined };
 }
 
+/** The catch-up tells it, which a join that is half done has not had. Behind the new cursor lie other posts. */
+export function untoldLoss(
+  { state, lost }: MembershipRow,
+  joinCursor: number,
+): Pick<Interval, 'lost'> {
+  if (state !== 'joining' || lost === undefined || lost.from > joinCursor) return {};
+  return { lost: { from: lost.from, to: Math.min(lost.to, joinCursor) } };
+}
+
 /**
  * Of a row that was carried over and begins where it was joined. No cursor of fan-out vouches for the posts up to there,
  * and the row's time does not where a power cut came between the look at them and its write.

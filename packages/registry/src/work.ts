@@ -1,14 +1,8 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
-import { carryOver, noteOfJoin } from './carry-over.ts';
+import { carryOver, noteOfJoin, untoldLoss } from './carry-over.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
-import {
-  isAgeDecisive,
-  isLifeOf,
-  joinCursorOf,
-  leaveCursorOf,
-  nextGeneration,
-} from './join-cursor.ts';
+import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
 import type { LeaveCursor, MembershipRow, SeqRange, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
@@ -150,8 +144,7 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
     return;
   }
   const joinedBehind = left ?? place;
-  // It is told by the catch-up, which a join that is half done has not had.
-  const lost = row.state === 'joining' && isLifeOf(frontier, row.incarnation) && row.lost;
+  const joinCursor = Math.max(servedSeq, left?.seq ?? 0);
   s.counters.rebased++;
   write(
     s,
@@ -162,10 +155,10 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
       state: 'joining',
       generation: nextGeneration(row.generation, storeSeq),
       incarnation: s.incarnation,
-      joinCursor: Math.max(servedSeq, left?.seq ?? 0),
+      joinCursor,
       cursorSource: 'frontier',
       ...(joinedBehind?.seq ? { joinedBehind } : {}),
-      ...(lost ? { lost } : {}),
+      ...untoldLoss(row, joinCursor),
       writer: s.writer,
       past: [...row.past, intervalJson(row)].slice(-PAST_INTERVALS_MAX),
     },

@@ -5,7 +5,7 @@ import { type Finding, fault, RESTORE, warning } from './finding.ts';
 
 const NAMED_MAX = 5;
 const FOR_DAMAGE =
-  'stop the mesh, move the folder of that name out of the store, and restore it: see “Damaged files” in docs/limits.md';
+  'stop the mesh, move the folder of that name out of the store, and restore it; for that, and without a backup, see “Damaged files” in docs/limits.md';
 
 /** What is wrong with the streams, and with the durables on them. */
 export function streamFindings({
