@@ -92,7 +92,12 @@ const reader = new Reader({
   rights,
   memberships: {
     generationState: (m) => {
-      const { state, interval } = registry.generationState(m.member, m.channel, m.generation);
+      const { state, interval } = registry.generationState(
+        m.member,
+        m.channel,
+        m.generation,
+        m.incarnation,
+      );
       return state === 'active' ? { kind: 'open', ...interval } : { kind: 'unknown' };
     },
   },

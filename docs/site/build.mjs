@@ -8,7 +8,7 @@ import { Application, Converter, ReflectionKind } from 'typedoc';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const at = (...places) => places.map((p) => path.join(root, p));
 const GUIDES = ['agents-in-any-language', 'deploying', 'embedding', 'moving', 'operating'];
-const FIRST = ['tutorial', 'concepts', 'guarantees'];
+const FIRST = ['tutorial', 'concepts', 'guarantees', 'limits'];
 const reference = readdirSync(path.join(root, 'docs/reference')).map((f) => path.parse(f).name);
 
 /** Where a page stands in the list, by its file's name. */
