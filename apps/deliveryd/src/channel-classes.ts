@@ -7,6 +7,7 @@ import {
   type Outcome,
   refused,
   rfc3339ToNs,
+  SharedReads,
   type SpaceNames,
 } from '@plane3/protocol';
 import type { ChannelDirectory } from './channels.ts';
@@ -68,6 +69,12 @@ function unlessLost(isLost: Outcome<boolean>): Outcome<void> {
     : done(undefined);
 }
 
+/** Thousands of classes may change at once, and as many questions would hold up the renewal of the lease. */
+function shared<T>(read: () => Promise<T>): () => Promise<T> {
+  const reads = new SharedReads<void, T>(read, 1);
+  return () => reads.ask();
+}
+
 interface Kept {
   readonly row: ClassRow;
   readonly revision: number;
@@ -89,7 +96,12 @@ export class ChannelClasses {
   #stopped = false;
 
   constructor(p: ClassParts) {
-    this.#p = p;
+    this.#p = {
+      ...p,
+      cursor: shared(p.cursor),
+      frontier: shared(p.frontier),
+      isCursorLost: shared(p.isCursorLost),
+    };
     this.#bucket = new Bucket(p.link, p.publisher, p.names.buckets.state);
   }
 

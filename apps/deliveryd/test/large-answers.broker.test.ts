@@ -1,6 +1,7 @@
 import { Bucket, Publisher } from '@plane3/link';
 import { bucketSubject, lifecycleKey } from '@plane3/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
 
 /** More of either than a broker takes in one message by default. */
@@ -8,9 +9,10 @@ const MEMBERS = 9_000;
 const CHANNELS = 15_000;
 
 let world: World;
+let daemon: RunningDaemon;
 beforeAll(async () => {
   world = await World.start();
-  await world.daemon();
+  daemon = await world.daemon();
 });
 afterAll(() => world.stop());
 
@@ -65,6 +67,8 @@ test('who may read more channels than one answer holds is told its own first, an
     { length: CHANNELS },
     (_, i) => [`projects.number-${i}.talk`, { deliveryClass: 'durable' }] as const,
   );
+  const questions = () => daemon.relay.captured('toServer').split('PUB $JS.API.STREAM.').length;
+  const before = questions();
   await writeRows('operator-vault', channels, rows);
   const known = async () => (await world.ask('status', {})).parts['views']?.counters;
   // The defaults are a row too.
@@ -75,6 +79,8 @@ test('who may read more channels than one answer holds is told its own first, an
   expect(listed.channels.length).toBeGreaterThan(5_000);
   const member = await world.member(agent);
   expect(await member.join('projects.last')).toMatchObject({ durable: true });
+  // With three for each changed class the lease came into doubt.
+  expect(questions() - before).toBeLessThan(CHANNELS);
 
   // Seven lists are what a second allows, also where a pattern covers none of them. None is refused.
   const narrow = await world.agent('narrow', { read: ['zoo.>'] });
