@@ -81,16 +81,15 @@ test.each(INDEXES_AFTER_CUT)(
 test('also where the row that was last has been written past the old end', async () => {
   const daemon = await world.daemon();
   const nora = await world.agent('nora');
-  const change = async (channel: string) =>
-    must(await world.agents.set(nora.lifecycle, { read: [channel] })).revision;
+  const change = async () => must(await world.agents.renew(nora.lifecycle)).revision;
   const cutPower = world.synced(ACL);
   await takeRightAway();
   let lost = 0;
-  for (let n = 0; n < 70; n++) lost = await change(`a${n}`);
+  for (let n = 0; n < 70; n++) lost = await change();
   await world.settled(lost);
   await daemon.stop();
   await cutPower();
-  for (let n = 0; (await change(`b${n}`)) <= lost; ) n++;
+  for (let revision = 0; revision <= lost; ) revision = await change();
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
 });
 
