@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileCredential } from '@plane3/deliveryd';
 import { type CredentialSource, credentialFacts, Link, type Transport } from '@plane3/link';
@@ -25,6 +25,7 @@ import {
 } from '@plane3/space';
 import { AdminLinks } from '@plane3/space/nats';
 import type { Place } from './hints.ts';
+import { namesIn } from './names-in.ts';
 import type { Output } from './output.ts';
 import { pushTurnOf } from './turns.ts';
 
@@ -209,8 +210,7 @@ export const localAgent = (name: string): string => principalId({ owner: 'local'
 export function agentFiles({
   paths: { agentsFolder },
 }: Context): readonly { readonly file: string; readonly lifecycle: Lifecycle }[] {
-  const names = existsSync(agentsFolder) ? readdirSync(agentsFolder) : [];
-  return names.flatMap((name) => {
+  return namesIn(agentsFolder).flatMap((name) => {
     const lifecycle = parseLifecycle(path.basename(name, '.creds'));
     return lifecycle === undefined ? [] : [{ file: path.join(agentsFolder, name), lifecycle }];
   });

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { runningOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
@@ -7,6 +7,8 @@ import { requireAsRead } from './broker-step.ts';
 import type { Context } from './context.ts';
 import { provedState } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
+import { namesIn } from './names-in.ts';
+import { accountsFolder } from './store-files.ts';
 
 /**
  * A mesh that was made before goes on with what it had. Where its keys or its store are gone, mostly
@@ -56,12 +58,11 @@ async function modeMade({ root, space, paths }: Context): Promise<MeshRecord['mo
     // A foreign one is of a restore that was given up.
     if (state !== 'missing' && state !== 'foreign') return 'auth';
   }
-  const streams = path.join(paths.jetStreamFolder, 'jetstream', '$G', 'streams');
+  const streams = path.join(accountsFolder(paths.jetStreamFolder), '$G', 'streams');
   return hasEntries(streams) ? 'open' : undefined;
 }
 
-const hasEntries = (folder: string): boolean =>
-  existsSync(folder) && readdirSync(folder).length > 0;
+const hasEntries = (folder: string): boolean => namesIn(folder).length > 0;
 
 /** Throws where a mesh that is recorded here was made elsewhere, or has lost its keys. */
 export function requireKeys({ root, space }: Context): void {

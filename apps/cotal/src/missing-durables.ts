@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi } from '@plane3/link';
 import type { Lifecycle } from '@plane3/protocol';
@@ -10,6 +10,7 @@ import {
   makeMissingDurables,
 } from '@plane3/space/nats';
 import type { MeshContext } from './context.ts';
+import { namesIn } from './names-in.ts';
 import { onceReady } from './once-ready.ts';
 import { consumersFolder } from './stored-consumers.ts';
 
@@ -57,7 +58,7 @@ async function removeUnloaded(mesh: MeshContext, api: JetStreamApi): Promise<boo
   let hasRemoved = false;
   for (const stream of [mesh.names.streams.dm, mesh.names.streams.task]) {
     const folder = consumersFolder(mesh.paths.jetStreamFolder, account, stream);
-    for (const name of existsSync(folder) ? readdirSync(folder) : []) {
+    for (const name of namesIn(folder)) {
       const info = await api.consumerInfo(stream, name);
       if (info.kind !== 'refused' || info.reason !== 'not-found') continue;
       rmSync(path.join(folder, name), { recursive: true, force: true });

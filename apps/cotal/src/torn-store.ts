@@ -1,13 +1,5 @@
 // Files of an own broker that a power cut has left empty: their names had reached the disk, their bytes had not (ADR 96).
-import {
-  existsSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  statfsSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, renameSync, rmSync, type Stats, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import {
   type SpacePaths,
@@ -17,6 +9,7 @@ import {
   writeSecretFile,
 } from '@plane3/space';
 import type { Context } from './context.ts';
+import { namesIn } from './names-in.ts';
 import { foldersIn, streamFolder } from './store-files.ts';
 import { consumersFolder } from './stored-consumers.ts';
 import { unsyncedSinceMs } from './unsynced.ts';
@@ -102,8 +95,6 @@ function blocksOf(stream: string): Stats[] {
     .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
     .map((name) => statSync(path.join(folder, name)));
 }
-
-const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
 
 export const holeText = (stream: string): string =>
   `a power cut has emptied a file in the middle of ${stream}: what was in it is lost, however old, and no member is told`;

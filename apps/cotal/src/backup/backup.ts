@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { takeStartLock } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
@@ -6,6 +6,7 @@ import { COTAL_FOLDER, syncFolder, TrustStore, writeBackupSet } from '@plane3/sp
 import { type MeshContext, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
 import { ensureDurables } from '../missing-durables.ts';
+import { namesIn } from '../names-in.ts';
 import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
 
@@ -90,8 +91,7 @@ function freePlace(target: string): void {
 
 /** What a store cannot be opened without, and the credentials of the agents of this root. */
 function keysOf({ root, paths }: MeshContext) {
-  const inFolder = (folder: string): string[] =>
-    existsSync(folder) ? readdirSync(folder).map((f) => path.join(folder, f)) : [];
+  const inFolder = (folder: string): string[] => namesIn(folder).map((f) => path.join(folder, f));
   const files = [
     paths.trustFile,
     ...inFolder(paths.revokedFolder),
