@@ -1,5 +1,5 @@
 // Files that a power cut has left empty. Each case was first met on a real file system (ADR 96).
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { spaceNames } from '@plane3/protocol';
 import { spacePaths } from '@plane3/space';
@@ -57,7 +57,7 @@ test('an emptied file in the middle of the member store is told until somebody h
     await killRecorded(paths.deliveryPid);
     empty(inbox, 'msgs', block);
   };
-  while (!existsSync(fileOf(inbox, 'msgs', '2.blk')))
+  while (!statSync(fileOf(inbox, 'msgs', '2.blk'), { throwIfNoEntry: false })?.size)
     await mesh.ok('post', 'team', 'x'.repeat(900_000), '--as', 'alice');
   await cutPower('1.blk');
   await mesh.ok('down');
