@@ -1,7 +1,14 @@
 import type { HistoryPost, Item, Member, Notice, Received, Shown } from '@plane3/member';
 import { ERRORS, Plane3Error } from '@plane3/protocol';
 import type { MeshContext } from './context.ts';
-import { identity, joinedText, notJoined, requireChannel, withMember } from './member-verbs.ts';
+import {
+  identity,
+  joinedText,
+  joinForGood,
+  notJoined,
+  requireChannel,
+  withMember,
+} from './member-verbs.ts';
 import { printable } from './output.ts';
 import { proved } from './proved.ts';
 
@@ -30,7 +37,7 @@ export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Pro
   try {
     return await withMember(mesh, name, f.follow === true, async (m, userKey) => {
       for (const channel of channels) {
-        const report = await m.join(channel);
+        const report = await joinForGood(mesh, m, channel);
         if (!report.live) throw notJoined(report, name);
         mesh.out.note(joinedText(report));
       }

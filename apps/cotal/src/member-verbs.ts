@@ -51,11 +51,21 @@ export const requireChannel = (channel: string): void => {
     });
 };
 
+/** No power cut undoes it (ADR 96). */
+export async function joinForGood(
+  mesh: MeshContext,
+  member: Member,
+  channel: string,
+): Promise<JoinReport> {
+  const report = await member.join(channel);
+  if (report.durable) syncStore(mesh);
+  return report;
+}
+
 /** 0: what the channel's class promises holds. 3: joined live, durable backstop unestablished. */
 export async function join(mesh: MeshContext, channel: string, name: string): Promise<number> {
   requireChannel(channel);
-  const report = await withMember(mesh, name, false, (m) => m.join(channel));
-  if (report.durable) syncStore(mesh);
+  const report = await withMember(mesh, name, false, (m) => joinForGood(mesh, m, channel));
   const value = {
     channel,
     live: report.live,
