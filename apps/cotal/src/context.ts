@@ -110,6 +110,14 @@ export const isMadeHere = ({ paths }: Pick<Context, 'paths'>): boolean =>
 
 /** Says on standard error what it resolved; refuses where no mesh was made. */
 export function openMeshContext(ctx: Context): MeshContext {
+  const mesh = meshOf(ctx);
+  sayWhere(ctx, mesh.record);
+  requireReadable(ctx.paths.credentialsFolder);
+  return mesh;
+}
+
+/** As it is recorded now. */
+export function meshOf(ctx: Context): MeshContext {
   const recorded = readMeshRecord(ctx.root, ctx.space);
   if (recorded === undefined)
     throw new Plane3Error('space-unknown', {
@@ -117,8 +125,6 @@ export function openMeshContext(ctx: Context): MeshContext {
       help: `create it: cotal up --space ${ctx.space} --root ${ctx.root}`,
     });
   const record: MeshRecord = isMadeHere(ctx) ? recorded : { ...recorded, broker: 'external' };
-  sayWhere(ctx, record);
-  requireReadable(ctx.paths.credentialsFolder);
   return { ...ctx, record, servers: serversOf(record), transport: record.transport };
 }
 

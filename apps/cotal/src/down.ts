@@ -6,6 +6,7 @@ import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
 import { type Context, openMeshContext } from './context.ts';
 import { inTurn } from './mesh-lock.ts';
+import { takeTurnIfRoom } from './turns.ts';
 import { stopOwnBroker } from './unsynced.ts';
 
 /** The daemon takes copies back and releases its lease in this time, or is killed. */
@@ -34,7 +35,7 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
   const mesh = isLeft ? undefined : openMeshContext(ctx);
   const supervisor = await stopSupervisor(ctx, o);
   if (!o.keepBroker) await stopStarting(ctx);
-  const rest = await inTurn(ctx, () => stopAll(ctx, mesh?.record, o));
+  const rest = await inTurn(ctx, () => stopAll(ctx, mesh?.record, o), takeTurnIfRoom);
   // What the supervisor stopped is gone by now, and was stopped because of this.
   const own: Readonly<Record<string, Part>> =
     supervisor === 'was-gone'

@@ -8,12 +8,13 @@ import {
 } from '@plane3/broker';
 import { pause, racing } from '@plane3/link';
 import { ERRORS, type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { readMeshRecord } from '@plane3/space';
+import { failureOf, readMeshRecord } from '@plane3/space';
 import type { Context } from './context.ts';
 import { type DaemonProcess, daemonProcess, followedDaemon } from './daemon-step.ts';
 import { stopAll, stopStarting } from './down.ts';
 import { lastWords } from './last-words.ts';
 import { claimRecord } from './mesh-lock.ts';
+import { watchForRepairs } from './repair-watch.ts';
 import { RestartPolicy, STEADY_MS } from './restart-policy.ts';
 
 const LOOK_EVERY_MS = 200;
@@ -44,16 +45,19 @@ export async function inForeground(
   try {
     await unlessStopped(ctx, start(true), stop.signal).catch(async (e: unknown) => {
       if (!isPlane3Error(e) || !(await goesOn(ctx, e.code))) throw e;
-      ctx.out.note(`${e.message} [${e.code}]`);
+      tell(ctx, e);
     });
     isOurs = true;
     await keepUp(ctx, () => start(false), stop.signal);
   } finally {
+    stop.abort();
     if (isOurs) await stopAll(ctx, readMeshRecord(ctx.root, ctx.space), { keepBroker: false });
     await removePidRecord(ctx.paths.supervisorPid, record);
     for (const s of STOP_SIGNALS) process.off(s, handler);
   }
 }
+
+const tell = ({ out }: Context, e: Plane3Error): void => out.note(`${e.message} [${e.code}]`);
 
 /** Also for a daemon here that still reads what it needs: begun anew it would never be through. */
 const goesOn = async (ctx: Context, code: ErrorCode): Promise<boolean> =>
@@ -79,7 +83,18 @@ export async function keepUp(
   const policy = new RestartPolicy();
   let sinceMs = performance.now();
   let lastPid: number | undefined;
+  let isRepairDue = false;
+  const onDue = (): void => {
+    isRepairDue = true;
+  };
+  void watchForRepairs(ctx, onDue, stop);
   while (!stop.aborted) {
+    if (isRepairDue) {
+      isRepairDue = false;
+      // Ends nothing that runs. What it has stopped and could not start is met below.
+      await unlessStopped(ctx, restart(), stop).catch((e: unknown) => tell(ctx, failureOf(e)));
+      continue;
+    }
     const daemon = await followedDaemon(ctx);
     if (daemon.kind === 'running') lastPid = daemon.pid;
     const ended = await whatEnded(ctx, daemon, lastPid);
@@ -99,7 +114,7 @@ export async function keepUp(
     await unlessStopped(ctx, restart(), stop).catch((e: unknown) => {
       // Tried again like a run that was short; what cannot be repaired by that ends it.
       if (!isPlane3Error(e) || isFinal(e)) throw e;
-      if (!isElsewhere || e.code !== ended.code) ctx.out.note(`${e.message} [${e.code}]`);
+      if (!isElsewhere || e.code !== ended.code) tell(ctx, e);
     });
   }
 }

@@ -15,9 +15,9 @@ import { takeTurn } from './turns.ts';
  * One at a time changes what runs: a second `up` waits, and then finds what the first has started;
  * a `down` never takes a broker from under a daemon that is being started.
  */
-export async function inTurn<T>(ctx: Context, act: () => Promise<T>): Promise<T> {
+export async function inTurn<T>(ctx: Context, act: () => Promise<T>, take = takeTurn): Promise<T> {
   makeFolder(ctx);
-  const lock = await takeTurn(ctx.out, lockFile(ctx));
+  const lock = await take(ctx.out, lockFile(ctx));
   try {
     return await act();
   } finally {

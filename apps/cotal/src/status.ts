@@ -8,6 +8,7 @@ import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext, openStanding } from './context.ts';
 import { credentialState, STANDING } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
+import { failedWriteOf } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
 import { ago, isoOf } from './output.ts';
@@ -34,19 +35,22 @@ export async function status(mesh: MeshContext): Promise<number> {
   const agent = soleAgent(mesh);
   if (agent !== undefined) return peerStatus(mesh, agent);
   const asOf = Date.now();
-  const [alive, asked, manager, process, answer, files, supervised] = await Promise.all([
-    brokerPart(mesh),
-    askBroker(mesh),
-    managerPart(mesh),
-    daemonProcess(mesh),
-    daemonAnswer(mesh),
-    credentialsPart(mesh, asOf),
-    supervision(mesh),
-  ]);
+  const [alive, asked, failedWrite, manager, process, answer, files, supervised] =
+    await Promise.all([
+      brokerPart(mesh),
+      askBroker(mesh),
+      failedWriteOf(mesh),
+      managerPart(mesh),
+      daemonProcess(mesh),
+      daemonAnswer(mesh),
+      credentialsPart(mesh, asOf),
+      supervision(mesh),
+    ]);
   const { full, backstop } = asked;
+  const trouble = failedWrite ?? (full && fullnessText(full));
   const broker: BrokerPart =
-    alive.state === 'serving' && full !== undefined
-      ? { ...alive, state: 'degraded', since: null, reason: `${fullnessText(full)}: cotal doctor` }
+    alive.state === 'serving' && trouble !== undefined
+      ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }
       : alive;
   const daemon = daemonPart(mesh, process, answer, broker.state);
   const credentials = withInForce(files, answer.data?.parts['credentials']);

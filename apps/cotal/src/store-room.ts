@@ -1,4 +1,5 @@
-import { statfsSync } from 'node:fs';
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import type { AccountStorage } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import { type ServerSettings, storeBytesAllowed, vaultBytesMax } from '@plane3/space';
@@ -15,6 +16,11 @@ const LEFT_SHARE = 0.1;
 
 /** From there on a room counts as full: a post of usual size may not fit. */
 const FULL_SHARE = 0.98;
+
+/** With less a broker would soon fail again: it rewrites files of up to 8 MiB, and shares out what is free at its start. */
+const START_BYTES_MIN = 64 << 20;
+/** More than a file system keeps beside a file's name. */
+const PROBE_BYTES = 16 << 10;
 
 /** Somewhere that can run full. */
 export interface StoreRoom {
@@ -61,6 +67,23 @@ export function storeSettings(
 function freeBytesOf(folder: string): number {
   const disk = statfsSync(folder);
   return disk.bavail * disk.bsize;
+}
+
+/** Why a broker that is started there now could not write; by a real write, for quotas, inodes and failing disks. */
+export function diskTrouble(folder: string): string | undefined {
+  const probe = path.join(folder, 'probe');
+  try {
+    if (freeBytesOf(folder) < START_BYTES_MIN)
+      return `the disk of ${folder} has less than ${START_BYTES_MIN >> 20} MiB left`;
+    try {
+      writeFileSync(probe, Buffer.alloc(PROBE_BYTES), { flush: true });
+    } finally {
+      rmSync(probe, { force: true });
+    }
+    return undefined;
+  } catch (e) {
+    return `the disk of ${folder} takes no write: ${(e as Error).message}`;
+  }
 }
 
 /**

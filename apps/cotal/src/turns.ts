@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { takeStartLock } from '@plane3/broker';
 import { isPlane3Error, refused } from '@plane3/protocol';
@@ -34,6 +33,13 @@ export async function takeTurn(
   }
 }
 
+/** For what must not wait for room on the disk. Where nobody holds the lock and none can be made, nobody else gets it either. */
+export const takeTurnIfRoom: typeof takeTurn = (...args) =>
+  takeTurn(...args).catch((e: NodeJS.ErrnoException) => {
+    if (!NO_ROOM.includes(e.code ?? '')) throw e;
+    return { release: async () => {} };
+  });
+
 /** Not the lock of `up`: no revocation waits for a start. */
 export const pushTurnOf =
   (out: Output, paths: SpacePaths): PushTurn =>
@@ -41,13 +47,10 @@ export const pushTurnOf =
     const file = `${paths.meshRecord}.push.lock`;
     let lock: Awaited<ReturnType<typeof takeTurn>>;
     try {
-      lock = await takeTurn(out, file, PUSH_TURN_MAX_MS);
+      lock = await takeTurnIfRoom(out, file, PUSH_TURN_MAX_MS);
     } catch (e) {
       if (isPlane3Error(e)) return refused('conflict', `${e.message}: ${e.help}`);
-      const { code = '', message } = e as NodeJS.ErrnoException;
-      // Then nobody can record a revocation either, which this push could take back.
-      if (NO_ROOM.includes(code) && !existsSync(file)) return push();
-      return refused('conflict', message);
+      return refused('conflict', (e as Error).message);
     }
     try {
       return await push();

@@ -14,10 +14,11 @@ import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nat
 import { noteIfCopied } from './backup/copied-store.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker, forgetRefused } from './broker-step.ts';
-import { type Context, type MeshContext, openMeshContext, withAdmin } from './context.ts';
+import { type Context, type MeshContext, meshOf, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
 import { awaitReplicas, requireFitBroker } from './external-broker.ts';
+import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
 import { repairLostEnd } from './lost-end.ts';
@@ -46,7 +47,7 @@ interface ManagerStep {
 export interface WholeMesh {
   readonly mesh: MeshContext;
   readonly broker: BrokerStep;
-  /** Streams, buckets or durables were made or changed. */
+  /** Streams, buckets or durables were made or changed, as behind a lost end. */
   readonly repaired: boolean;
   readonly manager: ManagerStep;
   readonly daemon: Serving;
@@ -68,11 +69,11 @@ export async function ensureMesh(
   ctx.out.step('starting the broker, which reads its store first');
   // Other replicas are recorded once they are there: what is refused or cut off has changed no record.
   const { replicas } = wanted;
-  const begun = await ensureBroker(
-    ctx,
-    { ...wanted, replicas: before?.replicas ?? replicas },
-    trust,
-  );
+  const begin = () =>
+    ensureBroker(ctx, { ...wanted, replicas: before?.replicas ?? replicas }, trust);
+  let begun = await begin();
+  if (before !== undefined && !begun.started && (await stopIfWriteFailed(meshOf(ctx))))
+    begun = await begin();
   const broker = { ...begun, record: { ...begun.record, replicas } };
   const mesh = { ...openMeshContext(ctx), record: broker.record };
   ctx.out.step('looking at streams and buckets');
@@ -105,19 +106,26 @@ export async function ensureMesh(
   });
   // If one fails the other is there all the same, and has to be found by whoever stops the rest.
   await Promise.allSettled([...both, durables]);
-  const [manager, daemon] = await Promise.all(both);
-  return { mesh, broker, repaired: (await durables) || repaired, manager, daemon };
+  const [manager, { daemon, wasEndLost }] = await Promise.all(both);
+  return { mesh, broker, repaired: (await durables) || repaired || wasEndLost, manager, daemon };
 }
 
-async function serving(mesh: MeshContext, o: DaemonWishes): Promise<Serving> {
-  try {
-    const daemon = await ensureDaemon(mesh, o);
-    if (daemon.shards === 1 || !proved(await withAdmin(mesh, isRepairWanted))) return daemon;
-  } catch (e) {
+async function serving(
+  mesh: MeshContext,
+  o: DaemonWishes,
+): Promise<{ readonly daemon: Serving; readonly wasEndLost: boolean }> {
+  const first = await ensureDaemon(mesh, o).catch((e: unknown) => {
     if (!isPlane3Error(e) || e.code !== 'end-lost') throw e;
-  }
+    return undefined;
+  });
+  if (first !== undefined && (first.shards === 1 || !proved(await withAdmin(mesh, isRepairWanted))))
+    return { daemon: first, wasEndLost: false };
   await repairLostEnd(mesh);
-  return ensureDaemon(mesh, o);
+  const next = await ensureDaemon(mesh, o);
+  return {
+    daemon: { ...next, started: next.started || first?.started === true },
+    wasEndLost: true,
+  };
 }
 
 /** What a space consists of, made or repaired and read back; answers whether something was. */

@@ -92,6 +92,24 @@ test.for(['leave team --as bob', 'hold bob'])(
   },
 );
 
+test('a power cut does not undo: cotal inbox --join', async (t) => {
+  const { mesh, reboot } = await onDisk(t);
+  for (const name of ['alice', 'bob']) await add(mesh, name);
+  await mesh.mail('bob', '--join', 'team');
+  await reboot();
+  await post(mesh, 'one');
+  await expect.poll(() => texts(mesh)).toEqual(['one']);
+});
+
+test('a mesh can be stopped on a full disk, and has its mail once there is room', async (t) => {
+  const { mesh, disk } = await withMail(t);
+  const makeRoom = await disk.fill();
+  expect(await mesh.ok('down')).toMatchObject({ daemon: 'stopped', broker: 'stopped' });
+  await makeRoom();
+  await mesh.ok('up', '--wait');
+  expect(await texts(mesh)).toEqual(['one']);
+});
+
 test('a backup and an exported credential outlast a power cut, in folders that were made for them', async (t) => {
   const { mesh, cut, reboot } = await withMail(t);
   const file = path.join(mesh.root, 'for', 'bob.json');

@@ -58,7 +58,10 @@ export async function takeStartLock(file: string): Promise<{ release(): Promise<
   const text = serialize({ ...(await ownIdentity()), nonce: randomUUID() });
   const draft = `${file}.${randomUUID()}`;
   try {
-    await writeFile(draft, text, { mode: 0o600, flag: 'wx' });
+    await writeFile(draft, text, { mode: 0o600, flag: 'wx' }).catch(async (e: unknown) => {
+      await clearStaleLock(file); // a holder is told of on a full disk too
+      throw e;
+    });
     for (let attempt = 0; attempt < LOCK_ATTEMPTS_MAX; attempt++) {
       // A link is made with its content or not at all: nobody reads a half-written lock.
       if (await linked(draft, file)) return { release: () => takeAway(file, text).then(() => {}) };

@@ -20,6 +20,7 @@ import {
 import {
   claimsPusherLines,
   connectionEvictorLines,
+  healthReaderLines,
   membershipObserverLines,
 } from './grants/system.ts';
 import type { Account } from './trust.ts';
@@ -47,6 +48,7 @@ export interface ProfileArguments {
   'connection-evictor': object;
   'membership-rw': object;
   'claims-pusher': object;
+  'health-reader': object;
 }
 export type ProfileName = keyof ProfileArguments;
 
@@ -212,6 +214,12 @@ export const PROFILES: { readonly [P in ProfileName]: Profile<P> } = {
     lifetimeMs: ONE_SHOT_LIFETIME_MS,
     summary: 'Makes a revocation known to the broker.',
     lines: (c) => claimsPusherLines(c.spaceAccountKey, c.userKey),
+  },
+  'health-reader': {
+    account: 'system',
+    lifetimeMs: ONE_SHOT_LIFETIME_MS,
+    summary: 'Asks the broker whether it still writes its store.',
+    lines: (c) => healthReaderLines(c.userKey),
   },
 };
 

@@ -32,6 +32,7 @@ const EXAMPLE_ARGUMENTS: ProfileArguments = {
   'connection-evictor': {},
   'membership-rw': {},
   'claims-pusher': {},
+  'health-reader': {},
 };
 
 /** The reference page of rights, from the very table that minting reads. */

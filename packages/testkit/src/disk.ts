@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, rename, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -7,6 +7,8 @@ import { promisify } from 'node:util';
 const SIZE = '4G';
 /** Of the image, which is copied again if the kernel has written to it meanwhile. */
 const COPIES_MAX = 20;
+/** Of what fills a disk. */
+const WRITTEN_BYTES = 8 << 20;
 /** Column of `/sys/block/NAME/stat`. */
 const REQUESTS_OPEN_AT = 8;
 
@@ -20,6 +22,8 @@ export interface Disk {
   syncNames(): Promise<void>;
   /** The folder holds only what had reached the disk. Whoever has a file open there must be dead before. */
   cutPower(): Promise<void>;
+  /** Another program takes all the room that is left; the answer gives it back. */
+  fill(): Promise<() => Promise<void>>;
   remove(): Promise<void>;
 }
 
@@ -37,7 +41,7 @@ export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
   const mount = () => run('mount', '-o', 'loop', image, folder);
   try {
     await run('truncate', '--size', SIZE, image);
-    await run(`mkfs.${type}`, '-q', image);
+    await run(`mkfs.${type}`, '-q', ...(type === 'ext4' ? ['-m', '0'] : []), image);
     await mount();
   } catch (e) {
     await removeImages();
@@ -54,6 +58,16 @@ export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
       await run('umount', folder); // writes the rest, to an image that is thrown away
       await rename(left, image);
       await mount();
+    },
+    async fill() {
+      const [most, rest] = [join(folder, 'filler'), join(folder, 'filler.rest')];
+      const { bavail, bsize } = await statfs(folder);
+      // Reserved, the most of it takes no memory.
+      await run('fallocate', '--length', String(bavail * bsize - WRITTEN_BYTES), most);
+      await run('dd', 'if=/dev/zero', `of=${rest}`, 'bs=4K').catch(() => {}); // until it is refused
+      return async () => {
+        for (const file of [rest, most]) await rm(file);
+      };
     },
     async remove() {
       await run('umount', '--lazy', folder);

@@ -62,6 +62,8 @@ export interface Facts {
   readonly refused:
     | { readonly code: ErrorCode; readonly detail: string; readonly isExpired?: boolean }
     | undefined;
+  /** What the broker stores no more, in words. */
+  readonly failedWrite: string | undefined;
   /** Why streams and durables are unknown. */
   readonly unread: string | undefined;
   /** The agent that sends most; looked for only where answers are missing, since it takes a while. */
@@ -74,6 +76,8 @@ export interface Facts {
   readonly status: StatusData | undefined;
   /** The same of the shards behind the first, in their order. */
   readonly further: readonly { readonly seat: Seat; readonly status?: StatusData | undefined }[];
+  /** The daemon of one of several shards has refused with `end-lost`, wherever it ran. */
+  readonly repairWanted: boolean;
   /** Why the last daemon of this root ended by itself. */
   readonly ended: { readonly code: ErrorCode; readonly text: string } | undefined;
   readonly managerRuns: boolean;

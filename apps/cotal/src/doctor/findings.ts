@@ -55,6 +55,9 @@ export function findingsOf(f: Facts): Finding[] {
     // Without a broker nobody can hold a lease: one cause, one finding.
     ...(hasNoRoom || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
+    ...(f.repairWanted && f.ended?.code !== 'end-lost'
+      ? [ofCatalogue('end-lost', `the daemon of a shard refuses: ${ERRORS['end-lost'].message}`)]
+      : []),
     ...shardFindings(f),
     ...supervisionFindings(f),
   ];
@@ -170,6 +173,7 @@ function brokerFindings(f: Facts): Finding[] {
   const found: Finding[] = [];
   if (clocksApart !== undefined) found.push(warning('clocks-apart', clocksApart, null, SET_CLOCKS));
   const anew = brokerAnew(broker);
+  if (f.failedWrite !== undefined) found.push(writeFailed(f.failedWrite, broker));
   if (broker.kind === 'not-ours')
     found.push(
       warning(
@@ -201,6 +205,11 @@ function brokerFindings(f: Facts): Finding[] {
       ),
     );
   return found;
+}
+
+function writeFailed(what: string, broker: Exclude<BrokerFacts, { kind: 'down' }>): Finding {
+  const repair = broker.kind === 'serves' && !broker.external ? 'cotal up' : brokerAnew(broker);
+  return fault('write-failed', what, repair, 'see to its disk first; then it needs a new start');
 }
 
 /** What ends this broker and starts one of the mesh's own; `null`: it is not ours to end. */

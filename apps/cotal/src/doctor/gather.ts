@@ -1,4 +1,4 @@
-import { judgePair, sendingRates } from '@plane3/deliveryd';
+import { isRepairWanted, judgePair, sendingRates } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import {
   directDurable,
@@ -25,6 +25,7 @@ import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
+import { failedWriteOf } from '../failed-writes.ts';
 import { connectedKeys, issuedKeys } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
@@ -65,11 +66,15 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     ]);
     // A refused key has its own finding.
     const hidden = asked.streams && (await hiddenReads(links).catch(() => undefined));
+    const further = answer?.looks?.slice(1) ?? [];
+    const wanted =
+      further.length > 0 ? await isRepairWanted(links).catch(() => undefined) : undefined;
     const ended = process.kind === 'none' ? lastWords(paths.deliveryLog) : undefined;
     return {
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
+      failedWrite: isDown ? undefined : await failedWriteOf(mesh),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
@@ -78,7 +83,8 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       leaseTtlMs: mesh.record.leaseTtlMs,
       daemonPid: process.kind === 'running' && isOfSeat(process, answer) ? process.pid : undefined,
       status: answer?.data,
-      further: answer?.looks?.slice(1) ?? [],
+      further,
+      repairWanted: wanted?.kind === 'done' && wanted.value,
       ended: ended?.code === undefined ? undefined : { code: ended.code, text: ended.reason },
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),

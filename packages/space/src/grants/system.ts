@@ -21,3 +21,10 @@ export const claimsPusherLines = (account: string, userKey: string): GrantLine[]
   pub('$SYS.REQ.CLAIMS.UPDATE', 'makes a revocation known'),
   pub(`$SYS.REQ.ACCOUNT.${account}.JSZ`, 'finds the reads of history that no list shows'),
 ];
+
+export const HEALTH_SUBJECT = '$SYS.REQ.SERVER.PING.HEALTHZ';
+
+export const healthReaderLines = (userKey: string): GrantLine[] => [
+  ownInbox(userKey),
+  pub(HEALTH_SUBJECT, 'finds the streams whose write has failed'),
+];

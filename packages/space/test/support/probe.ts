@@ -24,6 +24,7 @@ export const ARGUMENTS: ProfileArguments = {
   'connection-evictor': {},
   'membership-rw': {},
   'claims-pusher': {},
+  'health-reader': {},
 };
 
 export interface Attempt {

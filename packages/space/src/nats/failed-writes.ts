@@ -1,0 +1,55 @@
+// A stream whose write has failed takes no other until its broker starts again, and answers none. Only `$SYS` is told (ADR 98).
+import { done, type Outcome, parseRecord, unknown } from '@plane3/protocol';
+import * as z from 'zod';
+import { HEALTH_SUBJECT } from '../grants/system.ts';
+import { askSystem } from './claims.ts';
+import type { AdminLinks } from './links.ts';
+
+export interface FailedWrite {
+  /** `undefined`: the broker has given up all of them. */
+  readonly stream: string | undefined;
+  /** For people, such as “no space left on device”. */
+  readonly cause: string;
+}
+
+/**
+ * What the system has refused, by the words of Go, for want of a code. A write over a damaged message is listed
+ * alike: that stream takes others, no new start mends it, and an agent can bring it about.
+ */
+const OF_SYSTEM =
+  / write error: .*: (no space left on device|dis[ck] quota exceeded|input\/output error|read-only file system|too many open files(?: in system)?|file too large|cannot allocate memory|permission denied|operation not permitted)$/;
+
+const faultSchema = z.object({
+  type: z.string(),
+  account: z.string().default(''),
+  stream: z.string().optional(),
+  error: z.string().default(''),
+});
+const healthSchema = z.object({ data: z.object({ errors: z.array(faultSchema).default([]) }) });
+
+/** Of those accounts, by the broker's answer; `undefined`: it is none. */
+export function failedWritesIn(
+  answer: string,
+  accounts: readonly string[],
+): FailedWrite[] | undefined {
+  const faults = parseRecord(healthSchema, Buffer.from(answer))?.data.errors;
+  return faults?.flatMap(({ type, account, stream, error }) => {
+    if (type === 'JETSTREAM') return [{ stream: undefined, cause: 'it has turned JetStream off' }];
+    const cause = OF_SYSTEM.exec(error)?.[1];
+    return cause !== undefined && accounts.includes(account) ? [{ stream, cause }] : [];
+  });
+}
+
+/**
+ * The streams of this space that a single broker writes no more. A cluster is not asked: there another broker takes them over.
+ * Throws only what `links.get` throws.
+ */
+export async function failedWrites(links: AdminLinks): Promise<Outcome<FailedWrite[]>> {
+  const link = await links.get('health-reader');
+  if (link.isClustered) return done([]);
+  const answer = await askSystem(link, HEALTH_SUBJECT, JSON.stringify({ details: true }));
+  if (answer.kind !== 'done') return answer;
+  const accounts = [links.trust.accountKey('space'), links.trust.accountKey('vault')];
+  const failed = failedWritesIn(answer.value, accounts);
+  return failed === undefined ? unknown('the broker tells no health') : done(failed);
+}
