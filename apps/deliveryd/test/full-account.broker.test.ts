@@ -1,5 +1,5 @@
-import { JetStreamApi, Publisher } from '@plane3/link';
-import { handOverBlankSubject } from '@plane3/protocol';
+import { Bucket, JetStreamApi, Publisher } from '@plane3/link';
+import { handOverBlankSubject, leaseKey } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { must, NAMES, World } from './world.ts';
 
@@ -42,6 +42,9 @@ test('a daemon that needs a new term while the account of the agents is full wai
   daemon.relay.cut();
   await expect.poll(logged('lease.doubt')).toBeGreaterThan(0);
   const api = new JetStreamApi(await world.links.get('delivery'));
+  // Its row there ends about now, and would make room.
+  const shown = new Bucket(await world.links.get('observer'), undefined, NAMES.buckets.lease);
+  await expect.poll(async () => must(await shown.get(leaseKey(0)))).toBeUndefined();
   await fill('delivery', BLANKS);
   daemon.relay.refuse(false);
   await expect.poll(logged('term.cut-off')).toBeGreaterThan(0);
