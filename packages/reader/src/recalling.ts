@@ -29,6 +29,13 @@ export type TakenBackCause =
   | 'asked'
   | 'stopped';
 
+/** `times`: when each of the removed copies was stored, by its sequence. */
+type HearOfRemoved = (
+  desk: Desk,
+  times: ReadonlyMap<number, string>,
+  deadlineMs: number,
+) => Promise<void>;
+
 /**
  * Retraction: stop issuing for the member; resolve every outstanding publish; take the copies
  * away; only then answer. What the member had pulled before may still be confirmed, so the copies
@@ -39,8 +46,10 @@ export class Recaller {
   readonly #term: Term;
   readonly #late: LateAcks;
   readonly #strays: Strays;
+  readonly #hearOfRemoved: HearOfRemoved;
 
-  constructor(term: Term, late: LateAcks, strays: Strays) {
+  constructor(term: Term, late: LateAcks, strays: Strays, hearOfRemoved: HearOfRemoved) {
+    this.#hearOfRemoved = hearOfRemoved;
     this.#term = term;
     this.#late = late;
     this.#strays = strays;
@@ -154,6 +163,7 @@ export class Recaller {
         });
     targets = targets.filter((h) => desk.state.byCopy.has(h.copySeq));
     const gone = await this.#removeEach(cause === 'lost' ? [] : targets, deadlineMs);
+    if (gone.kind === 'done') await this.#hearOfRemoved(desk, times, deadlineMs);
     if (term.ended) return unknown('the term has ended');
     const nowMs = term.nowMs();
     const storeSeqs = targets.map((h) => h.facts.storeSeq);

@@ -1,5 +1,6 @@
 import { type Desk, eachOf, readCopyOf, type Term, untilAnswered } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
+import { isDirectCopy } from './direct/tokens.ts';
 import type { Listener } from './listening.ts';
 import type { HandedOver, Issuing } from './model.ts';
 import type { FloorSeen } from './ports.ts';
@@ -9,6 +10,8 @@ import { handedOver, type Recaller } from './recalling.ts';
 const LOOKS_AT_ONCE = 8;
 /** Sweeps between two looks at what is still in doubt: somebody is slow to confirm, or never does. */
 const SWEEPS_PER_LOOK = 3;
+/** A removal moves the floor too, so it proves no answer. */
+const NO_FLOOR = 0;
 
 /**
  * Up to which of a member's copies kept acks are worth reading. One that is still in work holds the floor
@@ -75,6 +78,33 @@ export class Reconciler {
     void this.#lookAtAll(this.#returnedMs).finally(() => {
       this.#looking = false;
     });
+  }
+
+  /**
+   * A retraction can be ahead of the look, which then finds no copy to ask about. Asked behind the removal, which
+   * must not wait for it, and once: without an answer the entry only comes again.
+   */
+  async hearOfRemoved(
+    desk: Desk,
+    times: ReadonlyMap<number, string>,
+    deadlineMs: number,
+  ): Promise<void> {
+    if (this.#returnedMs === undefined) return;
+    const removed = this.#doubted(desk, this.#returnedMs).filter(
+      (h) => times.has(h.copySeq) && !isDirectCopy(h.copySeq),
+    );
+    if (removed.length === 0) return;
+    const { member } = desk;
+    const seen = await this.#term.ports.handOver.floorOf(member);
+    if (seen.kind !== 'done' || seen.value === undefined) return;
+    for (const { copySeq, handOver, bytes, facts } of removed) {
+      if (this.#term.ended || this.#term.nowMs() >= deadlineMs) return;
+      const storedNs = times.get(copySeq);
+      if (storedNs === undefined || copySeq > seen.value.givenThrough) continue;
+      const { entryId, storeSeq } = facts;
+      const copy = { member, copySeq, storedNs, entryId, storeSeq, handOver, bytes };
+      if (!(await this.#listener.hearKept(copy, NO_FLOOR))) return;
+    }
   }
 
   async #lookAtAll(returnedMs: number): Promise<void> {

@@ -113,7 +113,9 @@ export class ReaderTerm implements Term {
     this.late = new LateAcks(o.settings.lateAcksMax, o.settings.lateAckMs);
     this.leaver.onLeft = (storeSeq) => this.late.left(storeSeq);
     this.strays = new Strays(this, this.leaver);
-    this.recaller = new Recaller(this, this.late, this.strays);
+    this.recaller = new Recaller(this, this.late, this.strays, (...of) =>
+      this.#reconciler.hearOfRemoved(...of),
+    );
     const { leaver, late, recaller } = this;
     this.listener = new Listener(this, { leaver, late, recaller });
     this.modes = o.modes;
