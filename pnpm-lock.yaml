@@ -452,9 +452,6 @@ importers:
       '@plane3/protocol':
         specifier: workspace:*
         version: link:../protocol
-      write-file-atomic:
-        specifier: 7.0.1
-        version: 7.0.1
       zod:
         specifier: 4.6.7
         version: 4.6.7

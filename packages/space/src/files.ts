@@ -1,16 +1,22 @@
+import { randomUUID } from 'node:crypto';
 import {
   chmodSync,
   closeSync,
   existsSync,
+  fchmodSync,
+  fchownSync,
   fsyncSync,
   lchownSync,
   mkdirSync,
   openSync,
   readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
-import { dirname, sep } from 'node:path';
-import writeFileAtomic from 'write-file-atomic';
+import { dirname, join, sep } from 'node:path';
 
 /**
  * Files that hold secrets or that another process may read at any moment. A reader sees the old
@@ -95,9 +101,35 @@ export function writePublicFile(path: string, data: string): void {
   replace(path, data, 0o644);
 }
 
-function replace(path: string, data: string | Uint8Array, mode: number): void {
-  writeFileAtomic.sync(path, data, { mode, chown: heirOf(path) });
+/** Not by `write-file-atomic`: on a disk that runs full it puts the first part of a file in its place (ADR 98). */
+function replace(named: string, data: string | Uint8Array, mode: number): void {
+  const old = statSync(named, { throwIfNoEntry: false });
+  const path = old === undefined ? named : realpathSync(named);
+  const draft = join(dirname(path), `.draft.${randomUUID()}`);
+  const fd = openSync(draft, 'wx', mode);
+  try {
+    writeFileSync(fd, data);
+    const owner = old ?? heirOf(path);
+    if (owner !== undefined) whereAllowed(() => fchownSync(fd, owner.uid, owner.gid));
+    whereAllowed(() => fchmodSync(fd, mode)); // whatever the umask
+    fsyncSync(fd);
+    renameSync(draft, path);
+  } catch (e) {
+    rmSync(draft, { force: true });
+    throw e;
+  } finally {
+    closeSync(fd);
+  }
   syncFolder(dirname(path));
+}
+
+/** Only root gives a file away, and some file systems know no owners. */
+function whereAllowed(change: () => void): void {
+  try {
+    change();
+  } catch (e) {
+    if (!['EPERM', 'EINVAL', 'ENOSYS'].some((code) => isErrno(e, code))) throw e;
+  }
 }
 
 /** `undefined` only for a file that is not there; every other failure is thrown. */
