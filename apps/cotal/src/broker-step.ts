@@ -22,8 +22,10 @@ import {
 } from '@plane3/space';
 import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
+import { deletedStreams, keepStreams, releaseStreams } from './kept-streams.ts';
+import { connectionsMax } from './open-files.ts';
 import { requireOwnMesh } from './spawn.ts';
-import { storeSettings } from './store-room.ts';
+import { requireFitDisk, storeSettings } from './store-room.ts';
 import { removePlanted } from './stored-consumers.ts';
 import { mendTornStore, warnOfXfs } from './torn-store.ts';
 import { noteStoreRead, noteUnsynced, requireClockBeyondStore, stopOwnBroker } from './unsynced.ts';
@@ -227,6 +229,7 @@ export async function ensureBroker(
     ? await findBroker(ctx.paths.brokerPid)
     : await awaitBroker(ctx.paths.brokerPid, { handshakeFirst });
   if (found.kind === 'running' && found.record.ready) {
+    await requireNoneDeleted(ctx);
     if (before !== undefined) requireAsRead('broker', before, wanted);
     await takeUpCertificate(ctx, wanted, found.record);
     const record = located(wanted, found.record.port);
@@ -235,11 +238,13 @@ export async function ensureBroker(
   }
   requireOwnMesh(ctx.paths.jetStreamFolder);
   await requireCertificate(wanted);
-  await requireClockBeyondStore(ctx);
   const host = wanted.listen ?? HOST;
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
+  requireFitDisk(ctx.paths.jetStreamFolder);
+  releaseStreams(ctx.paths.jetStreamFolder);
+  await requireClockBeyondStore(ctx);
   if (trust !== undefined) {
     removePlanted(ctx, trust);
     mendTornStore(ctx, trust);
@@ -250,6 +255,7 @@ export async function ensureBroker(
     port,
     sync: wanted.sync,
     payloadBytesMax,
+    connectionsMax: connectionsMax(),
     ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space'), agentsBytesMin),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });
@@ -259,6 +265,7 @@ export async function ensureBroker(
   // Should this be interrupted, the next one takes the broker over by what stands there.
   if (!isNew) writeMeshRecord(ctx.root, wanted);
   await noteUnsynced(ctx.paths, wanted.mode === 'auth' && wanted.sync === 'interval');
+  keepStreams(ctx.paths.jetStreamFolder);
   const running = await startBroker({
     bin: binary.bin,
     configFile: ctx.paths.brokerConfig,
@@ -266,7 +273,8 @@ export async function ensureBroker(
     output: { kind: 'detached', logFile: ctx.paths.brokerLog, logBytesMax: BROKER_LOG_BYTES_MAX },
     listen: { host, port },
     handshakeFirst,
-  }).catch((e: unknown) => {
+  }).catch(async (e: unknown) => {
+    await requireNoneDeleted(ctx);
     if (!isNew) writeMeshRecord(ctx.root, before);
     // Agents elsewhere know this port: another one is the last resort.
     if (isNew || !isPlane3Error(e) || e.code !== 'port-in-use') throw e;
@@ -274,10 +282,23 @@ export async function ensureBroker(
     const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
     throw Object.assign(told, { message: e.message });
   });
+  await requireNoneDeleted(ctx);
   noteStoreRead(ctx.paths);
   const record = located(wanted, running.record.port);
   writeMeshRecord(ctx.root, record);
   return { record, started: true };
+}
+
+/** Once a broker is through with its start, and before anything is made anew. */
+async function requireNoneDeleted(ctx: Context): Promise<void> {
+  const { jetStreamFolder: store, brokerLog } = ctx.paths;
+  const deleted = deletedStreams(store).map((stream) => path.basename(stream));
+  if (deleted.length === 0) return releaseStreams(store);
+  await stopOwnBroker(ctx);
+  throw new Plane3Error('not-serving', {
+    detail: `the broker could not open ${deleted.join(', ')}, and is stopped; what it has deleted for that is kept`,
+    help: `see why in ${brokerLog}, most often a full disk; then: cotal up`,
+  });
 }
 
 async function requireCertificate({ tls, transport }: MeshRecord): Promise<void> {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { failedWrites } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
-import { diskTrouble } from './store-room.ts';
+import { requireFitDisk } from './store-room.ts';
 import { stopOwnBroker } from './unsynced.ts';
 
 /** In words. `undefined` also where it cannot be asked: other looks tell of a broker that is away, or refuses this root. */
@@ -19,7 +19,7 @@ export async function failedWriteOf(mesh: MeshContext): Promise<string | undefin
 
 /**
  * Whether it was such a broker, and has been stopped for its new start. Throws `not-serving` where that is somebody
- * else's to make, or would fail: until then live posts flow.
+ * else's to make, and `disk-unfit` where it would fail: until then live posts flow.
  */
 export async function stopIfWriteFailed(mesh: MeshContext): Promise<boolean> {
   const failed = await failedWriteOf(mesh);
@@ -29,13 +29,8 @@ export async function stopIfWriteFailed(mesh: MeshContext): Promise<boolean> {
       detail: failed,
       help: 'see to its disk, and start it again where it runs',
     });
-  const trouble = diskTrouble(mesh.paths.jetStreamFolder);
-  if (trouble !== undefined)
-    throw new Plane3Error('not-serving', {
-      detail: `${failed}, and ${trouble}`,
-      help: 'see to that disk, then: cotal up',
-    });
-  mesh.out.warn(`${failed}; it is started again`);
+  mesh.out.warn(`${failed}; it needs a new start`);
+  requireFitDisk(mesh.paths.jetStreamFolder);
   await stopOwnBroker(mesh);
   return true;
 }

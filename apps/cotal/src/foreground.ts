@@ -23,6 +23,9 @@ const LOOK_EVERY_MS = 200;
  * connected go on, and the daemon is tried once a minute.
  */
 const FOR_OTHERS: readonly ErrorCode[] = ['lease-held', 'store-recreated', 'rights-lost'];
+/** What still runs goes on, for live posts, and the start is tried for as long as it takes. */
+const FOR_THE_DISK: readonly ErrorCode[] = ['disk-unfit', 'resource-exhausted'];
+const DISK_AGAIN_MS = 10_000;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
@@ -111,12 +114,23 @@ export async function keepUp(
     if (stop.aborted) return;
     sinceMs = performance.now();
     lastPid = undefined;
-    await unlessStopped(ctx, restart(), stop).catch((e: unknown) => {
+    await onceDiskAllows(ctx, restart, stop).catch((e: unknown) => {
       // Tried again like a run that was short; what cannot be repaired by that ends it.
       if (!isPlane3Error(e) || isFinal(e)) throw e;
       if (!isElsewhere || e.code !== ended.code) tell(ctx, e);
     });
   }
+}
+
+async function onceDiskAllows(ctx: Context, start: () => Promise<unknown>, stop: AbortSignal) {
+  for (let tries = 0; !stop.aborted; tries++)
+    try {
+      return await unlessStopped(ctx, start(), stop);
+    } catch (e) {
+      if (!FOR_THE_DISK.includes(failureOf(e).code)) throw e;
+      if (tries === 0) tell(ctx, failureOf(e));
+      await pause(DISK_AGAIN_MS, stop);
+    }
 }
 
 /** A start goes to its end, also after a signal, but not for the hour that a broker may read its store. */

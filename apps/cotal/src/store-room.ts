@@ -17,8 +17,11 @@ const LEFT_SHARE = 0.1;
 /** From there on a room counts as full: a post of usual size may not fit. */
 const FULL_SHARE = 0.98;
 
-/** With less a broker would soon fail again: it rewrites files of up to 8 MiB, and shares out what is free at its start. */
+/** With less a broker would soon fail: it rewrites files of up to 8 MiB, and shares out what is free at its start. */
 const START_BYTES_MIN = 64 << 20;
+/** Of a small disk, less than the store leaves. */
+const START_SHARE_MIN = 0.1;
+const START_FILES_MIN = 500;
 /** More than a file system keeps beside a file's name. */
 const PROBE_BYTES = 16 << 10;
 
@@ -69,12 +72,16 @@ function freeBytesOf(folder: string): number {
   return disk.bavail * disk.bsize;
 }
 
-/** Why a broker that is started there now could not write; by a real write, for quotas, inodes and failing disks. */
+/** Why a broker that is started there now could not write; by a real write, for quotas and failing disks. */
 export function diskTrouble(folder: string): string | undefined {
   const probe = path.join(folder, 'probe');
   try {
-    if (freeBytesOf(folder) < START_BYTES_MIN)
-      return `the disk of ${folder} has less than ${START_BYTES_MIN >> 20} MiB left`;
+    const { bavail, blocks, bsize, files, ffree } = statfsSync(folder);
+    const bytesMin = Math.min(START_BYTES_MIN, START_SHARE_MIN * blocks * bsize);
+    if (bavail * bsize < bytesMin)
+      return `the disk of ${folder} has less than ${Math.ceil(bytesMin / 2 ** 20)} MiB left`;
+    if (files > 0 && ffree < START_FILES_MIN)
+      return `the disk of ${folder} has less than ${START_FILES_MIN} inodes left`;
     try {
       writeFileSync(probe, Buffer.alloc(PROBE_BYTES), { flush: true });
     } finally {
@@ -84,6 +91,12 @@ export function diskTrouble(folder: string): string | undefined {
   } catch (e) {
     return `the disk of ${folder} takes no write: ${(e as Error).message}`;
   }
+}
+
+/** Throws `disk-unfit`. */
+export function requireFitDisk(folder: string): void {
+  const detail = diskTrouble(folder);
+  if (detail !== undefined) throw new Plane3Error('disk-unfit', { detail });
 }
 
 /**

@@ -9,6 +9,7 @@ import { ownIdentity, readPidFile, type Stopped, stopBroker, writePidRecord } fr
 import { YOUNGER_BY_MS_MIN } from '@plane3/deliveryd';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context, MeshContext } from './context.ts';
+import { keptFolder, releaseStreams } from './kept-streams.ts';
 import { accountsFolder, lastWrittenAtMs, syncBelow } from './store-files.ts';
 import { isConsumersFolder } from './stored-consumers.ts';
 
@@ -44,8 +45,18 @@ export function syncStore(mesh: MeshContext): void {
 /** A broker syncs nothing when it ends. */
 export async function stopOwnBroker(ctx: Context): Promise<Stopped> {
   const how = await stopBroker(ctx.paths.brokerPid);
+  releaseOrWarn(ctx);
   if (syncOrWarn(ctx) && how === 'stopped') await noteUnsynced(ctx.paths, false);
   return how;
+}
+
+/** Behind a start that has failed or was cut off. */
+function releaseOrWarn({ paths: { jetStreamFolder: store }, out }: Context): void {
+  try {
+    releaseStreams(store);
+  } catch (e) {
+    out.warn(`keep ${keptFolder(store)}, from which the next start puts streams back: ${e}`);
+  }
 }
 
 /** The change is made by now, and its command has more to do, such as giving out a credential. */

@@ -1,8 +1,10 @@
 // A stream whose write has failed takes no other until its broker starts again (ADR 98).
 import { execFileSync } from 'node:child_process';
+import { readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { runningOf } from '@plane3/broker';
-import { spacePaths } from '@plane3/space';
+import { spacePaths, TrustStore } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
+import { consumersFolder } from '../src/stored-consumers.ts';
 import { Mesh } from './cli.ts';
 
 const onLinux = test.runIf(process.platform === 'linux'); // for prlimit
@@ -12,15 +14,14 @@ const texts = async (mesh: Mesh) => (await mesh.mail('bob', '--peek')).map((m) =
 const brokerPid = async ({ root }: Mesh) =>
   (await runningOf(spacePaths(root, 'main').brokerPid))?.pid;
 
-/** The system refuses every write of that broker from now on, as on a full disk; this takes no root. */
-async function refuseWritesBehindOnePost(mesh: Mesh): Promise<void> {
+async function withOnePost(mesh: Mesh): Promise<void> {
   for (const name of ['alice', 'bob'])
     await mesh.ok('agent', 'add', name, '--read', 'team', '--write', 'team');
   await mesh.ok('join', 'team', '--as', 'bob');
   await post(mesh, 'one');
-  await limitFiles(mesh, '0');
 }
 
+/** At 0 the system refuses every write of the broker, as on a full disk; this takes no root. */
 const limitFiles = async (mesh: Mesh, bytes: string) =>
   execFileSync('prlimit', [`--pid=${await brokerPid(mesh)}`, `--fsize=${bytes}:`]);
 
@@ -28,7 +29,8 @@ onLinux('status and doctor tell of it when the disk is well again, and up mends 
   const mesh = new Mesh();
   onTestFinished(() => mesh.end());
   await mesh.ok('up');
-  await refuseWritesBehindOnePost(mesh);
+  await withOnePost(mesh);
+  await limitFiles(mesh, '0');
   const unanswered = mesh.start('post', 'team', 'never stored', '--as', 'alice');
   await expect
     .poll(async () => (await mesh.run('status', '--json')).json()['broker'])
@@ -49,7 +51,8 @@ onLinux('a mesh that is followed mends it by itself', async () => {
   onTestFinished(() => mesh.end());
   const follower = mesh.start('up', '--foreground');
   await follower.waitFor(/^daemon +serving/);
-  await refuseWritesBehindOnePost(mesh);
+  await withOnePost(mesh);
+  await limitFiles(mesh, '0');
   const unanswered = mesh.start('post', 'team', 'may be stored', '--as', 'alice');
   await expect
     .poll(() => follower.stdout.match(/^broker +started/gm), { timeout: 90_000 })
@@ -57,4 +60,25 @@ onLinux('a mesh that is followed mends it by itself', async () => {
   await unanswered.exit();
   await post(mesh, 'two');
   await expect.poll(() => texts(mesh)).toEqual(expect.arrayContaining(['one', 'two']));
+});
+
+test('streams that a broker deletes because it cannot open them are put back', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  await mesh.ok('up');
+  await withOnePost(mesh);
+  await mesh.ok('down');
+  const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
+  const trust = new TrustStore(mesh.root).open('main');
+  for (const folder of [
+    consumersFolder(store, trust.accountKey('space'), 'CHAT_main'),
+    consumersFolder(store, trust.accountKey('vault'), 'INBOX_main'),
+  ]) {
+    rmSync(folder, { recursive: true });
+    symlinkSync('nowhere', folder); // it cannot make that folder, as on a full disk
+  }
+  expect.soft((await mesh.run('up')).stderr).toMatch(/could not open .*INBOX_main/);
+  await mesh.ok('up');
+  await expect.poll(() => texts(mesh)).toEqual(['one']);
+  expect(readdirSync(store)).toEqual(['jetstream']);
 });

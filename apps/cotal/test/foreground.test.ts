@@ -9,6 +9,7 @@ import { type Context, type MeshContext, openContext } from '../src/context.ts';
 import { ensureDaemon } from '../src/daemon-step.ts';
 import { claim, inForeground, keepUp } from '../src/foreground.ts';
 import { Output } from '../src/output.ts';
+import { RESTARTS_MAX } from '../src/restart-policy.ts';
 import { serviceStatus } from '../src/service.ts';
 
 let root: string;
@@ -53,6 +54,25 @@ it('broker and manager go on where the first start finds a store that people hav
     throw new Plane3Error('store-recreated');
   });
   expect(ctx.out.note).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['the store', new Plane3Error('disk-unfit')],
+  ['the root', Object.assign(new Error('full'), { syscall: 'write', code: 'ENOSPC' })],
+])('a start is tried for as long as the disk of %s is full', async (_, refusal) => {
+  const { setTimeout: real } = globalThis;
+  vi.spyOn(globalThis, 'setTimeout').mockImplementation((then) => real(then, 1));
+  const stop = new AbortController();
+  let tries = 0;
+  await keepUp(
+    ctx,
+    async () => {
+      if (++tries < 3 * RESTARTS_MAX) throw refusal;
+      stop.abort();
+    },
+    stop.signal,
+  );
+  expect(tries).toBe(3 * RESTARTS_MAX);
 });
 
 /** As a daemon of this root writes it; here it is the process of the tests. */

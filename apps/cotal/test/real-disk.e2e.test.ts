@@ -1,9 +1,9 @@
 // What a command has answered is on the disk. Skipped where no file system can be mounted: docs/adr/0096.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runningOf } from '@plane3/broker';
 import { Link } from '@plane3/link';
-import { readBackupSet, readMeshRecord, spacePaths } from '@plane3/space';
+import { readBackupSet, readMeshRecord, spacePaths, writePrivateFile } from '@plane3/space';
 import { mountDisk } from '@plane3/testkit';
 import { expect, type TestContext, test } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
@@ -101,10 +101,18 @@ test('a power cut does not undo: cotal inbox --join', async (t) => {
   await expect.poll(() => texts(mesh)).toEqual(['one']);
 });
 
-test('a mesh can be stopped on a full disk, and has its mail once there is room', async (t) => {
+test('on a full disk a mesh is stopped but not started, no file is cut short, and no mail is lost', async (t) => {
   const { mesh, disk } = await withMail(t);
+  const little = path.join(mesh.root, 'a-little-room');
+  writeFileSync(little, Buffer.alloc(1 << 20));
   const makeRoom = await disk.fill();
   expect(await mesh.ok('down')).toMatchObject({ daemon: 'stopped', broker: 'stopped' });
+  rmSync(little);
+  expect((await mesh.run('up')).stderr).toContain('[disk-unfit]');
+  const file = path.join(mesh.root, 'replaced');
+  writePrivateFile(file, 'old');
+  expect(() => writePrivateFile(file, Buffer.alloc(4 << 20))).toThrow(/ENOSPC/);
+  expect(readFileSync(file, 'utf8')).toBe('old');
   await makeRoom();
   await mesh.ok('up', '--wait');
   expect(await texts(mesh)).toEqual(['one']);

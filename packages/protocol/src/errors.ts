@@ -395,6 +395,13 @@ export const ERRORS = {
     'the machine went down under its broker, and its clock is behind the store',
     'set the clock, then: cotal up',
   ),
+  'disk-unfit': e(
+    'local',
+    'retry',
+    3,
+    'no broker is started where it cannot write: it would delete streams',
+    'see to that disk, then: cotal up',
+  ),
   'timed-out': e('local', 'retry', 124, 'the time given ran out', 'give it more time'),
   defect: e('local', 'defect', 70, 'this should not have happened', 'report it with the log'),
 } as const satisfies Record<string, ErrorEntry>;

@@ -22,6 +22,7 @@ export {
   ensureSecretFolder,
   isErrno,
   makeFolders,
+  readFileIfPresent,
   syncFile,
   syncFolder,
   writePrivateFile,

@@ -25,6 +25,8 @@ export interface ServerSettings {
   /** -1: the broker chooses and writes it into the ports folder. */
   readonly port: number;
   readonly payloadBytesMax?: number;
+  /** Keep it well below the files that the broker may open. Default: 65,536. */
+  readonly connectionsMax?: number;
   /** `always`: every acknowledgement waits for the disk. Default: the broker's interval. */
   readonly sync?: 'interval' | 'always';
   /** Default: three quarters of what is free on the disk when the broker starts. */
@@ -64,6 +66,9 @@ export async function serverConfig(
     `host: ${quoted(settings.host ?? '127.0.0.1')}`,
     `port: ${settings.port}`,
     `max_control_line: ${CONTROL_LINE_BYTES_MAX}`,
+    ...(settings.connectionsMax === undefined
+      ? []
+      : [`max_connections: ${settings.connectionsMax}`]),
     'logfile_max_num: 3', // moved aside
     `log_size_limit: ${BROKER_LOG_BYTES_MAX}`,
     `max_payload: ${settings.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT}`,

@@ -17,6 +17,10 @@ test.each([
   expect(judged(ofStream(`write error: ${call}: ${cause}`))).toEqual([{ stream: 'CHAT', cause }]);
 });
 
+test('so is a file of messages that could not be made, whose cause the broker forgets', () => {
+  expect(judged(ofStream('write error: lmb missing'))).toMatchObject([{ stream: 'CHAT' }]);
+});
+
 test('a broker that has turned JetStream off has given up all streams', () => {
   expect(judged({ type: 'JETSTREAM' })).toMatchObject([{ stream: undefined }]);
 });

@@ -13,11 +13,11 @@ export interface FailedWrite {
 }
 
 /**
- * What the system has refused, by the words of Go, for want of a code. A write over a damaged message is listed
- * alike: that stream takes others, no new start mends it, and an agent can bring it about.
+ * What the system has refused, by the words of Go, for want of a code; `lmb missing` stands for a file that was not made.
+ * A write over a damaged message is listed alike: that stream takes others, no new start mends it, and an agent can bring it about.
  */
 const OF_SYSTEM =
-  / write error: .*: (no space left on device|dis[ck] quota exceeded|input\/output error|read-only file system|too many open files(?: in system)?|file too large|cannot allocate memory|permission denied|operation not permitted)$/;
+  / write error: (?:.*: )?(lmb missing|no space left on device|dis[ck] quota exceeded|input\/output error|read-only file system|too many open files(?: in system)?|file too large|cannot allocate memory|permission denied|operation not permitted)$/;
 
 const faultSchema = z.object({
   type: z.string(),
