@@ -9,11 +9,15 @@
 //   node scripts/crash.mjs --cluster --kills 10
 // Power cuts of a real file system beneath `--sync always`; takes Linux, root and `mkfs.TYPE`:
 //   node scripts/crash.mjs --disk ext4 --kills 20
+// The same beneath three brokers: of one at a time, or with `--sync always` of up to all at once.
+// The set-up is on the disks before the first cut, unless `--fresh`:
+//   node scripts/crash.mjs --cluster --disk ext4 --kills 10 [--sync always] [--fresh]
 // No fault, but a look at memory, consumers, descriptors and store before and after:
 //   npm run soak -- --minutes 30
 // Exit 1: something owed was lost, something was released that must not be, an entry was left in
 // the store although all was confirmed, one fault repeated more than a member's window, or a
-// connection ended because its credential was over.
+// connection ended because its credential was over. With `--disk` also: an acknowledged post is gone,
+// or replicas differ at the end.
 // Build first (scripts/bootstrap.mjs).
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
@@ -26,7 +30,7 @@ import { AdminLinks, Agents, setChannel } from '../packages/space/dist/nats/inde
 import { mountDisk } from '../packages/testkit/dist/index.js';
 import { buildBundles } from './bundles.mjs';
 import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
-import { CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
+import { CLUSTER_DISK_FAULTS, CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
 import { DISK_FAULTS, FAULTS, HITS } from './crash/faults.mjs';
 import { duplicatesPerKill, judge, Ledger } from './crash/ledger.mjs';
 import { ChatLog, leftBehind, must, noise, patiently, sum } from './crash/looks.mjs';
@@ -49,7 +53,7 @@ const { windowEntries: WINDOW, heldMax: HELD_MAX } = limitsOf(settingsOf());
 
 /** Of the one broker that a mesh starts itself, or only on demand. */
 const NOT_IN_CLUSTER = ['credential-lifetime', 'broker-kill', 'broker-stall', 'both-kill'];
-const ALL_FAULTS = { ...FAULTS, ...CLUSTER_FAULTS, ...DISK_FAULTS };
+const ALL_FAULTS = { ...FAULTS, ...CLUSTER_FAULTS, ...DISK_FAULTS, ...CLUSTER_DISK_FAULTS };
 
 const { values: flags } = parseArgs({
   options: {
@@ -58,6 +62,8 @@ const { values: flags } = parseArgs({
     faults: { type: 'string' },
     cluster: { type: 'boolean', default: false },
     disk: { type: 'string' },
+    sync: { type: 'string' },
+    fresh: { type: 'boolean', default: false },
     minutes: { type: 'string' },
     shards: { type: 'string', default: '1' },
     rate: { type: 'string', default: '8' },
@@ -73,9 +79,15 @@ const NAMED = ['ann', 'bob', 'cyd', 'dan', 'fox', 'gus', 'old', 'pat', 'sue'];
 /** More members who read all durable channels. */
 const CROWD = Array.from({ length: Number(flags.crowd) }, (_, n) => `c${n}`);
 
-const usualFaults = flags.cluster
-  ? Object.keys({ ...FAULTS, ...CLUSTER_FAULTS }).filter((f) => !NOT_IN_CLUSTER.includes(f))
-  : Object.keys(flags.disk ? DISK_FAULTS : FAULTS).filter((f) => f !== 'credential-lifetime');
+function usualFaults() {
+  if (!flags.cluster)
+    return Object.keys(flags.disk ? DISK_FAULTS : FAULTS).filter(
+      (f) => f !== 'credential-lifetime',
+    );
+  if (!flags.disk)
+    return Object.keys({ ...FAULTS, ...CLUSTER_FAULTS }).filter((f) => !NOT_IN_CLUSTER.includes(f));
+  return flags.sync === 'always' ? Object.keys(CLUSTER_DISK_FAULTS) : ['power-cut-one'];
+}
 
 /** Mulberry32: the same seed makes the same choices, not the same interleaving. */
 function seeded(seed) {
@@ -203,7 +215,7 @@ async function retire(world, person) {
 }
 
 async function breakThings(world, kills) {
-  const kinds = flags.faults?.split(',') ?? usualFaults;
+  const kinds = flags.faults?.split(',') ?? usualFaults();
   for (let n = 0; n < kills; n++) {
     if (world.random() >= IMPATIENCE) await world.mesh.serves();
     await sleep(world.random() * 1_000);
@@ -247,6 +259,7 @@ async function main() {
   const mesh = new SupervisedMesh(root, {
     leaseTtlMs: Number(flags['lease-ttl-ms']),
     credsLifetimeMs: Number(flags['creds-lifetime-s']) * 1_000,
+    sync: flags.disk && !flags.cluster ? 'always' : flags.sync,
     settings,
   });
   const world = { mesh, random, ledger: new Ledger(), stopping: false, drained: false };
@@ -263,7 +276,7 @@ async function main() {
   try {
     if (flags.cluster) {
       mesh.cluster = new Cluster(mesh);
-      await mesh.cluster.start();
+      await mesh.cluster.start(flags.disk);
     } else if (flags.disk) {
       mkdirSync(mesh.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
       mesh.disk = await mountDisk(mesh.paths.jetStreamFolder, flags.disk);
@@ -272,6 +285,7 @@ async function main() {
     await mesh.takeOver();
     await world.witness.start();
     const { people, posters } = await populate(world);
+    if (!flags.fresh) for (const { disk } of mesh.cluster?.nodes ?? []) await disk?.sync();
     const names = people.map((p) => p.name);
     world.old = people.find((p) => p.name === 'old');
     const soak = flags.minutes === undefined ? undefined : new Soak(mesh, say);
@@ -332,6 +346,7 @@ async function report(world, people, posters, soak) {
     unanswered_joins: ledger.unanswered.joins,
     unanswered_leaves: ledger.unanswered.leaves,
     broker_lost: verdict.brokerLost.length,
+    replicas_differing: flags.disk && (await mesh.cluster?.differing()),
     narrowings: ledger.narrowings.length,
     leaves: [...ledger.intervals.values()].flat().filter((i) => i.leftAt !== undefined).length,
     sessions: people.reduce((a, p) => a + p.sessions, 0),
@@ -363,6 +378,7 @@ async function report(world, people, posters, soak) {
     result.lost +
     result.leaked +
     (flags.disk ? result.broker_lost : 0) +
+    Object.keys(result.replicas_differing ?? {}).length +
     result.store_left +
     result.expiry_disconnects +
     result.standing_credentials_refused +

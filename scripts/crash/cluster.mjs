@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { locateBroker } from '../../packages/broker/dist/index.js';
 import { JetStreamApi } from '../../packages/link/dist/index.js';
-import { startRelay } from '../../packages/testkit/dist/index.js';
+import { mountDisk, startRelay } from '../../packages/testkit/dist/index.js';
 
 const run = promisify(execFile);
 const CLI = path.resolve(import.meta.dirname, '../../apps/cotal/bundle/main.js');
@@ -18,13 +18,17 @@ export const ROUTES_ABOVE = 2_000;
 /** Until every copy of every stream is where it belongs again. */
 const WHOLE_MAX_MS = 90_000;
 const LOOK_MS = 200;
+const COMPARISONS_MAX = 100;
 
 export const ended = (child) =>
   child.exitCode !== null || child.signalCode !== null
     ? Promise.resolve()
     : new Promise((ok) => child.once('exit', ok));
 
-const logOf = (node) => path.join(node.home, 'stderr');
+const logOf = (node) => `${node.home}.stderr`;
+
+/** What a broker says of itself, not what a leader says of it. */
+const ask = async (node, page) => (await fetch(`http://127.0.0.1:${node.monitor}/${page}`)).json();
 
 const isFree = (port) =>
   new Promise((ok) => {
@@ -55,20 +59,24 @@ export class Cluster {
     this.isDown = false;
   }
 
-  async start() {
-    const { root, space } = this.mesh;
-    const ports = await freePorts(NODES);
+  /** `disk`: the type of a file system that each broker gets for its store and its resolver. */
+  async start(disk) {
+    const { root, space, sync = 'interval' } = this.mesh;
+    const ports = await freePorts(2 * NODES);
+    const monitors = ports.splice(NODES);
+    for (const [i, monitor] of monitors.entries()) {
+      const name = `node-${i + 1}`;
+      const home = path.join(this.folder, name);
+      mkdirSync(home, { recursive: true });
+      this.nodes.push({ home, name, monitor, disk: disk && (await mountDisk(home, disk)) });
+    }
     const where = ports.map((p) => `127.0.0.1:${p}`).join(',');
     const args = [CLI, 'cluster-config', this.folder, '--node', where, '--root', root];
-    const { stdout } = await run(process.execPath, [...args, '--space', space, '--json']);
+    args.push('--space', space, '--sync', sync, '--json');
+    const { stdout } = await run(process.execPath, args);
     this.mesh.server = JSON.parse(stdout).server;
     this.bin = (await locateBroker({ log: () => {} })).bin;
-    for (const [i, port] of ports.entries()) {
-      const home = path.join(this.folder, `node-${i + 1}`);
-      mkdirSync(home, { recursive: true });
-      await this.#throughRelays(i, home, ports);
-      this.nodes.push({ home, name: `node-${i + 1}`, port, child: undefined });
-    }
+    for (const [i, { home }] of this.nodes.entries()) await this.#throughRelays(i, home, ports);
     for (const node of this.nodes) this.#spawn(node);
   }
 
@@ -83,12 +91,12 @@ export class Cluster {
     }
     // Nobody is told a way around the relays: nothing listens there.
     config = config.replace('cluster {\n', 'cluster {\n  advertise: "127.0.0.1:1"\n');
-    writeFileSync(file, config);
+    writeFileSync(file, config, { flush: true });
   }
 
   #spawn(node) {
     const log = openSync(logOf(node), 'a');
-    const args = ['-c', 'nats-server.conf'];
+    const args = ['-c', 'nats-server.conf', '-m', String(node.monitor)];
     node.child = spawn(this.bin, args, { cwd: node.home, stdio: ['ignore', log, log] });
   }
 
@@ -140,6 +148,12 @@ export class Cluster {
   }
 
   async #lacking() {
+    // After a power cut any stream or durable may be behind, and its leader need not know.
+    for (const node of this.nodes.filter((n) => n.disk)) {
+      if (node.child.exitCode !== null) return `${node.name} has ended: ${logOf(node)}`;
+      const { error } = await ask(node, 'healthz');
+      if (error !== undefined) return `${node.name}: ${error}`;
+    }
     const { streams } = this.mesh.names;
     for (const [profile, of] of [
       ['delivery', [streams.chat, streams.dlv]],
@@ -161,11 +175,31 @@ export class Cluster {
     return '';
   }
 
+  /** Streams of which the brokers hold different things at every look, with what each holds. */
+  async differing() {
+    let found;
+    for (let n = 0; n < COMPARISONS_MAX && found?.size !== 0; n++) {
+      await sleep(LOOK_MS);
+      const held = new Map();
+      for (const said of await Promise.all(this.nodes.map((b) => ask(b, 'jsz?streams=true'))))
+        for (const { id, stream_detail: streams = [] } of said.account_details)
+          for (const { name, state } of streams) {
+            const key = `${name} of ${id.slice(0, 8)}`;
+            const has = `${state.messages} up to ${state.last_seq}, ${state.bytes} bytes`;
+            held.set(key, [...(held.get(key) ?? []), has]);
+          }
+      const differs = (all) => all.length < NODES || new Set(all).size > 1;
+      found = new Map([...held].filter(([key, all]) => differs(all) && (found?.has(key) ?? true)));
+    }
+    return Object.fromEntries(found);
+  }
+
   async down() {
     this.isDown = true;
     for (const { child } of this.nodes) child?.kill('SIGKILL');
     await Promise.all(this.nodes.map(({ child }) => child && ended(child)));
     await Promise.all([...this.relays.values()].map((r) => r.stop()));
+    await Promise.all(this.nodes.map(({ disk }) => disk?.remove()));
   }
 }
 
@@ -210,4 +244,26 @@ export const CLUSTER_FAULTS = {
     for (const node of two) mesh.cluster.again(node);
     await healed(mesh);
   },
+};
+
+/** So many machines, the leader's among them at least half of the time, keep what had reached their disks. */
+const powerCut = (count) => async (mesh, random) => {
+  const { cluster } = mesh;
+  const any = Math.floor(random() * NODES);
+  const first = random() < 0.5 ? cluster.nodes.indexOf(await cluster.leader()) : any;
+  const nodes = Array.from({ length: count }, (_, n) => cluster.nodes[(first + n) % NODES]);
+  for (const { disk } of nodes) if (random() < 0.5) await disk.syncNames();
+  await Promise.all(nodes.map((node) => cluster.stop(node, 'SIGKILL')));
+  await Promise.all(nodes.map(({ disk }) => disk.cutPower()));
+  for (const node of nodes) {
+    await sleep(random() * 2_000);
+    cluster.again(node);
+  }
+  await healed(mesh);
+};
+
+export const CLUSTER_DISK_FAULTS = {
+  'power-cut-one': powerCut(1),
+  'power-cut-two': powerCut(2),
+  'power-cut-all': powerCut(NODES),
 };

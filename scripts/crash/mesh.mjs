@@ -21,11 +21,12 @@ const UP_TIMEOUT_MS = 40_000;
 const UP_TRIES_MAX = 6;
 
 export class Mesh {
-  constructor(root, { leaseTtlMs, credsLifetimeMs, settings }) {
+  constructor(root, { leaseTtlMs, credsLifetimeMs, sync, settings }) {
     this.root = root;
     this.space = 'main';
     this.leaseTtlMs = leaseTtlMs;
     this.credsLifetimeMs = credsLifetimeMs;
+    this.sync = sync;
     this.env = { ...process.env, ...settings };
     this.names = spaceNames(this.space);
     this.paths = spacePaths(root, this.space);
@@ -54,7 +55,7 @@ export class Mesh {
           'up',
           ...['--lease-ttl', `${this.leaseTtlMs}ms`],
           ...(this.server === undefined ? [] : ['--server', this.server, '--replicas', '3']),
-          ...(this.disk === undefined ? [] : ['--sync', 'always']),
+          ...(this.sync === undefined ? [] : ['--sync', this.sync]),
           ...(this.credsLifetimeMs === undefined
             ? []
             : ['--creds-lifetime', `${this.credsLifetimeMs}ms`]),
