@@ -14,6 +14,7 @@ export const CLUSTER_WARNING =
 
 export interface ClusterFlags {
   readonly node: readonly string[];
+  /** Unset: `always`. A replica that a power cut has torn is not mended by the others (ADR 99). */
   readonly sync?: 'interval' | 'always';
 }
 
@@ -36,6 +37,7 @@ function nodeOf(text: string): Node {
  * and a password for the others, and the places of its store. What `up --server` then dials is told.
  */
 export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlags): Promise<void> {
+  const { sync = 'always' } = o;
   const nodes = o.node.map(nodeOf);
   if (nodes.length < 3)
     throw new Plane3Error('usage', { detail: 'a cluster that survives a loss has three nodes' });
@@ -49,7 +51,7 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     const config = await serverConfig(paths, trust, {
       host: node.host,
       port: node.port,
-      ...(o.sync === undefined ? {} : { sync: o.sync }),
+      sync,
       node: {
         name: `node-${i + 1}`,
         listen: route(node),
@@ -70,8 +72,10 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     [
       ...files.map((f) => `written  ${f}`),
       'copy each folder to its host and run there, in the folder: nats-server -c nats-server.conf',
-      `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas ${replicas} --server ${server}`,
+      `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas ${replicas} --sync ${sync} --server ${server}`,
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);
+  if (sync === 'interval')
+    ctx.out.warn('with --sync interval a power cut of one machine can lose posts, unnoticed');
 }

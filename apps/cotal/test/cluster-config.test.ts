@@ -47,3 +47,17 @@ it.each([
   await clusterConfig(ctx, path.join(root, 'nodes'), { node: [...nodes] });
   expect(data.mock.lastCall?.[1]()).toContain(`--replicas ${replicas} `);
 });
+
+it.each([
+  [{}, true],
+  [{ sync: 'interval' }, false],
+] as const)('brokers sync each write unless they are told not to: %j', async (flags, syncs) => {
+  const [data, warn] = [vi.fn(), vi.fn()];
+  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn });
+  const ctx = openContext({ root, space: 'main' }, out);
+  await clusterConfig(ctx, root, { node: [...'abc'], ...flags });
+  const config = readFileSync(path.join(root, 'node-1', 'nats-server.conf'), 'utf8');
+  expect(config.includes('sync_interval: always')).toBe(syncs);
+  expect(data.mock.lastCall?.[1]().includes(' --sync always ')).toBe(syncs);
+  expect(warn.mock.calls.join().includes('power cut')).toBe(!syncs);
+});

@@ -55,7 +55,12 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
     );
   verb(p, 'cluster-config <folder>', 'configurations for brokers that keep a new space together')
     .requiredOption('--node <host[:port]>', 'where each broker listens', list)
-    .addOption(new Option('--sync <mode>', 'as of cotal up').choices(['interval', 'always']))
+    .addOption(
+      new Option('--sync <mode>', 'as of cotal up (default: always)').choices([
+        'interval',
+        'always',
+      ]),
+    )
     .action((folder: string, o: Globals & ClusterFlags) => clusterConfig(context(o), folder, o));
   verb(p, 'down', 'stop daemon, manager and broker, in this order')
     .option('--keep-broker', 'leave the broker running')
