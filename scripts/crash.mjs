@@ -12,6 +12,8 @@
 // The same beneath three brokers: of one at a time, or with `--sync always` of up to all at once.
 // The set-up is on the disks before the first cut, unless `--fresh`:
 //   node scripts/crash.mjs --cluster --disk ext4 --kills 10 [--sync always] [--fresh]
+// One broker whose disk another program fills for a while:
+//   node scripts/crash.mjs --disk ext4 --faults disk-full --sync interval
 // No fault, but a look at memory, consumers, descriptors and store before and after:
 //   npm run soak -- --minutes 30
 // Exit 1: something owed was lost, something was released that must not be, an entry was left in
@@ -31,7 +33,7 @@ import { mountDisk } from '../packages/testkit/dist/index.js';
 import { buildBundles } from './bundles.mjs';
 import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
 import { CLUSTER_DISK_FAULTS, CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
-import { DISK_FAULTS, FAULTS, HITS } from './crash/faults.mjs';
+import { DISK_FAULTS, FAULTS, HITS, ROOM_FAULTS } from './crash/faults.mjs';
 import { duplicatesPerKill, judge, Ledger } from './crash/ledger.mjs';
 import { ChatLog, leftBehind, must, noise, patiently, sum } from './crash/looks.mjs';
 import { usage } from './crash/mesh.mjs';
@@ -53,7 +55,13 @@ const { windowEntries: WINDOW, heldMax: HELD_MAX } = limitsOf(settingsOf());
 
 /** Of the one broker that a mesh starts itself, or only on demand. */
 const NOT_IN_CLUSTER = ['credential-lifetime', 'broker-kill', 'broker-stall', 'both-kill'];
-const ALL_FAULTS = { ...FAULTS, ...CLUSTER_FAULTS, ...DISK_FAULTS, ...CLUSTER_DISK_FAULTS };
+const ALL_FAULTS = {
+  ...FAULTS,
+  ...CLUSTER_FAULTS,
+  ...DISK_FAULTS,
+  ...ROOM_FAULTS,
+  ...CLUSTER_DISK_FAULTS,
+};
 
 const { values: flags } = parseArgs({
   options: {
@@ -259,7 +267,7 @@ async function main() {
   const mesh = new SupervisedMesh(root, {
     leaseTtlMs: Number(flags['lease-ttl-ms']),
     credsLifetimeMs: Number(flags['creds-lifetime-s']) * 1_000,
-    sync: flags.disk && !flags.cluster ? 'always' : flags.sync,
+    sync: flags.sync ?? (flags.disk && !flags.cluster ? 'always' : undefined),
     settings,
   });
   const world = { mesh, random, ledger: new Ledger(), stopping: false, drained: false };
@@ -346,6 +354,7 @@ async function report(world, people, posters, soak) {
     unanswered_joins: ledger.unanswered.joins,
     unanswered_leaves: ledger.unanswered.leaves,
     broker_lost: verdict.brokerLost.length,
+    streams_stopped: mesh.streamsStopped,
     replicas_differing: flags.disk && (await mesh.cluster?.differing()),
     narrowings: ledger.narrowings.length,
     leaves: [...ledger.intervals.values()].flat().filter((i) => i.leftAt !== undefined).length,

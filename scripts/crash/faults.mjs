@@ -1,6 +1,8 @@
 // The faults. Each ends once everything was sent on its way again; whether the next one waits until
 // the mesh serves is the run's to decide.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { AdminLinks, failedWrites } from '../../packages/space/dist/nats/index.js';
+import { must } from './looks.mjs';
 import { signal } from './mesh.mjs';
 
 /** A stopped holder sleeps longer than its lease lives by this much at most. */
@@ -81,5 +83,21 @@ export const DISK_FAULTS = {
     if (random() < 0.5) await mesh.disk.syncNames();
     if (random() < 0.5) signal(mesh.daemonPid(), 'SIGKILL');
     await mesh.killBroker(0, mesh.disk.cutPower);
+  },
+};
+
+/** Of a store on a disk of its own, with either `--sync`; on demand. */
+export const ROOM_FAULTS = {
+  /** Another program fills the disk. Until the broker's new start some streams take writes and others none (ADR 98). */
+  async 'disk-full'(mesh, random) {
+    await mesh.serves(); // this broker is started without the guards of `cotal up`
+    const makeRoom = await mesh.disk.fill();
+    await sleep(random() ** 2 * 4_000);
+    await makeRoom();
+    await sleep(random() * 4_000);
+    const links = new AdminLinks(mesh.adminOptions());
+    const failed = must('health', await failedWrites(links).finally(() => links.close()));
+    mesh.streamsStopped += failed.length; // a run without any has shown nothing
+    await mesh.killBroker(0, undefined, random() < 0.5 ? 'SIGTERM' : 'SIGKILL');
   },
 };

@@ -32,6 +32,8 @@ export class SupervisedMesh extends Mesh {
   #links = [];
   /** Exit code or signal → how many daemons ended so. */
   ends = {};
+  /** By a failed write, as the broker has told. */
+  streamsStopped = 0;
   #brokersKilled = 0;
 
   /** Processes that were ended by `SIGKILL`: a fault may strike several times, a stall kills none. */
@@ -96,11 +98,11 @@ export class SupervisedMesh extends Mesh {
   }
 
   /** Kills the broker and starts it again, as it was started first. */
-  async killBroker(awayMs, meanwhile = () => {}) {
+  async killBroker(awayMs, meanwhile = () => {}, by = 'SIGKILL') {
     const { brokerPid: recordFile, brokerConfig, brokerLog } = this.paths;
     const known = JSON.parse(readFileSync(recordFile, 'utf8'));
-    await stopProcess(known, { signal: 'SIGKILL' });
-    this.#brokersKilled++;
+    await stopProcess(known, { signal: by });
+    if (by === 'SIGKILL') this.#brokersKilled++;
     await Promise.all([sleep(awayMs), meanwhile()]);
     if (this.#isStopping) return;
     const where = ['-a', '127.0.0.1', '-p', String(this.record.ports.client)];
