@@ -248,7 +248,6 @@ export async function ensureBroker(
   if (trust !== undefined) {
     removePlanted(ctx, trust);
     mendTornStore(ctx, trust);
-    if (wanted.sync === 'interval') warnOfXfs(ctx);
   }
   const config = await serverConfig(ctx.paths, trust, {
     host,
@@ -262,6 +261,7 @@ export async function ensureBroker(
   if (payloadBytesMax > PAYLOAD_BYTES_MAX_DEFAULT) writeFileSync(widened, '');
   writeFileSync(ctx.paths.brokerConfig, config, { mode: 0o600 });
   const binary = await locateBroker({ log: (line) => ctx.out.note(line) });
+  if (trust !== undefined) warnOfXfs(ctx, wanted.sync, binary.version);
   // Should this be interrupted, the next one takes the broker over by what stands there.
   if (!isNew) writeMeshRecord(ctx.root, wanted);
   await noteUnsynced(ctx.paths, wanted.mode === 'auth' && wanted.sync === 'interval');

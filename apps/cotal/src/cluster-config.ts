@@ -12,6 +12,9 @@ const CLIENT_PORT = 4_222;
 export const CLUSTER_WARNING =
   'on a cluster an agent can post as another one and stop delivery, by faults of nats-server: use one only where all agents are trusted';
 
+export const UNSYNCED_WARNING =
+  'unless its brokers sync each write (--sync always), a power cut of one machine can lose posts, unnoticed';
+
 export interface ClusterFlags {
   readonly node: readonly string[];
   /** Unset: `always`. A replica that a power cut has torn is not mended by the others (ADR 99). */
@@ -76,6 +79,5 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);
-  if (sync === 'interval')
-    ctx.out.warn('with --sync interval a power cut of one machine can lose posts, unnoticed');
+  if (sync === 'interval') ctx.out.warn(UNSYNCED_WARNING);
 }

@@ -1,7 +1,9 @@
 // Files of an own broker that a power cut has left empty: their names had reached the disk, their bytes had not (ADR 96).
 import { existsSync, renameSync, rmSync, type Stats, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { atLeast } from '@plane3/protocol';
 import {
+  type MeshRecord,
   type SpacePaths,
   type StreamSpec,
   streamSpecs,
@@ -32,6 +34,8 @@ const IRREPLACEABLE: readonly StreamSpec['role'][] = [
 const HOLE_NOTE = 'hole.';
 /** `f_type` of statfs(2). */
 const XFS = 0x58465342;
+/** 2.14.0 does not, in either mode; those between were not tried (ADR 99). */
+const SYNCS_COMPACTED_FROM = '2.15.1';
 
 const isEmpty = (folder: string | Buffer, name: string): boolean =>
   statSync(Buffer.concat([Buffer.from(folder), Buffer.from(path.sep + name)]), {
@@ -113,10 +117,15 @@ export const notedHoles = ({ brokerFolder }: SpacePaths): Hole[] =>
 /** The broker renames a compacted file over the old one and syncs it later. ext4 and btrfs write it first by themselves. */
 const isOnXfs = (paths: SpacePaths): boolean => statfsSync(paths.jetStreamFolder).type === XFS;
 
-export function warnOfXfs({ paths, out }: Context): void {
-  if (isOnXfs(paths))
+/** `version`: of the broker. */
+export function warnOfXfs(
+  { paths, out }: Context,
+  sync: MeshRecord['sync'],
+  version: string,
+): void {
+  if (isOnXfs(paths) && (sync === 'interval' || !atLeast(version, SYNCS_COMPACTED_FROM)))
     out.warn(
-      'the store lies on XFS, where a power cut can take entries of any age; against that stop the mesh, then: cotal up --sync always',
+      `the store lies on XFS, where a power cut can take entries of any age; against that stop the mesh, then with nats-server ${SYNCS_COMPACTED_FROM} or later: cotal up --sync always`,
     );
 }
 

@@ -3,7 +3,7 @@ import { ERRORS } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, serversOf, streamSpecs } from '@plane3/space';
 import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
 import { decideRecord, ensureBroker, forgetRefused, type UpFlags } from './broker-step.ts';
-import { CLUSTER_WARNING } from './cluster-config.ts';
+import { CLUSTER_WARNING, UNSYNCED_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
 import {
   type DaemonWishes,
@@ -143,7 +143,10 @@ function report(
         : ['nothing to do: all of it runs']),
     ].join('\n'),
   );
-  if (daemon.started && broker.record.replicas > 1) mesh.out.warn(CLUSTER_WARNING);
+  if (daemon.started && broker.record.replicas > 1) {
+    mesh.out.warn(CLUSTER_WARNING);
+    if (broker.record.sync === 'interval') mesh.out.warn(UNSYNCED_WARNING);
+  }
   for (const { shard, state, reason, isFree } of unserved)
     mesh.out.warn(
       isFree
