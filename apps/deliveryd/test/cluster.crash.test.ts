@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
 import { JetStreamApi, Link, type Msg, Publisher } from '@plane3/link';
 import { Member } from '@plane3/member';
 import {
+  atLeast,
   directDurable,
   HEADER,
   handOverBlankSubject,
@@ -18,7 +20,7 @@ import {
 } from '@plane3/protocol';
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
-import { Agents, hiddenReads, provisionStreams } from '@plane3/space/nats';
+import { Agents, failedReplica, hiddenReads, provisionStreams } from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createLogger, type Delivery, startDelivery } from '../src/index.ts';
@@ -399,3 +401,21 @@ test('one broker is gone and another is restarted: every agent has its durable, 
     ),
   );
 }, 240_000);
+
+// Last: that broker writes no more.
+test('ADR 98: a broker whose write has failed is named', async ({ skip }) => {
+  const { serverVersion } = await cluster.links.get('health-reader');
+  skip(
+    process.platform !== 'linux' || !atLeast(serverVersion, '2.15.1'),
+    'takes prlimit and 2.15.1',
+  );
+  expect(await failedReplica(cluster.links)).toBeUndefined();
+  const broker = ['n1', 'n2'].find((name) => cluster.node(name) !== killed);
+  execFileSync('prlimit', [`--pid=${cluster.node(broker).pid}`, '--fsize=0:']);
+  const link = await cluster.daemonLinkAt('hub');
+  const afterWrite = () => {
+    link.publish(handOverBlankSubject(names.prefix), bytes(''));
+    return failedReplica(cluster.links);
+  };
+  await expect.poll(afterWrite, ELECTED).toEqual({ broker, cause: 'file too large' });
+});

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { failedWritesIn } from '../src/nats/failed-writes.ts';
 
-const judged = (...errors: object[]) => failedWritesIn(JSON.stringify({ data: { errors } }), ['A']);
+const judged = (...errors: object[]) =>
+  failedWritesIn(JSON.stringify({ server: { name: 'n' }, data: { errors } }), ['A']);
 const ofStream = (what: string, account = 'A') => ({
   type: 'STREAM',
   account,

@@ -13,6 +13,7 @@ import {
   type AdminLinks,
   type Agent,
   Agents,
+  failedReplica,
   hiddenReads,
   missedRevocations,
   verifyStreams,
@@ -138,6 +139,9 @@ async function absentBroker(
   links: AdminLinks,
   streams: readonly StreamReport[],
 ): Promise<Facts['absent']> {
+  const failed = await failedReplica(links).catch(() => undefined); // a refused key has its own finding
+  if (failed !== undefined)
+    return `broker ${failed.broker} needs a new start, since a write has failed (${failed.cause})`;
   const looks = streams
     .filter((s) => (s.replicas ?? 1) > 1)
     .map(({ account, name }) => async () => {

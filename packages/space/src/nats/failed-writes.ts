@@ -1,9 +1,14 @@
 // A stream whose write has failed takes no other until its broker starts again, and answers none. Only `$SYS` is told (ADR 98).
-import { done, type Outcome, parseRecord, unknown } from '@plane3/protocol';
+import { atLeast, done, type Outcome, parseRecord, unknown } from '@plane3/protocol';
 import * as z from 'zod';
 import { HEALTH_SUBJECT } from '../grants/system.ts';
 import { askSystem } from './claims.ts';
+import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
+
+const QUESTION = JSON.stringify({ details: true });
+/** Nothing tells how many brokers will answer. */
+const ANSWERS_WITHIN_MS = 1_000;
 
 export interface FailedWrite {
   /** `undefined`: the broker has given up all of them. */
@@ -25,7 +30,10 @@ const faultSchema = z.object({
   stream: z.string().optional(),
   error: z.string().default(''),
 });
-const healthSchema = z.object({ data: z.object({ errors: z.array(faultSchema).default([]) }) });
+const healthSchema = z.object({
+  server: z.object({ name: z.string() }),
+  data: z.object({ errors: z.array(faultSchema).default([]) }),
+});
 
 /** Of those accounts, by the broker's answer; `undefined`: it is none. */
 export function failedWritesIn(
@@ -41,15 +49,37 @@ export function failedWritesIn(
 }
 
 /**
- * The streams of this space that a single broker writes no more. A cluster is not asked: there another broker takes them over.
+ * The streams of this space that a single broker writes no more. None on a cluster, where another broker takes them over.
  * Throws only what `links.get` throws.
  */
 export async function failedWrites(links: AdminLinks): Promise<Outcome<FailedWrite[]>> {
   const link = await links.get('health-reader');
   if (link.isClustered) return done([]);
-  const answer = await askSystem(link, HEALTH_SUBJECT, JSON.stringify({ details: true }));
+  const answer = await askSystem(link, HEALTH_SUBJECT, QUESTION);
   if (answer.kind !== 'done') return answer;
   const accounts = [links.trust.accountKey('space'), links.trust.accountKey('vault')];
   const failed = failedWritesIn(answer.value, accounts);
   return failed === undefined ? unknown('the broker tells no health') : done(failed);
+}
+
+/**
+ * A broker of a cluster whose write has failed. It keeps some replicas no more until it starts again, and the others go
+ * on without a word. `undefined`: none has said so in time. Throws only what `links.get` throws.
+ */
+export async function failedReplica(
+  links: AdminLinks,
+): Promise<{ readonly broker: string; readonly cause: string } | undefined> {
+  const { nc, isClustered, serverVersion } = await links.get('health-reader');
+  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
+  try {
+    const answers = await nc.requestMany(HEALTH_SUBJECT, QUESTION, { maxWait: ANSWERS_WITHIN_MS });
+    for await (const { data } of answers) {
+      const health = parseRecord(healthSchema, data);
+      const cause = health?.data.errors.flatMap((f) => OF_SYSTEM.exec(f.error)?.[1] ?? [])[0];
+      if (health !== undefined && cause !== undefined) return { broker: health.server.name, cause };
+    }
+  } catch {
+    // The connection has ended.
+  }
+  return undefined;
 }

@@ -26,7 +26,7 @@ const LOOK_AGAIN_MS = 100;
 /** A stand-in of an act that was cut off ends by itself. */
 const STAND_IN_IDLE_NANOS = 30e9;
 /** Before it an agent can lock a consumer of a cluster so that our question stops `$SYS`, and every revocation with it. */
-const CLUSTER_ASKED_FROM = '2.15.1';
+export const CLUSTER_ASKED_FROM = '2.15.1';
 
 export interface HiddenRead {
   readonly name: string;

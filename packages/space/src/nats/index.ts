@@ -8,7 +8,7 @@ export {
 } from './agents.ts';
 export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts';
 export { missedRevocations, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
-export { type FailedWrite, failedWrites } from './failed-writes.ts';
+export { type FailedWrite, failedReplica, failedWrites } from './failed-writes.ts';
 export { isHeard } from './followers.ts';
 export { endForbiddenReads, endListedReads } from './forbidden-reads.ts';
 export { type HiddenRead, hiddenReads, unheardBrokers } from './hidden-reads.ts';
