@@ -30,11 +30,7 @@ export type TakenBackCause =
   | 'stopped';
 
 /** `times`: when each of the removed copies was stored, by its sequence. */
-type HearOfRemoved = (
-  desk: Desk,
-  times: ReadonlyMap<number, string>,
-  deadlineMs: number,
-) => Promise<void>;
+type HearOfRemoved = (desk: Desk, times: ReadonlyMap<number, string>) => Promise<void>;
 
 /**
  * Retraction: stop issuing for the member; resolve every outstanding publish; take the copies
@@ -163,7 +159,9 @@ export class Recaller {
         });
     targets = targets.filter((h) => desk.state.byCopy.has(h.copySeq));
     const gone = await this.#removeEach(cause === 'lost' ? [] : targets, deadlineMs);
-    if (gone.kind === 'done') await this.#hearOfRemoved(desk, times, deadlineMs);
+    // The sequence of a lost copy may be another's, which a confirm would remove. A stop has no time.
+    if (gone.kind === 'done' && cause !== 'lost' && cause !== 'stopped')
+      await this.#hearOfRemoved(desk, times);
     if (term.ended) return unknown('the term has ended');
     const nowMs = term.nowMs();
     const storeSeqs = targets.map((h) => h.facts.storeSeq);

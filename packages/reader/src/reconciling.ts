@@ -1,4 +1,4 @@
-import { type Desk, eachOf, readCopyOf, type Term, untilAnswered } from './desk.ts';
+import { type Desk, eachOf, pause, readCopyOf, type Term, untilAnswered } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Listener } from './listening.ts';
@@ -12,6 +12,8 @@ const LOOKS_AT_ONCE = 8;
 const SWEEPS_PER_LOOK = 3;
 /** A removal moves the floor too, so it proves no answer. */
 const NO_FLOOR = 0;
+/** The answer to a leave, and the member's next retraction, wait so long for what was said of removed copies. */
+const HEARING_MS_MAX = 500;
 
 /**
  * Up to which of a member's copies kept acks are worth reading. One that is still in work holds the floor
@@ -84,27 +86,26 @@ export class Reconciler {
    * A retraction can be ahead of the look, which then finds no copy to ask about. Asked behind the removal, which
    * must not wait for it, and once: without an answer the entry only comes again.
    */
-  async hearOfRemoved(
-    desk: Desk,
-    times: ReadonlyMap<number, string>,
-    deadlineMs: number,
-  ): Promise<void> {
+  async hearOfRemoved(desk: Desk, times: ReadonlyMap<number, string>): Promise<void> {
     if (this.#returnedMs === undefined) return;
     const removed = this.#doubted(desk, this.#returnedMs).filter(
       (h) => times.has(h.copySeq) && !isDirectCopy(h.copySeq),
     );
     if (removed.length === 0) return;
     const { member } = desk;
-    const seen = await this.#term.ports.handOver.floorOf(member);
-    if (seen.kind !== 'done' || seen.value === undefined) return;
-    for (const { copySeq, handOver, bytes, facts } of removed) {
-      if (this.#term.ended || this.#term.nowMs() >= deadlineMs) return;
-      const storedNs = times.get(copySeq);
-      if (storedNs === undefined || copySeq > seen.value.givenThrough) continue;
-      const { entryId, storeSeq } = facts;
-      const copy = { member, copySeq, storedNs, entryId, storeSeq, handOver, bytes };
-      if (!(await this.#listener.hearKept(copy, NO_FLOOR))) return;
-    }
+    const hearAll = async (): Promise<void> => {
+      const seen = await this.#term.ports.handOver.floorOf(member);
+      const givenThrough = seen.kind === 'done' ? (seen.value?.givenThrough ?? 0) : 0;
+      const pulled = removed.filter((h) => h.copySeq <= givenThrough);
+      await Promise.all(
+        pulled.map(({ copySeq, handOver, bytes, facts: { entryId, storeSeq } }) => {
+          const storedNs = times.get(copySeq) ?? '';
+          const copy = { member, copySeq, storedNs, entryId, storeSeq, handOver, bytes };
+          return this.#listener.hearKept(copy, NO_FLOOR);
+        }),
+      );
+    };
+    await Promise.race([hearAll(), pause(this.#term, HEARING_MS_MAX)]);
   }
 
   async #lookAtAll(returnedMs: number): Promise<void> {

@@ -1,5 +1,4 @@
 // Cut off, a reader cannot prove any right, and takes its copies back as soon as the broker answers again.
-import { unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
@@ -43,9 +42,9 @@ test.each([
   expect(w.reader.status().counters.confirmed).toBe(said.length);
 });
 
-test('where nobody can say what was confirmed, all is taken back as soon, and comes again', async () => {
+test('where nobody says what was confirmed, all is taken back as soon, and comes again', async () => {
   const { w, comeBack, withinReach } = await cutOff([0, 1, 2]);
-  vi.spyOn(w.handOver, 'keptAckOf').mockResolvedValue(unknown('no leader'));
+  vi.spyOn(w.handOver, 'keptAckOf').mockReturnValue(new Promise(() => {}));
   await comeBack();
   expect(withinReach()).toEqual([0, 1, 2]);
 });
