@@ -80,6 +80,7 @@ export async function awaitBroker(
     const ready = await readiness({
       portsDir: portsFolderOf(recordFile),
       pid: found.record.pid,
+      told: found.record,
       isHandshakeFirst: o.handshakeFirst,
       timeoutMs: LOOK_EVERY_MS,
       hasEnded: () => false,

@@ -126,6 +126,7 @@ async function launch(o: StartOptions): Promise<RunningBroker> {
     const ready = await readiness({
       portsDir,
       pid: child.pid ?? 0,
+      told: draft,
       isHandshakeFirst: o.handshakeFirst === true,
       timeoutMs,
       hasEnded: () => ended !== undefined,
@@ -161,7 +162,7 @@ async function firstRecord(
     ...self,
     ready: false,
     listenHost: o.listen?.host ?? '',
-    port: 0,
+    port: Math.max(0, o.listen?.port ?? 0),
     url: '',
     bin: o.bin,
     configFile: o.configFile,

@@ -266,3 +266,18 @@ it('stop is idempotent and leaves no record', async () => {
   expect(await stopBroker(at('broker.pid'))).toBe('was-gone');
   expect(await findBroker(at('broker.pid'))).toEqual({ kind: 'absent' });
 });
+
+it.runIf(process.platform === 'linux')(
+  'a broker that cannot write its ports file is found ready by its port',
+  async () => {
+    const first = await start();
+    await first.stop();
+    const { port } = first.record;
+    const bin = at('without-ports-file');
+    const line = `exec "${located.bin}" "$@" --ports_file_dir "${at('nowhere')}"`;
+    writeFileSync(bin, `#!/bin/sh\n${line}\n`, { mode: 0o755 });
+    const listen = { host: '127.0.0.1', port };
+    const { record } = await start({ bin, listen, readyTimeoutMs: 60_000 });
+    expect(record).toMatchObject({ ready: true, port, url: first.record.url });
+  },
+);
