@@ -22,7 +22,14 @@ import {
 } from '@plane3/space';
 import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
-import { deletedStreams, keepStreams, releaseStreams } from './kept-streams.ts';
+import {
+  keepStreams,
+  putBackSaved,
+  releaseStreams,
+  requireNoneLeft,
+  saveDeleted,
+  savedFolder,
+} from './kept-streams.ts';
 import { connectionsMax } from './open-files.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { requireFitDisk, storeSettings } from './store-room.ts';
@@ -229,7 +236,7 @@ export async function ensureBroker(
     ? await findBroker(ctx.paths.brokerPid)
     : await awaitBroker(ctx.paths.brokerPid, { handshakeFirst });
   if (found.kind === 'running' && found.record.ready) {
-    await requireNoneDeleted(ctx);
+    requireNoneLeft(ctx.paths.jetStreamFolder);
     if (before !== undefined) requireAsRead('broker', before, wanted);
     await takeUpCertificate(ctx, wanted, found.record);
     const record = located(wanted, found.record.port);
@@ -242,8 +249,7 @@ export async function ensureBroker(
   const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
-  requireFitDisk(ctx.paths.jetStreamFolder);
-  releaseStreams(ctx.paths.jetStreamFolder);
+  requireWholeStore(ctx);
   await requireClockBeyondStore(ctx);
   if (trust !== undefined) {
     removePlanted(ctx, trust);
@@ -265,7 +271,11 @@ export async function ensureBroker(
   // Should this be interrupted, the next one takes the broker over by what stands there.
   if (!isNew) writeMeshRecord(ctx.root, wanted);
   await noteUnsynced(ctx.paths, wanted.mode === 'auth' && wanted.sync === 'interval');
-  keepStreams(ctx.paths.jetStreamFolder);
+  const unguarded = keepStreams(ctx.paths.jetStreamFolder);
+  if (unguarded.length > 0)
+    ctx.out.warn(
+      `${unguarded.length} streams take no hard links, and are lost if their disk is full when the broker starts`,
+    );
   const running = await startBroker({
     bin: binary.bin,
     configFile: ctx.paths.brokerConfig,
@@ -289,15 +299,22 @@ export async function ensureBroker(
   return { record, started: true };
 }
 
+function requireWholeStore({ paths: { jetStreamFolder: store }, out }: Context): void {
+  requireFitDisk(store);
+  requireNoneLeft(store);
+  const back = putBackSaved(store);
+  if (back.length > 0) out.warn(`put back what the last broker had deleted: ${back.join(', ')}`);
+}
+
 /** Once a broker is through with its start, and before anything is made anew. */
 async function requireNoneDeleted(ctx: Context): Promise<void> {
   const { jetStreamFolder: store, brokerLog } = ctx.paths;
-  const deleted = deletedStreams(store).map((stream) => path.basename(stream));
-  if (deleted.length === 0) return releaseStreams(store);
-  await stopOwnBroker(ctx);
+  const deleted = releaseStreams(store);
+  if (deleted.length === 0) return;
+  await stopOwnBroker(ctx).finally(() => saveDeleted(store));
   throw new Plane3Error('not-serving', {
-    detail: `the broker could not open ${deleted.join(', ')}, and is stopped; what it has deleted for that is kept`,
-    help: `see why in ${brokerLog}, most often a full disk; then: cotal up`,
+    detail: `the broker could not open ${deleted.join(', ')}, and is stopped; what it has deleted for that is saved in ${savedFolder(store)}`,
+    help: `see why in ${brokerLog}; make room on a full disk, or move that folder away to give up damaged streams; then: cotal up`,
   });
 }
 

@@ -9,7 +9,7 @@ import { ownIdentity, readPidFile, type Stopped, stopBroker, writePidRecord } fr
 import { YOUNGER_BY_MS_MIN } from '@plane3/deliveryd';
 import { Plane3Error } from '@plane3/protocol';
 import type { Context, MeshContext } from './context.ts';
-import { keptFolder, releaseStreams } from './kept-streams.ts';
+import { releaseStreams } from './kept-streams.ts';
 import { accountsFolder, lastWrittenAtMs, syncBelow } from './store-files.ts';
 import { isConsumersFolder } from './stored-consumers.ts';
 
@@ -51,11 +51,11 @@ export async function stopOwnBroker(ctx: Context): Promise<Stopped> {
 }
 
 /** Behind a start that has failed or was cut off. */
-function releaseOrWarn({ paths: { jetStreamFolder: store }, out }: Context): void {
+function releaseOrWarn({ paths, out }: Context): void {
   try {
-    releaseStreams(store);
+    releaseStreams(paths.jetStreamFolder);
   } catch (e) {
-    out.warn(`keep ${keptFolder(store)}, from which the next start puts streams back: ${e}`);
+    out.warn(`what was kept for the broker's start stays until the next: ${(e as Error).message}`);
   }
 }
 

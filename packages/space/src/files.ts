@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import {
   chmodSync,
   closeSync,
@@ -16,7 +16,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, sep } from 'node:path';
+import { dirname, sep } from 'node:path';
 
 /**
  * Files that hold secrets or that another process may read at any moment. A reader sees the old
@@ -105,7 +105,7 @@ export function writePublicFile(path: string, data: string): void {
 function replace(named: string, data: string | Uint8Array, mode: number): void {
   const old = statSync(named, { throwIfNoEntry: false });
   const path = old === undefined ? named : realpathSync(named);
-  const draft = join(dirname(path), `.draft.${randomUUID()}`);
+  const draft = `${path}.${randomInt(2 ** 47)}`;
   const fd = openSync(draft, 'wx', mode);
   try {
     writeFileSync(fd, data);
