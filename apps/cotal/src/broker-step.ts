@@ -23,6 +23,7 @@ import {
 import { checkCertificate } from './certificate.ts';
 import type { Context } from './context.ts';
 import {
+  type BrokerNow,
   keepStreams,
   putBackSaved,
   releaseStreams,
@@ -236,7 +237,7 @@ export async function ensureBroker(
     ? await findBroker(ctx.paths.brokerPid)
     : await awaitBroker(ctx.paths.brokerPid, { handshakeFirst });
   if (found.kind === 'running' && found.record.ready) {
-    requireNoneLeft(ctx.paths.jetStreamFolder);
+    requireNoneLeft(ctx.paths.jetStreamFolder, 'ready');
     if (before !== undefined) requireAsRead('broker', before, wanted);
     await takeUpCertificate(ctx, wanted, found.record);
     const record = located(wanted, found.record.port);
@@ -284,7 +285,7 @@ export async function ensureBroker(
     listen: { host, port },
     handshakeFirst,
   }).catch(async (e: unknown) => {
-    await requireNoneDeleted(ctx);
+    await requireNoneDeleted(ctx, 'ended');
     if (!isNew) writeMeshRecord(ctx.root, before);
     // Agents elsewhere know this port: another one is the last resort.
     if (isNew || !isPlane3Error(e) || e.code !== 'port-in-use') throw e;
@@ -292,7 +293,7 @@ export async function ensureBroker(
     const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
     throw Object.assign(told, { message: e.message });
   });
-  await requireNoneDeleted(ctx);
+  await requireNoneDeleted(ctx, 'ready');
   noteStoreRead(ctx.paths);
   const record = located(wanted, running.record.port);
   writeMeshRecord(ctx.root, record);
@@ -301,15 +302,15 @@ export async function ensureBroker(
 
 function requireWholeStore({ paths: { jetStreamFolder: store }, out }: Context): void {
   requireFitDisk(store);
-  requireNoneLeft(store);
+  requireNoneLeft(store, 'ended');
   const back = putBackSaved(store);
   if (back.length > 0) out.warn(`put back what the last broker had deleted: ${back.join(', ')}`);
 }
 
 /** Once a broker is through with its start, and before anything is made anew. */
-async function requireNoneDeleted(ctx: Context): Promise<void> {
+async function requireNoneDeleted(ctx: Context, broker: BrokerNow): Promise<void> {
   const { jetStreamFolder: store, brokerLog } = ctx.paths;
-  const deleted = releaseStreams(store);
+  const deleted = releaseStreams(store, broker);
   if (deleted.length === 0) return;
   await stopOwnBroker(ctx).finally(() => saveDeleted(store));
   throw new Plane3Error('not-serving', {

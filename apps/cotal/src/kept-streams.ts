@@ -8,6 +8,7 @@ import {
   mkdirSync,
   renameSync,
   rmSync,
+  statSync,
 } from 'node:fs';
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
@@ -48,15 +49,17 @@ function linkStream(from: string, to: string): void {
     if (!existsSync(path.join(to, file))) linkSync(path.join(from, file), path.join(to, file));
 }
 
-/** Also in part, by a broker that was ended at it. Single files of messages go at any start. */
-const deletedOf = (store: string, ours: string): string[] =>
-  streamsIn(ours).filter((stream) =>
-    [MESSAGES, CHECKSUM, DESCRIPTION].some(
-      (part) =>
-        existsSync(path.join(ours, stream, part)) &&
-        !existsSync(path.join(accountsFolder(store), stream, part)),
-    ),
+/** Single files of messages go at any start; behind the last one the broker notes its sequence in another. */
+const hasMessages = (stream: string): boolean =>
+  filesOf(stream).some(
+    (file) =>
+      file.endsWith('.blk') && statSync(path.join(stream, file), { throwIfNoEntry: false })?.size,
   );
+const has = (name: string) => (stream: string) => existsSync(path.join(stream, name));
+
+/** One that is ready has finished each deletion, and moves files of messages as it likes. */
+const PARTS = { ready: [has(DESCRIPTION)], ended: [has(DESCRIPTION), has(CHECKSUM), hasMessages] };
+export type BrokerNow = keyof typeof PARTS;
 
 function discard(ours: string, streams = streamsIn(ours)): void {
   for (const stream of streams) rmSync(path.join(ours, stream, DESCRIPTION), { force: true });
@@ -82,11 +85,15 @@ export function keepStreams(store: string): string[] {
   return namesOf(unguarded);
 }
 
-/** Once no broker is starting. Ends the second names of all but the deleted streams, and answers those. */
-export function releaseStreams(store: string): string[] {
+/** Ends the second names of all but the deleted streams, and answers those. */
+export function releaseStreams(store: string, broker: BrokerNow): string[] {
   const kept = keptFolder(store);
   if (!existsSync(kept)) return [];
-  const deleted = deletedOf(store, kept);
+  const deleted = streamsIn(kept).filter((stream) =>
+    PARTS[broker].some(
+      (isIn) => isIn(path.join(kept, stream)) && !isIn(path.join(accountsFolder(store), stream)),
+    ),
+  );
   discard(
     kept,
     streamsIn(kept).filter((stream) => !deleted.includes(stream)),
@@ -99,8 +106,8 @@ export const saveDeleted = (store: string): void =>
   renameSync(keptFolder(store), savedFolder(store));
 
 /** Behind a command that was killed the broker may have served for long, and what is kept may hold old rights. */
-export function requireNoneLeft(store: string): void {
-  const left = releaseStreams(store);
+export function requireNoneLeft(store: string, broker: BrokerNow): void {
+  const left = releaseStreams(store, broker);
   if (left.length > 0)
     throw new Plane3Error('failed-precondition', {
       detail: `${left.join(', ')}: gone from the store, and kept as of a start that was cut off`,

@@ -53,7 +53,7 @@ export async function stopOwnBroker(ctx: Context): Promise<Stopped> {
 /** Behind a start that has failed or was cut off. */
 function releaseOrWarn({ paths, out }: Context): void {
   try {
-    releaseStreams(paths.jetStreamFolder);
+    releaseStreams(paths.jetStreamFolder, 'ended');
   } catch (e) {
     out.warn(`what was kept for the broker's start stays until the next: ${(e as Error).message}`);
   }

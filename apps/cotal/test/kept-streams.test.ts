@@ -30,11 +30,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(store, { recursive: true }));
 
-test.each(['.', 'msgs', 'meta.sum', 'meta.inf'])(
+test.each(['.', 'msgs', 'msgs/1.blk msgs/2.blk', 'meta.sum', 'meta.inf'])(
   'a stream that has lost “%s” is put back',
-  (part) => {
-    remove('CHAT', part);
-    expect(releaseStreams(store)).toEqual(['CHAT']);
+  (parts) => {
+    for (const part of parts.split(' ')) remove('CHAT', part);
+    expect(releaseStreams(store, 'ended')).toEqual(['CHAT']);
     saveDeleted(store);
     expect(putBackSaved(store)).toEqual(['CHAT']);
     expect(all()).toEqual(whole);
@@ -44,7 +44,7 @@ test.each(['.', 'msgs', 'meta.sum', 'meta.inf'])(
 test('a file whose messages have expired stays away, and so does a stream that is moved away later', () => {
   remove('CHAT');
   remove('INBOX', 'msgs/1.blk');
-  expect(releaseStreams(store)).toEqual(['CHAT']);
+  expect(releaseStreams(store, 'ended')).toEqual(['CHAT']);
   saveDeleted(store);
   remove('INBOX');
   putBackSaved(store);
@@ -52,7 +52,7 @@ test('a file whose messages have expired stays away, and so does a stream that i
 });
 
 test('what a killed command has kept is dropped where nothing is missing', () => {
-  requireNoneLeft(store);
+  requireNoneLeft(store, 'ended');
   expect(all()).toEqual(whole);
 });
 
@@ -60,6 +60,11 @@ test('else it is neither put back nor dropped unasked', () => {
   remove('INBOX');
   for (let start = 0; start < 2; start++) {
     expect(putBackSaved(store)).toEqual([]);
-    expect(() => requireNoneLeft(store)).toThrow(/INBOX/);
+    expect(() => requireNoneLeft(store, 'ended')).toThrow(/INBOX/);
   }
+});
+
+test('a broker that is ready may be in the middle of a purge', () => {
+  remove('INBOX', 'msgs');
+  expect(releaseStreams(store, 'ready')).toEqual([]);
 });

@@ -45,8 +45,7 @@ export async function pushAccount(
 
 /** Replaces the token that the broker holds. */
 async function pushOver(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
-  const held =
-    account === 'space' ? await askSystem(systemLink, lookupSubject(trust), '') : done('');
+  const held = account === 'space' ? await ask(systemLink, lookupSubject(trust), '') : done('');
   if (held.kind !== 'done') return held;
   learnRevocations(trust, held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
@@ -57,7 +56,7 @@ async function pushOver(systemLink: Link, trust: Trust, account: Account): Promi
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
     const token = await trust.accountJwt(account, undefined, held.value);
-    const answer = await askSystem(systemLink, UPDATE_SUBJECT, token);
+    const answer = await ask(systemLink, UPDATE_SUBJECT, token);
     const takenAt = answer.kind === 'done' ? judge(answer.value) : answer;
     if (takenAt.kind !== 'done') return takenAt;
     if (fingerprint(trust, account) !== before) continue;
@@ -80,7 +79,7 @@ export async function missedRevocations(
   o: { readonly learns: boolean },
 ): Promise<Outcome<number, PushRefusal>> {
   const known = Object.entries(trust.revocations('space'));
-  const held = await askSystem(systemLink, lookupSubject(trust), '');
+  const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
   if (o.learns) learnRevocations(trust, held.value);
   const told = revocationsIn(held.value);
@@ -105,7 +104,7 @@ function learnRevocations(trust: Trust, token: string): void {
     if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
 }
 
-export async function askSystem(
+async function ask(
   systemLink: Link,
   subject: string,
   body: string,
