@@ -97,7 +97,8 @@ export const ROOM_FAULTS = {
     await sleep(random() * 4_000);
     const links = new AdminLinks(mesh.adminOptions());
     const failed = must('health', await failedWrites(links).finally(() => links.close()));
-    mesh.streamsStopped += failed.length; // a run without any has shown nothing
+    // A run without any has shown nothing. A stream that is locked keeps the answer back.
+    mesh.streamsStopped += failed === 'silent' ? 1 : failed.length;
     await mesh.killBroker(0, undefined, random() < 0.5 ? 'SIGTERM' : 'SIGKILL');
   },
 };

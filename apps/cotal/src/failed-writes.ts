@@ -6,31 +6,54 @@ import { type MeshContext, withAdmin } from './context.ts';
 import { requireFitDisk } from './store-room.ts';
 import { stopOwnBroker } from './unsynced.ts';
 
-/** In words. `undefined` also where it cannot be asked: other looks tell of a broker that is away, or refuses this root. */
-export async function failedWriteOf(mesh: MeshContext): Promise<string | undefined> {
+/** A broker that takes connections and tells no health for so long is locked, not busy. */
+export const SILENT_MS_MAX = 30_000;
+
+export interface WriteFailure {
+  readonly text: string;
+  /** Only suspected: a purge whose write fails can lock its stream for good, and the question with it. */
+  readonly isSilent: boolean;
+}
+
+/** `undefined` also where it cannot be asked: other looks tell of a broker that is away, or refuses this root. */
+export async function failedWriteOf(
+  mesh: MeshContext,
+  waitMs?: number,
+): Promise<WriteFailure | undefined> {
   if (mesh.record.mode === 'open' || !existsSync(mesh.paths.trustFile)) return undefined;
-  const failed = await withAdmin(mesh, failedWrites).catch((e: unknown) => {
-    if (!isPlane3Error(e)) throw e;
-  });
-  if (failed?.kind !== 'done' || failed.value[0] === undefined) return undefined;
+  const failed = await withAdmin(mesh, (links) => failedWrites(links, waitMs)).catch(
+    (e: unknown) => {
+      if (!isPlane3Error(e)) throw e;
+    },
+  );
+  if (failed?.kind !== 'done') return undefined;
+  if (failed.value === 'silent')
+    return {
+      text: 'the broker tells no health, as when a failed write has locked a stream',
+      isSilent: true,
+    };
+  if (failed.value[0] === undefined) return undefined;
   const where = failed.value.map(({ stream = 'any stream' }) => stream).join(', ');
-  return `the broker stores nothing in ${where} since a write has failed (${failed.value[0].cause})`;
+  const text = `the broker stores nothing in ${where} since a write has failed (${failed.value[0].cause})`;
+  return { text, isSilent: false };
 }
 
 /**
  * Whether it was such a broker, and has been stopped for its new start. Throws `not-serving` where that is somebody
  * else's to make, and `disk-unfit` where it would fail: until then live posts flow.
  */
-export async function stopIfWriteFailed(mesh: MeshContext): Promise<boolean> {
-  const failed = await failedWriteOf(mesh);
+export async function stopIfWriteFailed(mesh: MeshContext, ask = failedWriteOf): Promise<boolean> {
+  const failed = await ask(mesh);
   if (failed === undefined) return false;
-  if (mesh.record.broker === 'external')
-    throw new Plane3Error('not-serving', {
-      detail: failed,
-      help: 'see to its disk, and start it again where it runs',
-    });
-  mesh.out.warn(`${failed}; it needs a new start`);
-  requireFitDisk(mesh.paths.jetStreamFolder);
+  if (mesh.record.broker === 'external') {
+    if (failed.isSilent) return false;
+    const help = 'see to its disk, and start it again where it runs';
+    throw new Plane3Error('not-serving', { detail: failed.text, help });
+  }
+  mesh.out.warn(failed.text);
+  requireFitDisk(mesh.paths.jetStreamFolder); // this waits out a frozen disk too
+  if (failed.isSilent && (await ask(mesh, SILENT_MS_MAX)) === undefined) return false;
+  mesh.out.note('the broker is started again');
   await stopOwnBroker(mesh);
   return true;
 }

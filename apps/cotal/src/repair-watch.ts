@@ -19,7 +19,7 @@ export async function watchForRepairs(
   const isDue = async (): Promise<boolean> => {
     const mesh = meshOf(ctx);
     if (mesh.record.mode === 'open') return false;
-    const failed = await failedWriteOf(mesh);
+    const failed = (await failedWriteOf(mesh))?.text;
     if (failed === undefined) {
       told = undefined;
       const wanted = await withAdmin(mesh, isRepairWanted);

@@ -47,7 +47,7 @@ export async function status(mesh: MeshContext): Promise<number> {
       supervision(mesh),
     ]);
   const { full, backstop } = asked;
-  const trouble = failedWrite ?? (full && fullnessText(full));
+  const trouble = failedWrite?.text ?? (full && fullnessText(full));
   const broker: BrokerPart =
     alive.state === 'serving' && trouble !== undefined
       ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }

@@ -75,7 +75,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
-      failedWrite: isDown ? undefined : await failedWriteOf(mesh),
+      failedWrite: isDown ? undefined : (await failedWriteOf(mesh))?.text,
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),

@@ -2,13 +2,13 @@
 import { atLeast, done, type Outcome, parseRecord, unknown } from '@plane3/protocol';
 import * as z from 'zod';
 import { HEALTH_SUBJECT } from '../grants/system.ts';
-import { askSystem } from './claims.ts';
 import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 const QUESTION = JSON.stringify({ details: true });
+const ANSWER_WITHIN_MS = 5_000;
 /** Nothing tells how many brokers will answer. */
-const ANSWERS_WITHIN_MS = 1_000;
+const ALL_ANSWER_WITHIN_MS = 1_000;
 
 export interface FailedWrite {
   /** `undefined`: the broker has given up all of them. */
@@ -50,15 +50,23 @@ export function failedWritesIn(
 
 /**
  * The streams of this space that a single broker writes no more. None on a cluster, where another broker takes them over.
- * Throws only what `links.get` throws.
+ * `silent`: it is connected and has not answered in time, as while a stream is locked. Throws only what `links.get` throws.
  */
-export async function failedWrites(links: AdminLinks): Promise<Outcome<FailedWrite[]>> {
+export async function failedWrites(
+  links: AdminLinks,
+  waitMs = ANSWER_WITHIN_MS,
+): Promise<Outcome<FailedWrite[] | 'silent'>> {
   const link = await links.get('health-reader');
   if (link.isClustered) return done([]);
-  const answer = await askSystem(link, HEALTH_SUBJECT, QUESTION);
-  if (answer.kind !== 'done') return answer;
+  const answer = await link.nc
+    .request(HEALTH_SUBJECT, QUESTION, { timeout: waitMs })
+    .catch((e: Error) => e);
+  if (answer instanceof Error)
+    return answer.name === 'TimeoutError' && link.connected
+      ? done('silent')
+      : unknown(answer.message);
   const accounts = [links.trust.accountKey('space'), links.trust.accountKey('vault')];
-  const failed = failedWritesIn(answer.value, accounts);
+  const failed = failedWritesIn(answer.string(), accounts);
   return failed === undefined ? unknown('the broker tells no health') : done(failed);
 }
 
@@ -72,7 +80,9 @@ export async function failedReplica(
   const { nc, isClustered, serverVersion } = await links.get('health-reader');
   if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
   try {
-    const answers = await nc.requestMany(HEALTH_SUBJECT, QUESTION, { maxWait: ANSWERS_WITHIN_MS });
+    const answers = await nc.requestMany(HEALTH_SUBJECT, QUESTION, {
+      maxWait: ALL_ANSWER_WITHIN_MS,
+    });
     for await (const { data } of answers) {
       const health = parseRecord(healthSchema, data);
       const cause = health?.data.errors.flatMap((f) => OF_SYSTEM.exec(f.error)?.[1] ?? [])[0];

@@ -1,0 +1,22 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type MeshContext, openContext } from '../src/context.ts';
+import { SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
+import { Output } from '../src/output.ts';
+
+test.each([
+  ['own', SILENT_MS_MAX - 1, false],
+  ['own', Number.POSITIVE_INFINITY, true],
+  ['external', Number.POSITIVE_INFINITY, false],
+])('an %s broker that tells its health after %d ms is stopped: %s', async (broker, afterMs, is) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'silent-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const out = Object.assign(new Output({ json: true, quiet: true }), { warn: vi.fn() });
+  const mesh = { ...openContext({ root }, out), record: { broker } } as MeshContext;
+  mkdirSync(mesh.paths.jetStreamFolder, { recursive: true });
+  const ask = async (_: MeshContext, waitMs = 0) =>
+    waitMs < afterMs ? { text: 'silent', isSilent: true } : undefined;
+  expect(await stopIfWriteFailed(mesh, ask)).toBe(is);
+});
