@@ -94,7 +94,7 @@ export async function keepUp(
   while (!stop.aborted) {
     if (isRepairDue) {
       isRepairDue = false;
-      // Ends nothing that runs. What it has stopped and could not start is met below.
+      // Its failure does not end the mesh. What it has stopped and could not start is met below.
       await unlessStopped(ctx, restart(), stop).catch((e: unknown) => tell(ctx, failureOf(e)));
       continue;
     }
