@@ -1,7 +1,7 @@
 // A broker that stores no more since its disk has refused a write: only a new start mends that (ADR 98).
 import { existsSync } from 'node:fs';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { failedWrites } from '@plane3/space/nats';
+import { type AdminLinks, failedWrites } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { requireFitDisk } from './store-room.ts';
 import { stopOwnBroker } from './unsynced.ts';
@@ -21,11 +21,19 @@ export async function failedWriteOf(
   waitMs?: number,
 ): Promise<WriteFailure | undefined> {
   if (mesh.record.mode === 'open' || !existsSync(mesh.paths.trustFile)) return undefined;
-  const failed = await withAdmin(mesh, (links) => failedWrites(links, waitMs)).catch(
-    (e: unknown) => {
-      if (!isPlane3Error(e)) throw e;
-    },
-  );
+  return withAdmin(mesh, (links) => failedWriteBy(links, waitMs)).catch(unasked);
+}
+
+function unasked(e: unknown): undefined {
+  if (!isPlane3Error(e)) throw e;
+}
+
+/** The same, for who has connections. */
+export async function failedWriteBy(
+  links: AdminLinks,
+  waitMs?: number,
+): Promise<WriteFailure | undefined> {
+  const failed = await failedWrites(links, waitMs).catch(unasked);
   if (failed?.kind !== 'done') return undefined;
   if (failed.value === 'silent')
     return {

@@ -26,7 +26,7 @@ import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { failedWriteOf } from '../failed-writes.ts';
+import { failedWriteBy } from '../failed-writes.ts';
 import { connectedKeys, issuedKeys } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
@@ -75,7 +75,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
-      failedWrite: isDown ? undefined : (await failedWriteOf(mesh))?.text,
+      failedWrite: isDown ? undefined : (await failedWriteBy(links))?.text,
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
