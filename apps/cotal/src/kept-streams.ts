@@ -14,12 +14,15 @@ import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { isErrno, syncFolder } from '@plane3/space';
 import { namesIn } from './names-in.ts';
-import { accountsFolder, foldersIn, syncBelow } from './store-files.ts';
+import {
+  accountsFolder,
+  CHECKSUM,
+  DESCRIPTION,
+  foldersIn,
+  MESSAGES,
+  syncBelow,
+} from './store-files.ts';
 
-/** Linked last and removed first: a folder of ours that has it is whole. */
-const DESCRIPTION = 'meta.inf';
-const CHECKSUM = 'meta.sum';
-const MESSAGES = 'msgs';
 /** Of a stream on another file system, and of one without links. */
 const CANNOT_LINK = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS'];
 
@@ -28,7 +31,7 @@ const keptFolder = (store: string): string => path.join(store, 'kept-while-start
 /** Of those, the ones that were seen to be deleted by that very start. */
 export const savedFolder = (store: string): string => path.join(store, 'to-be-put-back');
 
-/** As `<account>/streams/<name>`. */
+/** As `<account>/streams/<name>`. The description is linked last and removed first: a folder of ours that has it is whole. */
 const streamsIn = (folder: string): string[] =>
   foldersIn(folder)
     .map((account) => path.join(path.basename(account.toString()), 'streams'))

@@ -6,6 +6,12 @@ import { isErrno, syncFile, syncFolder } from '@plane3/space';
 /** All of the broker's. Beside it may lie what only root can read, as `lost+found` on a disk of its own. */
 export const accountsFolder = (store: string): string => path.join(store, 'jetstream');
 
+/** In the folder of a stream or consumer: what it is, and the checksum of that. */
+export const DESCRIPTION = 'meta.inf';
+export const CHECKSUM = 'meta.sum';
+/** In that of a stream. */
+export const MESSAGES = 'msgs';
+
 /** `account`: its public key. */
 export const streamFolder = (store: string, account: string, stream: string): string =>
   path.join(accountsFolder(store), account, 'streams', stream);

@@ -12,12 +12,11 @@ import {
 } from '@plane3/space';
 import type { Context } from './context.ts';
 import { namesIn } from './names-in.ts';
-import { foldersIn, streamFolder } from './store-files.ts';
+import { CHECKSUM, DESCRIPTION, foldersIn, MESSAGES, streamFolder } from './store-files.ts';
 import { consumersFolder } from './stored-consumers.ts';
 import { unsyncedSinceMs } from './unsynced.ts';
 
-/** What a stream or consumer is, and the checksum of that. */
-const DESCRIPTION = ['meta.inf', 'meta.sum'];
+const DESCRIBING = [DESCRIPTION, CHECKSUM];
 const BLOCK = /^(\d+)\.blk$/;
 /** Nothing makes again what these lose, or tells of it. Posts are told as a gap. */
 const IRREPLACEABLE: readonly StreamSpec['role'][] = [
@@ -43,7 +42,7 @@ const isEmpty = (folder: string | Buffer, name: string): boolean =>
   })?.size === 0;
 
 const isTorn = (folder: string | Buffer): boolean =>
-  DESCRIPTION.some((name) => isEmpty(folder, name));
+  DESCRIBING.some((name) => isEmpty(folder, name));
 
 /**
  * Before the broker starts. It loads nothing whose description is torn, and writes no new description over that one:
@@ -61,7 +60,7 @@ export function mendTornStore(ctx: Context, trust: Trust): void {
 }
 
 function removeDescription({ out }: Context, stream: string): void {
-  for (const file of DESCRIPTION) rmSync(path.join(stream, file), { force: true });
+  for (const file of DESCRIBING) rmSync(path.join(stream, file), { force: true });
   if (blocksOf(stream).some((block) => block.size > 0))
     out.warn(
       `${path.basename(stream)} has lost its description, as by a power cut, and counts as missing. Its messages are left: made anew it has them again`,
@@ -93,7 +92,7 @@ function noteHole({ paths, out }: Context, stream: string, role: StreamSpec['rol
 
 /** The files of messages, the oldest first. */
 function blocksOf(stream: string): Stats[] {
-  const folder = path.join(stream, 'msgs');
+  const folder = path.join(stream, MESSAGES);
   return namesIn(folder)
     .filter((name) => BLOCK.test(name))
     .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
@@ -132,8 +131,7 @@ export function warnOfXfs(
 /** Of a stream that the broker has not loaded: it would put no copy back over its messages, which may be newer. */
 export function moveUnloadedAside({ paths, out }: Context, account: string, name: string): void {
   const folder = streamFolder(paths.jetStreamFolder, account, name);
-  if (!existsSync(folder) || DESCRIPTION.some((file) => existsSync(path.join(folder, file))))
-    return;
+  if (!existsSync(folder) || DESCRIBING.some((file) => existsSync(path.join(folder, file)))) return;
   const aside = path.join(folder, '..', '..', `unloaded.${name}.${Date.now()}`);
   renameSync(folder, aside);
   out.warn(`what was left of ${name} lies in ${aside}; remove it once all is well`);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { takeStartLock } from '@plane3/broker';
 import { isPlane3Error, refused } from '@plane3/protocol';
-import type { SpacePaths } from '@plane3/space';
+import { failureOf, type SpacePaths } from '@plane3/space';
 import type { PushTurn } from '@plane3/space/nats';
 import type { Output } from './output.ts';
 
@@ -9,7 +9,6 @@ import type { Output } from './output.ts';
 const TURN_MAX_MS = 60_000;
 /** A push is two requests of 5 s at most. */
 const PUSH_TURN_MAX_MS = 15_000;
-const NO_ROOM = ['ENOSPC', 'EDQUOT'];
 const LOOK_EVERY_MS = 50;
 
 /** Waits for that lock, and says so once. */
@@ -35,8 +34,8 @@ export async function takeTurn(
 
 /** For what must not wait for room on the disk. Where nobody holds the lock and none can be made, nobody else gets it either. */
 export const takeTurnIfRoom: typeof takeTurn = (...args) =>
-  takeTurn(...args).catch((e: NodeJS.ErrnoException) => {
-    if (!NO_ROOM.includes(e.code ?? '')) throw e;
+  takeTurn(...args).catch((e: unknown) => {
+    if (failureOf(e).code !== 'resource-exhausted') throw e;
     return { release: async () => {} };
   });
 

@@ -273,9 +273,8 @@ it.runIf(process.platform === 'linux')(
     const first = await start();
     await first.stop();
     const { port } = first.record;
-    const bin = at('without-ports-file');
     const line = `exec "${located.bin}" "$@" --ports_file_dir "${at('nowhere')}"`;
-    writeFileSync(bin, `#!/bin/sh\n${line}\n`, { mode: 0o755 });
+    const bin = script(at('without-ports-file'), line);
     const listen = { host: '127.0.0.1', port };
     const { record } = await start({ bin, listen, readyTimeoutMs: 60_000 });
     expect(record).toMatchObject({ ready: true, port, url: first.record.url });
