@@ -284,7 +284,7 @@ async function main() {
   try {
     if (flags.cluster) {
       mesh.cluster = new Cluster(mesh);
-      await mesh.cluster.start(flags.disk);
+      await mesh.cluster.start({ disk: flags.disk });
     } else if (flags.disk) {
       mkdirSync(mesh.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
       mesh.disk = await mountDisk(mesh.paths.jetStreamFolder, flags.disk);

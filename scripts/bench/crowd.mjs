@@ -24,8 +24,9 @@ const must = (o) => {
 };
 
 export class Crowd {
-  constructor(mesh, link, members) {
-    Object.assign(this, { mesh, link, members });
+  /** `tally` counts for a crowd and all its parts. */
+  constructor(mesh, link, members, tally = { received: 0 }) {
+    Object.assign(this, { mesh, link, members, tally });
     this.ears = [];
     this.received = 0;
     this.firstMs = undefined;
@@ -51,7 +52,7 @@ export class Crowd {
       const row = { name: lifecycle.actor, ...may, revision: 1, updatedAt: Date.now() };
       const subject = bucketSubject(names.buckets.acl, lifecycleKey(lifecycle));
       must(await rows.publish(subject, encode(row), undefined));
-      const config = handOverDurableConfig(names, lifecycle);
+      const config = handOverDurableConfig(names, lifecycle, undefined, link.isClustered);
       must(
         await durables.consumerCreate(names.streams.dlv, { ...config, name: config.durable_name }),
       );
@@ -69,7 +70,7 @@ export class Crowd {
 
   /** The first `count` of them; what they receive is counted apart. */
   first(count) {
-    return new Crowd(this.mesh, this.link, this.members.slice(0, count));
+    return new Crowd(this.mesh, this.link, this.members.slice(0, count), this.tally);
   }
 
   /** What the last one was answered. */
@@ -114,6 +115,7 @@ export class Crowd {
 
   #take(m) {
     this.received++;
+    this.tally.received++;
     this.firstMs ??= performance.now();
     const at = /"t":([0-9.]+)/.exec(m.string())?.[1];
     if (at !== undefined) this.latencies.push(performance.now() - Number(at));

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '../../packages/endpoint/dist/nats/index.js';
 import { Publisher } from '../../packages/link/dist/index.js';
+import { Cluster } from '../crash/cluster.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 import { Crowd } from './crowd.mjs';
 
@@ -13,6 +14,8 @@ const OPEN_MAX = 256;
 const POSTERS = 32;
 const WAIT_MS_MAX = 120_000;
 const LOOK_MS = 20;
+/** A status costs the daemon as much as dozens of copies, so it is asked seldom while members still wait. */
+const EARLY_LOOK_MS = 1_000;
 
 /**
  * One pause of the machine holds up five posts in a row, which alone are more than a hundredth of 100.
@@ -31,11 +34,13 @@ export const percentiles = (latencies) => {
 };
 
 export class DaemonUnderLoad {
-  static async start(count, channels) {
+  static async start(count, channels, { sync, isCluster = false } = {}) {
     const load = new DaemonUnderLoad();
     load.root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
-    load.mesh = new Mesh(load.root, { leaseTtlMs: 30_000, settings: {} });
+    load.mesh = new Mesh(load.root, { leaseTtlMs: 30_000, sync, settings: {} });
     try {
+      if (isCluster) load.mesh.cluster = new Cluster(load.mesh);
+      await load.mesh.cluster?.start({ hasRelays: false });
       await load.mesh.up();
       load.crowd = await Crowd.of(load.mesh, count, channels);
       load.publisher = new Publisher(load.crowd.link);
@@ -65,11 +70,13 @@ export class DaemonUnderLoad {
     return { stored: fanOut.counters.copies, confirmed: reader.counters.confirmed ?? 0 };
   }
 
-  async #until(what, least) {
+  async #until(what, least, isEarly) {
     const end = performance.now() + WAIT_MS_MAX;
     for (let seen = -1; seen < least; seen = (await this.#counters())[what]) {
       if (performance.now() > end) throw new Error(`${what}: ${seen} of ${least}`);
-      await sleep(LOOK_MS);
+      const lookAtMs = performance.now() + EARLY_LOOK_MS;
+      do await sleep(LOOK_MS);
+      while (isEarly() && performance.now() < lookAtMs);
     }
   }
 
@@ -107,18 +114,22 @@ export class DaemonUnderLoad {
   /** Until `copies` more are `stored` or `confirmed` after `run`. */
   async measured(what, copies, run) {
     const had = (await this.#counters())[what];
-    const pids = [this.mesh.daemonPid(), this.mesh.brokerPid()];
+    const { tally } = this.crowd;
+    const all = tally.received + copies;
+    const brokers = this.mesh.cluster?.nodes.map((n) => n.child.pid) ?? [this.mesh.brokerPid()];
+    const pids = [this.mesh.daemonPid(), ...brokers];
     const before = pids.map(usage);
     const began = performance.now();
     await run();
-    await this.#until(what, had + copies);
+    await this.#until(what, had + copies, () => what === 'confirmed' && tally.received < all);
     const ms = performance.now() - began;
     const after = pids.map(usage);
-    const us = (i) => +(((after[i].cpuMs - before[i].cpuMs) * 1_000) / copies).toFixed(1);
+    const [daemonMs, ...brokersMs] = after.map(({ cpuMs }, i) => cpuMs - before[i].cpuMs);
+    const us = (cpuMs) => +((cpuMs * 1_000) / copies).toFixed(1);
     return {
       copies_per_s: Math.round((copies / ms) * 1_000),
-      daemon_cpu_us: us(0),
-      broker_cpu_us: us(1),
+      daemon_cpu_us: us(daemonMs),
+      broker_cpu_us: us(brokersMs.reduce((sum, cpuMs) => sum + cpuMs)),
       rss_mib: after[0].rssMib,
     };
   }

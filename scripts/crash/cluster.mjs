@@ -59,8 +59,11 @@ export class Cluster {
     this.isDown = false;
   }
 
-  /** `disk`: the type of a file system that each broker gets for its store and its resolver. */
-  async start(disk) {
+  /**
+   * `disk`: the type of a file system that each broker gets for its store and its resolver.
+   * `hasRelays` false: none can be cut off, and none waits for this process.
+   */
+  async start({ disk, hasRelays = true } = {}) {
     const { root, space, sync = 'interval' } = this.mesh;
     const ports = await freePorts(2 * NODES);
     const monitors = ports.splice(NODES);
@@ -76,7 +79,8 @@ export class Cluster {
     const { stdout } = await run(process.execPath, args);
     this.mesh.server = JSON.parse(stdout).server;
     this.bin = (await locateBroker({ log: () => {} })).bin;
-    for (const [i, { home }] of this.nodes.entries()) await this.#throughRelays(i, home, ports);
+    if (hasRelays)
+      for (const [i, { home }] of this.nodes.entries()) await this.#throughRelays(i, home, ports);
     for (const node of this.nodes) this.#spawn(node);
   }
 
