@@ -54,7 +54,8 @@ export function readerOf(p: EngineParts, n: ReaderNeeds): Reader {
     detachGraceMs: settings.detachGraceMs,
     attemptsMax: settings.attemptsMax,
     ...(p.mesh.syncsAlways ? READER_ON_SYNCING_BROKER : {}),
-    ...(goesInStep(p) ? { purgesCopies: true, ...READER_IN_STEP } : {}),
+    ...(goesInStep(p) ? READER_IN_STEP : {}),
+    purgesCopies: !p.connections.vault.isClustered && shard.count === 1, // ADR 72
   });
 }
 

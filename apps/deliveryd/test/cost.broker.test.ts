@@ -175,3 +175,11 @@ test('told that the broker syncs each write, copies share writes, and are handed
   await eventually(async () => (await entries()) === 10 * 60);
   expect(crowd.received - had).toBe(waiting);
 });
+
+test('ADR 100: there spent copies leave by a purge too, for each removal would be a sync', async () => {
+  const removals = () => callsSoFar(daemon.relay).get('STREAM.MSG.DELETE.DLV_main') ?? 0;
+  const waiting = await entries();
+  await crowds.get(10)?.attach('dlv');
+  await eventually(async () => (await entries()) === 0 && (await isCleared()));
+  expect(removals()).toBeLessThan(waiting);
+});
