@@ -13,6 +13,7 @@ import {
   handOverFenceSubject,
   handOverSubject,
   historyDurable,
+  inboxSubject,
   type Lifecycle,
   lifecycleKey,
   requestSubject,
@@ -222,6 +223,28 @@ test('a request whose subject an agent has had a route replace is nobody’s', a
   await expect
     .poll(() => bob.caller.call('list', {}))
     .toMatchObject({ data: { memberships: [{ channel: 'team' }] } });
+});
+
+test('ADR 100: a backlog goes to its durable by one write, which names the fence', async () => {
+  const settings = await cluster.settings();
+  const daemon = await eventually(() => startDelivery({ settings, log }));
+  onTestFinished(async () => void (await daemon.close()));
+  const frank = await cluster.present('frank');
+  const { link, lifecycle } = frank;
+  const { prefix, streams } = names;
+  const caller = must(await Caller.open({ link, prefix, caller: lifecycle }));
+  await eventually(async () => (await caller.call('join', { channel: 'team' })).ok);
+  const poster = await cluster.present('grace');
+  for (const text of 'abc') await poster.post('team', text);
+  const vault = new JetStreamApi(await cluster.links.get('delivery-vault'), PATIENT);
+  const entries = () => vault.batchOf(streams.inbox, inboxSubject(prefix, lifecycle), 1, 3);
+  await eventually(async () => must(await entries()).messages.length === 3);
+  expect(await frank.pull(3, PATIENT.timeoutMs)).toHaveLength(3);
+  const api = new JetStreamApi(await cluster.links.get('delivery'), PATIENT);
+  const last = must(await api.lastOf(streams.dlv, handOverSubject(prefix, lifecycle)));
+  expect(last?.header(HEADER.batchSequence)).toBe('3');
+  expect(last?.header(HEADER.expectSubject)).toBe(handOverFenceSubject(prefix, 0));
+  await eventually(async () => (await caller.call('leave', { channel: 'team' })).ok);
 });
 
 test('a blank uses up the id of a copy on a replicated stream too', async () => {

@@ -9,6 +9,7 @@ export const HARD_CASES = [
   'bad post',
   'mention copied',
   'copies in a run',
+  'hand-overs in a batch',
   'surfaced again',
   'joined again',
   'right taken away',

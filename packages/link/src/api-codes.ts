@@ -15,6 +15,8 @@ export const API_CODE = {
   wrongLastSequence: 10071,
   /** Of a replicated stream: another write that expects something of that subject is under way. */
   anotherExpectation: 10164,
+  /** Of a replicated stream: a message with that id is under way. */
+  idUnderWay: 10158,
   storeFailed: 10077,
   insufficientResources: 10023,
   storageExceeded: 10047,

@@ -16,7 +16,11 @@ export interface BatchMessage {
   readonly own: HeaderList;
 }
 
-type OnAnswer = (o: PublishAnswer) => void;
+export interface Commit {
+  onAnswer(o: PublishAnswer): void;
+  /** Asked where the last message has waited for its turn: without it none is stored. */
+  isWanted(): boolean;
+}
 
 /**
  * Messages that a stream stores all together or not at all, under one acknowledgement. The stream
@@ -28,12 +32,9 @@ type OnAnswer = (o: PublishAnswer) => void;
  */
 export class AtomicBatches {
   readonly #core: CorePublisher;
-  readonly #lane: Lane<OnAnswer>;
-  /** No two batches of a stream may have one name at the same time, whoever sends them. */
-  readonly #name = randomBytes(12).toString('base64url');
-  #count = 0;
+  readonly #lane: Lane<Commit>;
 
-  constructor(link: Link, lane: Lane<OnAnswer>) {
+  constructor(link: Link, lane: Lane<Commit>) {
     this.#core = new CorePublisher(link);
     this.#lane = lane;
   }
@@ -44,8 +45,9 @@ export class AtomicBatches {
    * @param messages at most {@link BATCH_MESSAGES_MAX}, each below the largest payload
    * @param expected header lines of what the whole batch expects of the stream
    */
-  publish(messages: readonly BatchMessage[], expected: HeaderList, onAnswer: OnAnswer): void {
-    const name = [HEADER.batchId, `${this.#name}${(this.#count++).toString(36)}`] as const;
+  publish(messages: readonly BatchMessage[], expected: HeaderList, commit: Commit): void {
+    // Its readers see the name. Whoever could guess the next one could write into that batch.
+    const name = [HEADER.batchId, randomBytes(12).toString('base64url')] as const;
     const last = messages.length - 1;
     const linesOf = (own: HeaderList, i: number): HeaderList => [
       ...own,
@@ -57,12 +59,12 @@ export class AtomicBatches {
       const sent = this.#core.publish(subject, body, shared, linesOf(own, i));
       if (sent.kind === 'done') continue;
       const cause = sent.kind === 'refused' ? sent.reason : sent.cause;
-      setImmediate(() => onAnswer(unknown(`batch not sent whole: ${cause}`)));
+      setImmediate(() => commit.onAnswer(unknown(`batch not sent whole: ${cause}`)));
       return;
     }
     const { subject, body, shared, own } = messages[last] as BatchMessage;
     // What is expected goes with the last message, which waits for its turn where publishes take turns.
     const lines = [...linesOf(own, last), [HEADER.batchCommit, '1'] as const, ...expected];
-    this.#lane.publish(subject, body, shared, lines, onAnswer);
+    this.#lane.publish(subject, body, shared, lines, commit);
   }
 }

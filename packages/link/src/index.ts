@@ -7,7 +7,12 @@ export {
   JetStreamApi,
   type NamedConsumerConfig,
 } from './api.ts';
-export { type AtomicBatches, BATCH_MESSAGES_MAX, type BatchMessage } from './atomic-batches.ts';
+export {
+  type AtomicBatches,
+  BATCH_MESSAGES_MAX,
+  type BatchMessage,
+  type Commit,
+} from './atomic-batches.ts';
 export { type BatchRoom, batchRoomOf } from './batch-room.ts';
 export { brokerTimeOf, CLOCK_TOLD_FROM_MS, clockAheadMs } from './broker-time.ts';
 export { Bucket, isMarker, type KvEntry } from './bucket.ts';
@@ -24,6 +29,11 @@ export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
 export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
+export {
+  batchFromOf,
+  type GroupCommit,
+  type GroupMessage,
+} from './group-commit.ts';
 export { type HeaderList, SharedHeaders } from './header-block.ts';
 export { headerOf } from './header-of.ts';
 export {

@@ -26,6 +26,10 @@ const NO_RESPONDERS = 503;
 /** How the cause ends where a replicated stream was asked for two expectations at a time. */
 export const ANOTHER_UNDER_WAY = `(${API_CODE.anotherExpectation})`;
 
+/** That says nothing of other messages. */
+export const isIdUnderWay = (o: PublishAnswer): boolean =>
+  o.kind === 'unknown' && o.cause.endsWith(`(${API_CODE.idUnderWay})`);
+
 export function answerOf(message: Msg): PublishAnswer {
   if (message.data.length === 0 && message.headers?.code === NO_RESPONDERS)
     return refused('no-stream', 'nobody listens on the subject');

@@ -1,6 +1,7 @@
 import { done } from '@plane3/protocol';
-import { AtomicBatches } from './atomic-batches.ts';
+import { AtomicBatches, type Commit } from './atomic-batches.ts';
 import { CorePublisher } from './core-publisher.ts';
+import { GroupCommit } from './group-commit.ts';
 import type { HeaderList } from './header-block.ts';
 import { Lane, OpenWindow, type StoredSink } from './lane.ts';
 import type { Link } from './link.ts';
@@ -106,7 +107,21 @@ export class Publisher {
 
   /** Under the bounds of this publisher; each batch counts as one publish. */
   batches(): AtomicBatches {
-    return new AtomicBatches(this.#link, this.#calls);
+    const commits = this.lane<Commit>({
+      stored: (c, stream, seq, duplicate) => c.onAnswer(done({ stream, seq, duplicate })),
+      notStored: (c, outcome) => c.onAnswer(outcome),
+      isWanted: (c) => c.isWanted(),
+    });
+    return new AtomicBatches(this.#link, commits);
+  }
+
+  /** In place of a lane, where each write is dear. */
+  groups<Token>(sink: StoredSink<Token>): GroupCommit<Token> {
+    return new GroupCommit(sink, {
+      batches: this.batches(),
+      lane: (alone) => this.lane(alone),
+      guard: (tell) => this.#link.guard('publish answer', tell, undefined),
+    });
   }
 
   /** For what nobody acknowledges: on the same connection, so in one order with all that is published here. */

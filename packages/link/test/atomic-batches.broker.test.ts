@@ -23,7 +23,10 @@ const answerOf = (
   p: Publisher,
   batch: readonly BatchMessage[],
   expected: readonly (readonly [string, string])[] = [],
-): Promise<PublishAnswer> => new Promise((ok) => p.batches().publish(batch, expected, ok));
+): Promise<PublishAnswer> =>
+  new Promise((onAnswer) =>
+    p.batches().publish(batch, expected, { onAnswer, isWanted: () => true }),
+  );
 
 async function stored(l: Link): Promise<number> {
   const o = await new JetStreamApi(l).streamInfo('S');

@@ -51,6 +51,7 @@ export class Space {
   readonly rights = new MemoryRights();
   readonly memberships = new MemoryMemberships();
   ackWaitMs = 60_000;
+  batchFrom: number | undefined;
   #boots = 0;
   #seq = 1;
   readonly #closers: (() => void | Promise<void>)[] = [];
@@ -78,6 +79,7 @@ export class Space {
   makeDlv(firstSeq?: number): Promise<void> {
     return this.makeStream(this.names.streams.dlv, [`${this.names.prefix}.dlv.>`], {
       allow_msg_ttl: true,
+      allow_atomic: true,
       ...(firstSeq === undefined ? {} : { first_seq: firstSeq }),
     });
   }
@@ -175,6 +177,7 @@ export class Space {
       names,
       ackWaitMs,
       copyTtlMs: 2 * ackWaitMs,
+      batchFrom: this.batchFrom,
       sign: (e) => e.signature ?? 'sig',
     });
   }

@@ -54,10 +54,14 @@ describe('entry store on the broker', () => {
 const publish = (to: HandOver, entry: StoredEntry, isAllowed = (_: StoredEntry) => true) =>
   new Promise((ok) => to.publish({ entry, handOver: 1, incarnation: 'd1', isAllowed }, ok));
 
-describe('hand-over on the broker', () => {
+describe.each([
+  ['one by one', undefined],
+  ['in batches', 1],
+])('hand-over on the broker, %s', (_, batchFrom) => {
   test.each(handOverCases('stored'))('$name', ({ run }) =>
     run(async () => {
       const s = await fresh();
+      s.batchFrom = batchFrom;
       return {
         handOver: s.handOver(),
         confirmations: new NatsConfirmations({ link: s.link, names: s.names }),
@@ -69,6 +73,7 @@ describe('hand-over on the broker', () => {
 
   test('a copy that has waited for its turn, as on a cluster, is judged when that comes', async () => {
     const s = await fresh();
+    s.batchFrom = batchFrom;
     s.publisher.inTurns();
     const handOver = s.handOver();
     must(await handOver.open());
@@ -83,7 +88,9 @@ describe('hand-over on the broker', () => {
     );
     expect(must(await handOver.list())).toHaveLength(2);
   });
+});
 
+describe('hand-over on the broker', () => {
   test('a copy that waits for its turn is not sent once the port is closed', async () => {
     const s = await fresh();
     s.publisher.inTurns();

@@ -438,6 +438,7 @@ export class Ledger {
   /** What others had the broker put on a hand-over subject names no entry, and is no copy. */
   #copyFault(m: Stored): Violation | undefined {
     const id = m.named.get(HEADER.entry);
+    if (m.named.has(HEADER.batchId)) this.saw('hand-overs in a batch');
     return id === undefined ? undefined : this.copies.stored(m.subject, id, m.seq);
   }
 }

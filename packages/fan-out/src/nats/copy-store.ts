@@ -1,4 +1,13 @@
-import type { JetStreamApi, Lane, Publisher, StoredMessage, StreamInfo } from '@plane3/link';
+import {
+  batchFromOf,
+  type GroupCommit,
+  type JetStreamApi,
+  type Lane,
+  type Publisher,
+  type StoredMessage,
+  type StoredSink,
+  type StreamInfo,
+} from '@plane3/link';
 import {
   copyMessageId,
   done,
@@ -18,7 +27,6 @@ import type { HeaderLines } from '../copy.ts';
 import type { Answer, FanOutCursor } from '../model.ts';
 import type { CopyStore, CopyToStore, ReadRefusal, ScannedCopy } from '../ports.ts';
 import { toAnswer, toRead } from './answers.ts';
-import { CopyBatches } from './copy-batches.ts';
 import { CopyRuns } from './copy-runs.ts';
 import { Cursors } from './cursors.ts';
 import { LastHeaders } from './last-headers.ts';
@@ -28,10 +36,9 @@ const BATCH_MAX = 512;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 /**
  * Copies from which on an atomic batch costs less than as many single writes, where each write waits
- * for the disk and where it waits for other brokers. Measured: docs/performance.md.
+ * for the disk. Measured: docs/performance.md.
  */
 export const BATCH_FROM_SYNCING = 24;
-const BATCH_FROM_REPLICATED = 2;
 
 export interface NatsCopyStoreOptions {
   readonly api: JetStreamApi;
@@ -57,10 +64,10 @@ export class NatsCopyStore implements CopyStore {
   private readonly cursors: Cursors;
   private readonly lane: Lane<(answer: Answer) => void>;
   private readonly subjects: string;
-  private readonly batches: CopyBatches;
+  private readonly groups: GroupCommit<(answer: Answer) => void>;
   private readonly runs: CopyRuns;
   /** Each write is dear here, whoever acknowledges it. */
-  private inBatches = false;
+  private inGroups = false;
   private inRuns = false;
   /** Copies of others would end runs early, and the rest of one lies behind later posts of a member. */
   private readonly isShared: boolean;
@@ -71,6 +78,8 @@ export class NatsCopyStore implements CopyStore {
   private holder = '';
   /** With the fence. */
   private headers = new LastHeaders([]);
+  /** Without it: a group names it once. */
+  private readonly groupHeaders = new LastHeaders([]);
   /** An age limit of the stream must not end a cursor that nobody had to move for a while. */
   private cursorTtl: HeaderLines = [];
   /** The last page that was asked for. */
@@ -82,7 +91,7 @@ export class NatsCopyStore implements CopyStore {
     this.prefix = o.names.prefix;
     this.stream = o.names.streams.inbox;
     this.subjects = `${this.prefix}.dinbox.`;
-    this.lane = o.publisher.lane({
+    const sink: StoredSink<(answer: Answer) => void> = {
       stored: (onAnswer, stream, storeSeq, duplicate) =>
         onAnswer(
           stream === this.stream
@@ -90,23 +99,18 @@ export class NatsCopyStore implements CopyStore {
             : { kind: 'refused', reason: 'rejected', detail: `stored in ${stream}` },
         ),
       notStored: (onAnswer, outcome) => onAnswer(toAnswer(outcome, this.stream)),
-    });
+    };
+    this.lane = o.publisher.lane(sink);
+    this.groups = o.publisher.groups(sink);
     this.batchFrom = o.batchFrom;
     this.isShared = (o.shards ?? 1) > 1;
-    this.batches = new CopyBatches({
-      batches: o.publisher.batches(),
-      subjects: this.subjects,
-      idOf: this.idOf,
-      alone: (copy, onAnswer) => this.putAlone(copy, onAnswer),
-      answerOf: (answer) => toAnswer(answer, this.stream),
-    });
     this.runs = new CopyRuns({
       // Fan-out bounds what is open. The rest of a run that is not sent whole would come behind later ones.
       core: o.publisher.plain({ unreadBytesMax: Number.POSITIVE_INFINITY }),
       lane: this.lane,
       subjects: this.subjects,
       idOf: this.idOf,
-      alone: (copy, onAnswer) => this.putAlone(copy, onAnswer),
+      alone: (copy, onAnswer) => this.publish(copy, onAnswer),
     });
     this.fenceSubject = inboxFenceSubject(this.prefix, o.shard);
     this.cursors = new Cursors({
@@ -124,24 +128,25 @@ export class NatsCopyStore implements CopyStore {
       [HEADER.expectSubject, this.fenceSubject],
     ];
     this.headers = new LastHeaders(this.fence);
-    this.batches.useFence(this.fence);
+    this.groups.giveUp('the fence was raised');
   }
 
   put(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
-    if (this.inBatches) this.batches.put(copy, onAnswer);
-    else if (this.inRuns) this.runs.put(copy, onAnswer);
-    else this.putAlone(copy, onAnswer);
+    if (this.inRuns) this.runs.put(copy, onAnswer);
+    else this.publish(copy, onAnswer);
   }
 
-  private putAlone(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
-    const shared = this.headers.of(copy.shared);
+  private publish(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
+    const shared = (this.inGroups ? this.groupHeaders : this.headers).of(copy.shared);
+    const subject = this.subjects + copy.member;
+    const own = [[HEADER.msgId, this.idOf(copy)]] as const;
+    const { body } = copy;
     if (shared === undefined) {
       const detail = 'line break in a header';
       queueMicrotask(() => onAnswer({ kind: 'refused', reason: 'rejected', detail }));
-    } else {
-      const own = [[HEADER.msgId, this.idOf(copy)]] as const;
-      this.lane.publish(this.subjects + copy.member, copy.body, shared, own, onAnswer);
-    }
+    } else if (this.inGroups)
+      this.groups.publish({ subject, body, shared, own, expected: this.fence, token: onAnswer });
+    else this.lane.publish(subject, body, shared, own, onAnswer);
   }
 
   async isCopy(storeSeq: number, entry: string): Promise<Outcome<boolean, ReadRefusal>> {
@@ -207,11 +212,10 @@ export class NatsCopyStore implements CopyStore {
   /** What the broker says that the stream can do; a scan precedes every cursor and every copy. */
   private useAbilities(config: StreamInfo['config']): void {
     this.cursorTtl = config.allow_msg_ttl === true ? [[HEADER.ttl, 'never']] : [];
-    const isReplicated = config.num_replicas > 1;
-    const from = isReplicated ? BATCH_FROM_REPLICATED : this.batchFrom;
-    this.inBatches = config.allow_atomic === true && from !== undefined;
-    this.inRuns = !isReplicated && !this.isShared;
-    this.batches.useFrom(from ?? 0);
+    const from = batchFromOf(config, this.batchFrom);
+    this.inGroups = from !== undefined;
+    this.inRuns = !this.inGroups && config.num_replicas <= 1 && !this.isShared;
+    this.groups.batchFrom = from ?? Number.POSITIVE_INFINITY;
   }
 
   async levels(of = '*.*.*'): ReturnType<CopyStore['levels']> {

@@ -1,5 +1,7 @@
 import {
+  batchFromOf,
   type ConsumerInfo,
+  type GroupCommit,
   type HeaderList,
   JetStreamApi,
   type Lane,
@@ -7,6 +9,7 @@ import {
   type NotStored,
   OpenWindow,
   type Publisher,
+  type StoredSink,
   within,
 } from '@plane3/link';
 import {
@@ -66,6 +69,8 @@ export interface NatsHandOverOptions {
   readonly ackWaitMs: number;
   /** Copies expire by themselves after this, where the stream allows it. */
   readonly copyTtlMs: number;
+  /** So many copies that wait together are one atomic batch. Unset: only where the stream is replicated (ADR 100). */
+  readonly batchFrom?: number | undefined;
   readonly sign: SignFrame;
   /**
    * The fence to write under after a copy was refused for the one given, where that was no
@@ -94,6 +99,7 @@ export class NatsHandOver implements HandOver {
   readonly #stream: string;
   readonly #head: string;
   readonly #lane: Lane<Open>;
+  readonly #groups: GroupCommit<Open>;
   readonly #posts: PostHeaders;
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
   readonly #purges: LastingPurges;
@@ -102,6 +108,9 @@ export class NatsHandOver implements HandOver {
   readonly #held: Open[] = [];
   readonly #returns = new Set<() => void>();
   #fence = 0;
+  /** The header lines that name it. */
+  #expected: HeaderList = [];
+  #inGroups = false;
   /** Not by the greeting: a single broker may name a cluster there, and its durables must end with it (ADR 74). */
   #isReplicated = false;
   /** The header by which a message expires; none where the stream does not allow it. */
@@ -133,24 +142,28 @@ export class NatsHandOver implements HandOver {
       },
     });
     this.#head = `${o.names.prefix}.dlv.`;
-    this.#lane = o.publisher.lane<Open>({
+    const sink: StoredSink<Open> = {
       stored: ({ onAnswer }, _stream, copySeq, duplicate) => {
         this.#guard.reached(copySeq);
         onAnswer(done({ copySeq, duplicate }));
       },
       notStored: (open, why) => this.#notStored(open, why),
       isWanted: ({ copy }) => !this.#closed && copy.isAllowed(copy.entry),
-    });
-    const fenceSubject = handOverFenceSubject(o.names.prefix, o.shard ?? 0);
-    this.#posts = new PostHeaders(o.sign, () => [
-      [HEADER.expectSubjectSeq, String(this.#fence)],
-      [HEADER.expectSubject, fenceSubject],
-      ...this.#ttl,
-    ]);
+    };
+    this.#lane = o.publisher.lane(sink);
+    this.#groups = o.publisher.groups(sink);
+    this.#posts = new PostHeaders(o.sign, () =>
+      this.#inGroups ? this.#ttl : [...this.#expected, ...this.#ttl],
+    );
+    this.useFence(0);
   }
 
   useFence(fenceSeq: number): void {
     this.#fence = fenceSeq;
+    this.#expected = [
+      [HEADER.expectSubjectSeq, String(fenceSeq)],
+      [HEADER.expectSubject, handOverFenceSubject(this.#o.names.prefix, this.#o.shard ?? 0)],
+    ];
     this.#posts.clear();
   }
 
@@ -161,6 +174,9 @@ export class NatsHandOver implements HandOver {
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
     this.#ttl = info.value.config.allow_msg_ttl === true ? [[HEADER.ttl, `${seconds}s`]] : [];
+    const from = batchFromOf(info.value.config, this.#o.batchFrom);
+    this.#inGroups = from !== undefined;
+    this.#groups.batchFrom = from ?? Number.POSITIVE_INFINITY;
     this.#posts.clear();
     this.#isReplicated = info.value.config.num_replicas > 1;
     // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
@@ -198,7 +214,7 @@ export class NatsHandOver implements HandOver {
 
   #send(open: Open): void {
     const { entry, handOver, incarnation } = open.copy;
-    const { entryId } = entry;
+    const { entryId, body } = entry;
     const id = `${entryId}.h${handOver}.${incarnation}.${entry.storeSeq}`;
     if (!open.copy.isAllowed(entry)) {
       void this.#burn(id, open);
@@ -215,10 +231,13 @@ export class NatsHandOver implements HandOver {
     ];
     if (handOver > 1) own.push([HEADER.redelivered, '1']);
     const shared = this.#posts.of(entry);
+    const subject = `${this.#head}${entry.entry.member}`;
     // Without these lines a stale holder's copy would be stored.
     if (shared === undefined) queueMicrotask(() => open.onAnswer(refused('rejected', 'a header')));
-    else this.#lane.publish(`${this.#head}${entry.entry.member}`, entry.body, shared, own, open);
-    this.#purges.noteCopy(entry.body.length);
+    else if (this.#inGroups)
+      this.#groups.publish({ subject, body, shared, own, expected: this.#expected, token: open });
+    else this.#lane.publish(subject, body, shared, own, open);
+    this.#purges.noteCopy(body.length);
   }
 
   async #isProved(): Promise<boolean> {
@@ -271,7 +290,7 @@ export class NatsHandOver implements HandOver {
         open.onAnswer(answer);
         return;
       }
-      this.useFence(fence);
+      if (fence !== this.#fence) this.useFence(fence);
       if (open.renewals > 0) this.#send({ ...open, fence, renewals: open.renewals - 1 });
       else open.onAnswer(unknown('the fence was renewed')); // somebody is as fast: tried again later
     });
