@@ -21,6 +21,7 @@ export async function failedWriteOf(
   waitMs?: number,
 ): Promise<WriteFailure | undefined> {
   if (mesh.record.mode === 'open' || !existsSync(mesh.paths.trustFile)) return undefined;
+  if (mesh.record.replicas > 1) return undefined; // another broker takes its streams over
   return withAdmin(mesh, (links) => failedWriteBy(links, waitMs)).catch(unasked);
 }
 

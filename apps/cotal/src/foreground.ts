@@ -93,9 +93,9 @@ export async function keepUp(
   void watchForRepairs(ctx, onDue, stop);
   while (!stop.aborted) {
     if (isRepairDue) {
-      isRepairDue = false;
       // Its failure does not end the mesh. What it has stopped and could not start is met below.
       await unlessStopped(ctx, restart(), stop).catch((e: unknown) => tell(ctx, failureOf(e)));
+      isRepairDue = false; // what was seen meanwhile was this one
       continue;
     }
     const daemon = await followedDaemon(ctx);
