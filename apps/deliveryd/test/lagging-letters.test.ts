@@ -1,4 +1,4 @@
-import type { JetStreamApi } from '@plane3/link';
+import type { JetStreamApi, ProvingApi } from '@plane3/link';
 import { deadPostSubject, done } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { DeadLetterBook } from '../src/dead-letters.ts';
@@ -14,7 +14,9 @@ test('a list of dead letters ends where the leader says, not where a replica tha
     bytes: 0,
     headerNames: () => [],
   }));
-  const api: Pick<JetStreamApi, 'batchOf' | 'nextOf'> = {
+  const api: Pick<JetStreamApi, 'batchOf'> & ProvingApi = {
+    hasSubject: async () => done(true),
+    lastOf: async () => done(letters.at(-1)),
     batchOf: async (_stream, _subject, fromSeq) =>
       done({ messages: letters.slice(fromSeq - 1, 1), complete: true }),
     nextOf: async (_stream, _subject, fromSeq) => done(letters[fromSeq - 1]),

@@ -19,7 +19,10 @@ function judgeOf(postsAtMs: readonly (number | undefined)[]) {
     firstSince: (_: string, atMs: number) => answer((p) => p.ms >= atMs),
     atSeq: (_: string, seq: number) => answer((p) => p.seq === seq),
   } as unknown as JetStreamApi;
-  const vault = { lastOf: async () => done(undefined) } as unknown as JetStreamApi;
+  const vault = {
+    lastOf: async () => done(undefined),
+    hasSubject: async () => done(false),
+  } as unknown as JetStreamApi;
   const judge = placeJudge({ space, vault, names: spaceNames('main'), shard: 0 });
   return { asked, isLost: (places: readonly NamedPlace[]) => judge('a', places) };
 }

@@ -49,7 +49,7 @@ function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.le
     chat: { nextOf },
     inbox: {
       batchOf: () => asked.then(() => done({ messages: [], complete: true })),
-      nextOf: async () => done(undefined),
+      hasSubject: async () => done(false),
     },
     fanOut: {
       onCursor: (f: typeof passed) => {

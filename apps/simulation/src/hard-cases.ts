@@ -69,6 +69,7 @@ export const HARD_CASES = [
   'a replica is ahead',
   'channel stream trimmed',
   'store full',
+  'reads fail',
   'receipt told',
   'member closed',
   'acks forged',

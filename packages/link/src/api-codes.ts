@@ -63,6 +63,9 @@ export interface ApiError {
 
 export const isTransient = (e: ApiError): boolean => TRANSIENT.has(e.err_code);
 
+/** The system has refused something of a file of messages. By its name in the text, for want of a code. */
+export const isOfFile = (e: ApiError): boolean => e.description.includes('.blk: ');
+
 export const detailOf = (e: ApiError): string => `${e.description} (${e.err_code})`;
 
 export function apiRefusalOf(e: ApiError): 'not-found' | 'conflict' | 'rejected' {

@@ -15,6 +15,7 @@ import {
   type ApiRefusal,
   apiRefusalOf,
   detailOf,
+  isOfFile,
   isTransient,
 } from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
@@ -44,6 +45,8 @@ const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
+/** From there on a list of subjects is empty, and still says their number. */
+const BEHIND_ALL = 2 ** 30;
 /** A page holds 256 consumers. */
 const CONSUMER_PAGES_MAX = 1_000;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
@@ -106,6 +109,12 @@ export class JetStreamApi implements ReplySink<Settle> {
     return unknown('too many subjects');
   }
 
+  /** Whether a stored message matches, by the leader's memory. */
+  async hasSubject(stream: string, filter: string): Promise<Outcome<boolean, ApiRefusal>> {
+    const info = await this.#streamInfo(stream, { subjects_filter: filter, offset: BEHIND_ALL });
+    return info.kind === 'done' ? done(info.value.total > 0) : info;
+  }
+
   async #streamInfo(stream: string, payload?: object): Promise<Outcome<StreamInfo, ApiRefusal>> {
     const info = await this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload);
     // While there is no leader a follower answers from its own store, even one that is cut off.
@@ -114,7 +123,7 @@ export class JetStreamApi implements ReplySink<Settle> {
     return isLeaderless ? unknown(`${stream} has no leader`) : info;
   }
 
-  /** `undefined` = proved absent. */
+  /** `undefined`, here and below: none, or the broker's disk has failed the read. `provedLastOf` tells those apart. */
   lastOf(stream: string, subject: string): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
     return this.#read(stream, { last_by_subj: subject });
   }
@@ -217,7 +226,8 @@ export class JetStreamApi implements ReplySink<Settle> {
     error: ApiError,
   ): Promise<Outcome<boolean, ApiRefusal>> {
     if (error.err_code === API_CODE.sequenceNotFound) return done(false);
-    if (error.err_code !== API_CODE.messageDeleteFailed) return outcomeOfError(error);
+    if (error.err_code !== API_CODE.messageDeleteFailed || isOfFile(error))
+      return outcomeOfError(error);
     // One code for "not there" and for a store that failed: look.
     const there = await this.atSeq(stream, seq);
     if (there.kind !== 'done') return there;

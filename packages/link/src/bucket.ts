@@ -10,6 +10,7 @@ import {
 import { type ApiRefusal, JetStreamApi } from './api.ts';
 import type { HeaderList } from './header-block.ts';
 import type { Link } from './link.ts';
+import { provedLastOf } from './proved-reads.ts';
 import { Publisher, type PublishRefusal } from './publisher.ts';
 import type { StoredMessage } from './stored-message.ts';
 
@@ -52,8 +53,16 @@ export class Bucket {
   readonly stream: string;
   readonly #api: JetStreamApi;
   readonly #publisher: Publisher;
+  readonly #mayCount: boolean;
 
-  constructor(link: Link, publisher: Publisher | undefined, name: string) {
+  /** `mayCount` false, for a credential without `STREAM.INFO`: a row that the broker fails to read passes for absent. */
+  constructor(
+    link: Link,
+    publisher: Publisher | undefined,
+    name: string,
+    { mayCount = true } = {},
+  ) {
+    this.#mayCount = mayCount;
     this.#api = new JetStreamApi(link);
     this.#publisher = publisher ?? new Publisher(link);
     this.name = name;
@@ -144,6 +153,9 @@ export class Bucket {
   }
 
   #last(key: string): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
-    return this.#api.lastOf(this.stream, bucketSubject(this.name, key));
+    const subject = bucketSubject(this.name, key);
+    return this.#mayCount
+      ? provedLastOf(this.#api, this.stream, subject)
+      : this.#api.lastOf(this.stream, subject);
   }
 }

@@ -8,6 +8,8 @@ export interface BatchRead {
   readonly messages: StoredMessage[];
   /** The broker said that nothing further matches. */
   readonly complete: boolean;
+  /** A single broker has counted what follows: no failed read was taken for the end. */
+  readonly isCounted?: true;
 }
 
 type Refusal = 'not-found' | 'permission-denied' | 'rejected';
@@ -34,7 +36,7 @@ export class DirectBatch implements ReplySink<unknown> {
       const pending = Number(m.headers?.last('Nats-Num-Pending'));
       this.#settle(
         whole
-          ? done({ messages: this.#messages, complete: pending === 0 })
+          ? done({ messages: this.#messages, complete: pending === 0, isCounted: true })
           : unknown('hole in batch'),
       );
     } else if (code === NOTHING_FOUND) {

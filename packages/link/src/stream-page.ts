@@ -1,5 +1,6 @@
 import { done, type Outcome } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
+import { type ProvingApi, provedNextOf } from './proved-reads.ts';
 import type { StoredMessage } from './stored-message.ts';
 
 export interface StreamPage {
@@ -17,17 +18,26 @@ export interface StreamPage {
  * than the page. So behind a batch that is empty or calls itself the last the leader is asked.
  */
 export async function readPage(
-  api: Pick<JetStreamApi, 'batchOf' | 'nextOf'>,
+  api: Pick<JetStreamApi, 'batchOf'> & ProvingApi,
   from: { readonly stream: string; readonly subject: string; readonly seq: number },
   max: { readonly entries: number; readonly bytes: number },
 ): Promise<Outcome<StreamPage, ApiRefusal>> {
   const { stream, subject, seq } = from;
   const batch = await api.batchOf(stream, subject, seq, max.entries, max.bytes);
   if (batch.kind !== 'done') return batch;
-  const { messages, complete } = batch.value;
+  const { messages, complete, isCounted } = batch.value;
   const nextSeq = Math.max(seq, (messages.at(-1)?.seq ?? 0) + 1);
   if (!complete && messages.length > 0) return done({ messages, nextSeq, complete });
-  const next = await api.nextOf(stream, subject, nextSeq);
+  if (messages.length === 0) {
+    // Mostly there is nothing at all, which one question proves.
+    const hasAny = await api.hasSubject(stream, subject);
+    if (hasAny.kind !== 'done') return hasAny;
+    if (!hasAny.value) return done({ messages, nextSeq, complete: true });
+  }
+  const next =
+    complete && isCounted
+      ? await api.nextOf(stream, subject, nextSeq)
+      : await provedNextOf(api, stream, subject, nextSeq);
   // Its answer may wait behind other pages: what has come is not read again for that.
   if (next.kind === 'unknown' && messages.length > 0)
     return done({ messages, nextSeq, complete: false });

@@ -34,7 +34,7 @@ export interface LoadFailure {
 
 export interface LoadPorts {
   readonly api: Pick<JetStreamApi, 'streamInfo' | 'hasUnread'>;
-  readonly feed: Pick<ViewFeed, 'open' | 'lastEventMs'>;
+  readonly feed: Pick<ViewFeed, 'open' | 'progress' | 'received' | 'lastEventMs'>;
   readonly stream: string;
   /** Of the rows that are followed. */
   readonly subjects: string;
@@ -120,10 +120,20 @@ async function untilReached(
       // Also beyond the end: what lay before it may have been written anew since.
       const unread = await p.api.hasUnread(p.stream, p.subjects, filling.revision, Infinity);
       if (unread.kind === 'refused') return failed(unread);
-      missing = unread.kind !== 'done' || unread.value;
+      missing = unread.kind !== 'done' || unread.value || (!at.end && (await hasPending(p)));
     }
     if (missing && filling.revision < end) await p.change(LOAD_LOOK_EVERY_MS);
   }
+}
+
+/** A consumer waits before rows that the disk does not give back, of which the leader says that there are none (ADR 101). */
+async function hasPending(p: LoadPorts): Promise<boolean> {
+  const progress = await p.feed.progress();
+  return (
+    progress.kind !== 'done' ||
+    progress.value.pending > 0 ||
+    progress.value.delivered > p.feed.received
+  );
 }
 
 export const asOutcome = (l: Loaded | LoadFailure): Outcome<void, ApiRefusal> =>

@@ -13,3 +13,4 @@ export {
   spawnDaemon,
 } from './program.ts';
 export { type Direction, type Relay, startRelay } from './relay.ts';
+export { failReads } from './unreadable.ts';

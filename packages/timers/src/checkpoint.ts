@@ -21,7 +21,7 @@ export class Checkpoints {
   readonly #endpoint: string;
 
   constructor(link: Link, bucket: string, endpoint: string) {
-    this.#bucket = new Bucket(link, undefined, bucket);
+    this.#bucket = new Bucket(link, undefined, bucket, { mayCount: false });
     this.#endpoint = endpoint;
   }
 

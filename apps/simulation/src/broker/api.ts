@@ -181,7 +181,7 @@ function find({ stream }: Kept, q: Query): Stored | undefined {
 }
 
 function getMessage(kept: Kept, q: Query): object {
-  const m = find(kept, q);
+  const m = kept.stream.read(find(kept, q));
   if (m === undefined) return fail(ERROR.noMessage);
   return {
     message: {
@@ -225,7 +225,7 @@ function directGet(js: JetStream, operation: string, q: Query | undefined, reply
   const batch = number(query['batch' as keyof typeof query]);
   if (batch !== undefined) batchGet(js, kept, query, reply);
   else {
-    const m = find(kept, query);
+    const m = kept.stream.read(find(kept, query));
     if (m === undefined) js.reply(reply, '', headerBlock('404 Message Not Found', []));
     else js.answer(reply, m.body, extended(m.headers, added(name, m)));
   }
@@ -246,7 +246,7 @@ function batchGet(js: JetStream, { stream, replica }: Kept, q: Query, reply: str
   const bytesMax = number(q['max_bytes']) ?? Number.POSITIVE_INFINITY;
   let last = 0;
   let bytes = 0;
-  let m = shelf.next(filter, number(q['seq']) ?? 1);
+  let m = stream.read(shelf.next(filter, number(q['seq']) ?? 1));
   if (m === undefined) {
     js.reply(reply, '', headerBlock('404 No Results', []));
     return;

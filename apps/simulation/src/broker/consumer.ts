@@ -163,7 +163,7 @@ export class Consumer {
       const to = this.#target();
       if (to === undefined) return;
       const due = this.#due();
-      const m = due ?? this.#nextNew();
+      const m = this.#stream.read(due ?? this.#nextNew());
       if (m === undefined) return;
       if (!this.#fits(to, m)) continue;
       this.#deliver(to, m);

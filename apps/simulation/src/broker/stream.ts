@@ -1,7 +1,7 @@
 import { Batches } from './batches.ts';
 import { type BrokerClock, NS_PER_MS, type Stamp } from './clock.ts';
 import { type ApiError, ERROR, wrongLastSequence } from './errors.ts';
-import { Shelf, storedBytes } from './shelf.ts';
+import { Shelf, type Stored, storedBytes } from './shelf.ts';
 import { covers, Filter } from './subjects.ts';
 import { headersOf, type Message } from './wire.ts';
 
@@ -63,6 +63,8 @@ export class Stream {
   readonly created: Stamp;
   /** It takes nothing, as when the broker's disk has no room. */
   isFull = false;
+  /** Its disk gives back no message up to this one; they are still counted. */
+  unreadableThrough = 0;
   readonly shelf: Shelf;
   readonly batches = new Batches();
   readonly #clock: BrokerClock;
@@ -93,6 +95,11 @@ export class Stream {
   takes(tokens: readonly string[]): boolean {
     for (const pattern of this.#subjects) if (covers(pattern, tokens)) return true;
     return false;
+  }
+
+  /** A read that fails is answered as if there were no such message. */
+  read(m: Stored | undefined): Stored | undefined {
+    return m !== undefined && m.seq > this.unreadableThrough ? m : undefined;
   }
 
   store(m: Message): Answer {
@@ -185,7 +192,7 @@ export class Stream {
     const bySubject = h.get('Nats-Expected-Last-Subject-Sequence');
     if (bySubject !== undefined) {
       const of = h.get('Nats-Expected-Last-Subject-Sequence-Subject') ?? subject;
-      const last = this.shelf.lastOf(of)?.seq ?? 0;
+      const last = this.read(this.shelf.lastOf(of))?.seq ?? 0;
       if (last !== Number(bySubject)) return wrongLastSequence(last);
     }
     const seq = h.get('Nats-Expected-Last-Sequence');

@@ -258,6 +258,22 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       stream.isFull = false;
     });
   },
+  'reads fail': (world, chance, { process }) => {
+    const { jetstream } = world.account(chance.often(0.7) ? 'vault' : 'space');
+    const struck = [...jetstream.streams.values()].filter(() => chance.often(0.3));
+    for (const { stream } of struck) {
+      world.note(world.brokerProcess, `${stream.name} cannot be read`);
+      stream.unreadableThrough = stream.shelf.last - chance.pick([0, 0, 3, 20]);
+    }
+    if (chance.often(0.3)) process?.kill(); // a start reads most
+    world.later(chance.next() * 12_000, () => {
+      for (const { stream, consumers } of struck) {
+        stream.unreadableThrough = 0;
+        for (const consumer of consumers.values()) consumer.pump();
+      }
+      world.broker.flush();
+    });
+  },
   'replica lags': (world, chance) => {
     const { inbox, dead } = world.names.streams;
     if (!world.isClustered) return;

@@ -4,6 +4,7 @@ import {
   type JetStreamApi,
   type Lane,
   type Publisher,
+  provedNextOf,
   type StoredMessage,
   type StoredSink,
   type StreamInfo,
@@ -190,7 +191,7 @@ export class NatsCopyStore implements CopyStore {
     }
     if (last < storeSeq) {
       // Batched reads are answered by any replica. The leader says whether one lags behind.
-      const rest = await this.api.nextOf(this.stream, subject, last + 1);
+      const rest = await provedNextOf(this.api, this.stream, subject, last + 1);
       if (rest.kind !== 'done') return toRead(rest);
       if (rest.value !== undefined && rest.value.seq <= storeSeq)
         return unknown(`a replica lags: ${rest.value.seq} was not in the batch`);

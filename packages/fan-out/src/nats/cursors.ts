@@ -1,4 +1,12 @@
-import type { ApiRefusal, HeaderList, JetStreamApi, Publisher, StoredMessage } from '@plane3/link';
+import {
+  type ApiRefusal,
+  type HeaderList,
+  type JetStreamApi,
+  type Publisher,
+  provedLastOf,
+  provedNextOf,
+  type StoredMessage,
+} from '@plane3/link';
 import { done, type Outcome, parseJson, refused } from '@plane3/protocol';
 import type { Answer, FanOutCursor } from '../model.ts';
 import type { ReadRefusal } from '../ports.ts';
@@ -33,12 +41,12 @@ export async function newestCursor(
   stream: string,
   subject: string,
 ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
-  const o = await api.lastOf(stream, subject);
+  const o = await provedLastOf(api, stream, subject);
   if (o.kind !== 'done' || o.value === undefined) return o;
   const last = o.value;
   let newest = last;
   for (let seq = parse(last)?.follows ?? last.seq; seq + 1 < last.seq; ) {
-    const next = await api.nextOf(stream, subject, seq + 1);
+    const next = await provedNextOf(api, stream, subject, seq + 1);
     if (next.kind !== 'done') return next;
     if (next.value === undefined) break;
     seq = next.value.seq;

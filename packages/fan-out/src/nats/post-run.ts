@@ -1,4 +1,4 @@
-import type { JetStreamApi, Link } from '@plane3/link';
+import { type JetStreamApi, type Link, provedNextOf } from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
@@ -283,7 +283,7 @@ export class NatsPostRun implements PostRun {
     const from = Math.max(this.seq, this.passedSeq);
     if (last <= from || !(await this.look())) return;
     const seen = this.consumerSeq;
-    const next = await api.nextOf(stream, '>', from + 1);
+    const next = await provedNextOf(api, stream, '>', from + 1);
     if (this.closed || next.kind !== 'done' || seen !== this.consumerSeq) return;
     if (next.value !== undefined && next.value.seq <= last) {
       if (this.o.isPublic) this.judgeUnseen(next.value.seq);

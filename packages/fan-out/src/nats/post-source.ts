@@ -4,6 +4,7 @@ import {
   incarnationOf,
   type JetStreamApi,
   type Link,
+  provedNextOf,
 } from '@plane3/link';
 import {
   chatFilter,
@@ -138,11 +139,12 @@ export class NatsPostSource implements PostSource {
     const filter = chatFilter(this.prefix, range.channel);
     const page = await this.readFiltered(filter, range);
     if (page.kind !== 'done') return page;
-    if (page.value.nextSeq === undefined) {
-      const last = page.value.posts.at(-1)?.seq ?? range.fromSeq - 1;
-      const unread = await this.api.hasUnread(this.stream, filter, last, range.toSeq);
-      if (unread.kind !== 'done') return toRead(unread);
-      if (unread.value) return unknown(`a replica lags: it ends at ${last}`);
+    const last = page.value.posts.at(-1)?.seq ?? range.fromSeq - 1;
+    if (page.value.nextSeq === undefined && last < range.toSeq) {
+      const next = await provedNextOf(this.api, this.stream, filter, last + 1);
+      if (next.kind !== 'done') return toRead(next);
+      if (next.value !== undefined && next.value.seq <= range.toSeq)
+        return unknown(`a replica lags: it ends at ${last}`);
     }
     // Asked after the posts were read: what was evicted meanwhile shows, too.
     const evicted = await this.evictedThrough(filter, range);

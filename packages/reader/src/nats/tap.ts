@@ -60,12 +60,20 @@ export class Tap {
     /** Where the stream ended, by its leader, before the consumer was made. */
     let endSeq = Number.POSITIVE_INFINITY;
     let isAsking = false;
-    /** The consumer has no more. If its replica lags the rest comes later, and a heartbeat after it. */
-    const atRest = async (): Promise<void> => {
+    /** The consumer sends no more; `isThrough`: nor does it count any. If its replica lags the rest comes later, and a heartbeat after it. */
+    const atRest = async (isThrough: boolean): Promise<void> => {
       if (readSeq >= endSeq) return loaded(done(undefined));
       if (isAsking || !loading) return;
       isAsking = true;
-      const unread = await this.#api.hasUnread(streams.dlv, filter, readSeq, endSeq);
+      let unread = await this.#api.hasUnread(streams.dlv, filter, readSeq, endSeq);
+      // It waits before copies that the disk does not give back, of which the leader says that there are none (ADR 101).
+      if (unread.kind === 'done' && !unread.value && !isThrough) {
+        const own = await this.#api.consumerInfo(streams.dlv, name);
+        unread =
+          own.kind === 'done'
+            ? done(own.value.num_pending > 0 || own.value.delivered.consumer_seq >= next)
+            : own;
+      }
       isAsking = false;
       if (unread.kind !== 'done') loaded(inOurWords(unread));
       else if (!unread.value) loaded(done(undefined));
@@ -79,7 +87,7 @@ export class Tap {
           this.#answerFlow(m);
           const sent = sentAtRest(m);
           if (sent === undefined) return;
-          if (sent === next - 1) void atRest();
+          if (sent === next - 1) void atRest(false);
           else loaded(unknown('a gap in the first pass'));
           return;
         }
@@ -88,7 +96,7 @@ export class Tap {
         if (at.consumerSeq !== next++) loaded(unknown('a gap in the first pass'));
         onCopy(m, at);
         readSeq = at.seq;
-        if (at.waiting === 0) void atRest();
+        if (at.waiting === 0) void atRest(true);
       },
     });
     const end = (): void => {
@@ -126,7 +134,7 @@ export class Tap {
       return inOurWords(made);
     }
     const nothing = made.value.num_pending === 0 && made.value.delivered.consumer_seq === 0;
-    if (nothing) void atRest();
+    if (nothing) void atRest(true);
     const timer = setTimeout(() => loaded(unknown('the first pass took too long')), LOAD_MS_MAX);
     const answer = await load;
     loading = false;

@@ -1,0 +1,54 @@
+// A broker whose disk fails a read answers that there is no such message (ADR 101).
+import { Bucket, JetStreamApi, provedNextOf, readBucket, readPage } from '@plane3/link';
+import { done } from '@plane3/protocol';
+import { failReads } from '@plane3/testkit';
+import { expect, test } from 'vitest';
+import { broker, createBucket, link, text, utf8 } from './support/links.ts';
+
+const PAGE = { entries: 10, bytes: 1 << 20 };
+
+async function unreadable() {
+  const nats = await broker();
+  const first = await link(nats.url);
+  await createBucket(first, 'b');
+  for (const key of 'xy') await new Bucket(first, undefined, 'b').put(key, utf8(key));
+  await nats.kill('SIGTERM');
+  await nats.restart();
+  const mend = failReads(nats.store, 'KV_b');
+  const l = await link(nats.url);
+  const api = new JetStreamApi(l);
+  for (const seq of [1, 2]) await api.atSeq('KV_b', seq);
+  expect(await api.atSeq('KV_b', 1)).toEqual(done(undefined));
+  return { l, api, mend, bucket: new Bucket(l, undefined, 'b') };
+}
+
+test('no row, page or view takes a failed read for absence, and each has it all afterwards', async () => {
+  const { l, api, mend, bucket } = await unreadable();
+  const page = (subject: string) => readPage(api, { stream: 'KV_b', subject, seq: 1 }, PAGE);
+  const reads = () =>
+    Promise.all([
+      bucket.get('x'),
+      provedNextOf(api, 'KV_b', '>', 2),
+      page('$KV.b.x'),
+      page('>'),
+      readBucket(l, 'b', { parse: text }),
+      readBucket(l, 'b', { parse: text, keyFilter: 'y' }),
+    ]);
+  expect((await reads()).map((o) => o.kind)).toEqual(Array(6).fill('unknown'));
+  expect(await bucket.get('z')).toEqual(done(undefined));
+  mend();
+  expect((await reads()).map((o) => o.kind === 'done' && o.value)).toMatchObject([
+    { revision: 1 },
+    { seq: 2 },
+    { nextSeq: 2, complete: true },
+    { nextSeq: 3, complete: true },
+    { size: 2 },
+    { size: 1 },
+  ]);
+  expect(await provedNextOf(api, 'KV_b', '>', 3)).toEqual(done(undefined));
+});
+
+test('a removal that fails so does not say that the message was not there', async () => {
+  const { api } = await unreadable();
+  for (const seq of [1, 2]) expect((await api.deleteSeq('KV_b', seq)).kind).not.toBe('done');
+});
