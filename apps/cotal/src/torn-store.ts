@@ -1,10 +1,11 @@
 // Files of an own broker that a power cut has left empty: their names had reached the disk, their bytes had not (ADR 96).
 import { existsSync, renameSync, rmSync, type Stats, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { atLeast } from '@plane3/protocol';
+import { atLeast, Plane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
   type SpacePaths,
+  type StreamReport,
   type StreamSpec,
   streamSpecs,
   type Trust,
@@ -126,6 +127,25 @@ export function warnOfXfs(
     out.warn(
       `the store lies on XFS, where a power cut can take entries of any age; against that stop the mesh, then with nats-server ${SYNCS_COMPACTED_FROM} or later: cotal up --sync always`,
     );
+}
+
+/**
+ * A broker passes over a stream whose description it cannot read. Asked to make that one anew, it deletes the messages
+ * if it cannot read those either (ADR 101). Throws `failed-precondition`.
+ */
+export function requireLoaded(
+  { paths }: Context,
+  trust: Trust,
+  found: readonly StreamReport[],
+): void {
+  for (const { kind, account, name } of found) {
+    const folder = streamFolder(paths.jetStreamFolder, trust.accountKey(account), name);
+    if ((kind === 'missing' || kind === 'lost') && existsSync(path.join(folder, DESCRIPTION)))
+      throw new Plane3Error('failed-precondition', {
+        detail: `the broker has not loaded ${name}, which lies in its store`,
+        help: `see why in ${paths.brokerLog}, and stop the mesh; see to the disk, or remove ${DESCRIBING.join(' and ')} from ${folder} if they are damaged; then: cotal up`,
+      });
+  }
 }
 
 /** Of a stream that the broker has not loaded: it would put no copy back over its messages, which may be newer. */

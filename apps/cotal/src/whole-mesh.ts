@@ -10,7 +10,7 @@ import {
   TrustStore,
   writeMeshRecord,
 } from '@plane3/space';
-import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
+import { provisionStreams, requireWhole, verifyStreams, writeDefaults } from '@plane3/space/nats';
 import { noteIfCopied } from './backup/copied-store.ts';
 import { requireRootFinished, requireStreamsFinished, unmarkRoot } from './backup/cut-off.ts';
 import { type BrokerStep, ensureBroker, forgetRefused } from './broker-step.ts';
@@ -28,6 +28,7 @@ import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
+import { requireLoaded } from './torn-store.ts';
 import { syncStore } from './unsynced.ts';
 
 const MANAGER_TIMEOUT_MS = 10_000;
@@ -134,8 +135,12 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
     const specsOf = (account: string) => specs.filter((s) => s.account === account);
-    for (const [account, profile] of PROVISIONERS)
-      await requireStreamsFinished(await links.get(profile), specsOf(account));
+    for (const [account, profile] of PROVISIONERS) {
+      const link = await links.get(profile);
+      const found = proved(await onceReady(link, () => verifyStreams(link, specsOf(account))));
+      requireStreamsFinished(found);
+      if (mesh.record.broker === 'own') requireLoaded(mesh, links.trust, found);
+    }
     const reports: StreamReport[] = [];
     for (const [account, profile] of PROVISIONERS) {
       const link = await links.get(profile);

@@ -1,9 +1,11 @@
 // A stream whose write has failed takes no other until its broker starts again (ADR 98).
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { runningOf } from '@plane3/broker';
 import { spacePaths, TrustStore } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
+import { CHECKSUM, streamFolder } from '../src/store-files.ts';
 import { consumersFolder } from '../src/stored-consumers.ts';
 import { Mesh } from './cli.ts';
 
@@ -81,4 +83,15 @@ test('streams that a broker deletes because it cannot open them are put back', a
   await mesh.ok('up');
   await expect.poll(() => texts(mesh)).toEqual(['one']);
   expect(readdirSync(store)).toEqual(['jetstream']);
+
+  // Nor is one made anew that it has passed over (ADR 101).
+  await mesh.ok('down');
+  const sum = path.join(streamFolder(store, trust.accountKey('space'), 'CHAT_main'), CHECKSUM);
+  const right = readFileSync(sum);
+  writeFileSync(sum, 'misread');
+  expect((await mesh.run('up')).stderr).toContain('has not loaded CHAT_main');
+  await mesh.ok('down');
+  writeFileSync(sum, right);
+  await mesh.ok('up');
+  await expect.poll(() => texts(mesh)).toEqual(['one']);
 });

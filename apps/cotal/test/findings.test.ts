@@ -1,6 +1,6 @@
 import type { StatusPart } from '@plane3/endpoint';
 import { expect, test } from 'vitest';
-import { damagedIn } from '../src/doctor/broker-log.ts';
+import { damagedIn, unreadIn } from '../src/doctor/broker-log.ts';
 import { renderCheck } from '../src/doctor/check.ts';
 import type { Facts } from '../src/doctor/facts.ts';
 import { findingsOf } from '../src/doctor/findings.ts';
@@ -533,4 +533,12 @@ test('a setting that no update takes away is not said to be repaired by a start'
   expect(findingsOf({ ...WELL, streams })).toMatchObject([
     { id: 'stream-changed', repair: null, note: expect.stringContaining('cotal restore') },
   ]);
+});
+
+test('a read that the broker has failed is told from its log', () => {
+  const line = '[WRN] Filestore [INBOX_a] loadBlock error: read msgs/1.blk: input/output error';
+  const unread = unreadIn(`\n[7] 2027/01/01 01:43:47.739728 ${line}`, 7);
+  expect(unread).toEqual(['INBOX_a']);
+  const broker = { ...WELL.broker, unread };
+  expect(findingsOf({ ...WELL, broker })).toMatchObject([{ id: 'read-failed', level: 'warning' }]);
 });

@@ -1,17 +1,14 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Link } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
 import {
   type BackupSet,
   type SpacePaths,
-  type StreamSpec,
+  type StreamReport,
   syncFolder,
   writeSecretFile,
 } from '@plane3/space';
-import { requireWhole, verifyStreams } from '@plane3/space/nats';
-import { onceReady } from '../once-ready.ts';
-import { proved } from '../proved.ts';
+import { requireWhole } from '@plane3/space/nats';
 
 /** For as long as no stream can say so: keys without streams look like a mesh that is yet to begin. */
 export const markRoot = (paths: SpacePaths): void => writeSecretFile(paths.restoreMark, '');
@@ -44,10 +41,6 @@ export function requireRootFinished(paths: SpacePaths): void {
  * Before anything is made: a new channel stream would acknowledge posts that the rest of the restore
  * destroys.
  */
-export async function requireStreamsFinished(
-  link: Link,
-  specs: readonly StreamSpec[],
-): Promise<void> {
-  const reports = proved(await onceReady(link, () => verifyStreams(link, specs)));
+export function requireStreamsFinished(reports: readonly StreamReport[]): void {
   requireWhole(reports.filter((r) => r.kind === 'unfinished'));
 }

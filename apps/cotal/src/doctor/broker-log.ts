@@ -4,6 +4,7 @@
  */
 const LINE = /\n\[(\d+)\] \d+\/\d+\/\d+ \S+ (.*)/g;
 const DAMAGE = /^\[WRN\] Filestore \[([\w-]+)\] .*corrupt message/;
+const FAILED_READ = /^\[WRN\] Filestore \[([\w-]+)\] loadBlock error: .*\.blk: /;
 /** In a container each start may have the same pid. */
 const START = '[INF] Starting nats-server';
 
@@ -11,8 +12,14 @@ const START = '[INF] Starting nats-server';
  * Streams in which that process has met a damaged message. By the words of nats-server 2.14, for want
  * of a code: its API says nothing, and a write over such a message gets no answer.
  */
-export function damagedIn(log: string, pid: number | null): string[] {
+export const damagedIn = (log: string, pid: number | null): string[] => streamsIn(log, pid, DAMAGE);
+
+/** Those of which it has failed to read a file. Its API says that there is no such message (ADR 101). */
+export const unreadIn = (log: string, pid: number | null): string[] =>
+  streamsIn(log, pid, FAILED_READ);
+
+function streamsIn(log: string, pid: number | null, warning: RegExp): string[] {
   const lines = [...log.matchAll(LINE)].filter((m) => Number(m[1]) === pid).map((m) => m[2] ?? '');
   const own = lines.slice(lines.lastIndexOf(START) + 1);
-  return [...new Set(own.flatMap((line) => DAMAGE.exec(line)?.[1] ?? []))];
+  return [...new Set(own.flatMap((line) => warning.exec(line)?.[1] ?? []))];
 }

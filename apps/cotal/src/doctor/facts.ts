@@ -17,6 +17,8 @@ export type BrokerFacts =
       readonly external: boolean;
       /** Streams, as the end of its log names them; not known of one elsewhere. */
       readonly damaged?: readonly string[];
+      /** Streams of which it has failed to read a file. */
+      readonly unread?: readonly string[];
       readonly holes?: readonly Hole[];
     }
   /** Somebody listens at the recorded address, and no record of this root names its process. */

@@ -35,7 +35,7 @@ import { daemonAnswer, managerPart } from '../status.ts';
 import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
-import { damagedIn } from './broker-log.ts';
+import { damagedIn, unreadIn } from './broker-log.ts';
 import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 import { replaysOf } from './replays.ts';
@@ -177,13 +177,14 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
   if (state === 'down')
     return { kind: 'down', address, external, isClockBehind: await isClockBehind(mesh.paths) };
   if (state === 'serving') {
-    const damaged = damagedIn(tailOf(mesh.paths.brokerLog), pid);
+    const log = tailOf(mesh.paths.brokerLog);
     return {
       kind: 'serves',
       address,
       version: null,
       external,
-      damaged,
+      damaged: damagedIn(log, pid),
+      unread: unreadIn(log, pid),
       holes: notedHoles(mesh.paths),
     };
   }

@@ -17,7 +17,7 @@ export function streamFindings({
   status,
   further,
 }: Facts): Finding[] {
-  const { damaged = [], holes = [] } = broker.kind === 'serves' ? broker : {};
+  const { damaged = [], unread = [], holes = [] } = broker.kind === 'serves' ? broker : {};
   const found = damaged.map((name) =>
     fault(
       'store-damaged',
@@ -26,6 +26,15 @@ export function streamFindings({
       FOR_DAMAGE,
     ),
   );
+  if (unread.length > 0)
+    found.push(
+      warning(
+        'read-failed',
+        `the broker has failed to read files of ${unread.join(', ')} since its start: what needs them waits while that lasts`,
+        null,
+        'its log names file and cause; see to the disk, or to its limit of open files',
+      ),
+    );
   for (const { stream, note } of holes)
     found.push(
       fault(
