@@ -146,6 +146,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     'transport-refused',
     { refused: { code: 'transport-refused', detail: 'plain' }, ...silent },
   ],
+  [
+    'an old hand-over stream',
+    'old-stream',
+    { streams: [{ ...stream, role: 'dlv', kind: 'same', lacks: ['atomic-batch'] }] },
+  ],
   ['an old broker', 'old-broker', { streams: [{ ...stream, kind: 'same', lacks: ['schedules'] }] }],
   [
     'a foreign observer',

@@ -32,6 +32,7 @@ export function provedNextOf(
     stream,
     () => api.nextOf(stream, subject, fromSeq),
     async () => {
+      if (fromSeq <= 1) return api.hasSubject(stream, subject);
       const last = await provedLastOf(api, stream, subject);
       return last.kind === 'done' ? done((last.value?.seq ?? -1) >= fromSeq) : last;
     },

@@ -178,7 +178,7 @@ function spaceSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       ...base(streams.dlv, [`${P}.dlv.>`]),
       max_consumers: CONSUMERS_MAX,
       allow_msg_ttl: true,
-      // Only where it pays: an agent can have its own copies sent here again (ADR 100).
+      // Only where it pays: an agent can have batches of its own begun here (ADR 100).
       ...(replicas > 1 ? { allow_atomic: true } : {}),
     }),
     // A durable's floor also moves over what is refused, or confirmed by somebody else, and no daemon

@@ -193,7 +193,17 @@ function brokerFindings(f: Facts): Finding[] {
       ),
     );
   const lacks = [...new Set((streams ?? []).flatMap((s) => s.lacks))];
-  if (lacks.length > 0)
+  // What a broker cannot do the member store lacks too. This stream was made before ADR 100.
+  if (lacks.length > 0 && streams?.every((s) => s.role === 'dlv' || s.lacks.length === 0))
+    found.push(
+      warning(
+        'old-stream',
+        `the hand-over stream lacks ${lacks.join(', ')}`,
+        'cotal up',
+        'it counts from the daemon’s next start',
+      ),
+    );
+  else if (lacks.length > 0)
     found.push(
       warning(
         'old-broker',

@@ -9,6 +9,7 @@ import {
   type NotStored,
   OpenWindow,
   type Publisher,
+  provedNextOf,
   type StoredSink,
   within,
 } from '@plane3/link';
@@ -329,7 +330,7 @@ export class NatsHandOver implements HandOver {
   ): Promise<Outcome<number | undefined, StoreRefusal>> {
     const subject = this.#subjectOf(member);
     if (subject === undefined) return refused('rejected', 'not a lifecycle');
-    const o = await this.#api.nextOf(this.#stream, subject, fromSeq);
+    const o = await provedNextOf(this.#api, this.#stream, subject, fromSeq);
     return o.kind === 'done' ? done(o.value?.seq) : inOurWords(o);
   }
 
