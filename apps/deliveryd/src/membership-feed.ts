@@ -1,7 +1,7 @@
 import type { StatusPart } from '@plane3/endpoint';
 import { Bucket, BucketView, type Link, Publisher, pause, readBucket } from '@plane3/link';
 import { type ListingPage, type SubscribedConnection, sweep } from '@plane3/observer-check';
-import { isPlane3Error, type SpaceNames } from '@plane3/protocol';
+import { isPlane3Error, parsePrincipal, type SpaceNames } from '@plane3/protocol';
 import { decodeRow, type MembershipRow } from '@plane3/registry';
 import { type FeedRow, feedRows } from './feed-rows.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -171,7 +171,9 @@ class Session {
     this.#writtenTo = link.brokerRun;
     const known = await readBucket(link, this.#p.names.buckets.membership, { parse: () => true });
     this.#written.clear();
-    for (const key of must('feed', known).keys()) this.#written.set(key, '');
+    // An agent can have junk stored under keys that we may not write.
+    for (const key of must('feed', known).keys())
+      if (parsePrincipal(key) !== undefined) this.#written.set(key, '');
   }
 
   /** One picture of now; answers when it was taken. Throws whatever ends the session. */
@@ -246,7 +248,7 @@ class Session {
       this.#written.set(principal, text);
     }
     for (const key of [...this.#written.keys()])
-      if (key !== FEED_KEY && !rows.has(key)) {
+      if (!rows.has(key)) {
         must('feed', await feed().remove(key));
         this.#written.delete(key);
       }

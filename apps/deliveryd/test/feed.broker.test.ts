@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Bucket } from '@plane3/link';
-import { chatFilter } from '@plane3/protocol';
+import { bucketSubject, chatFilter } from '@plane3/protocol';
 import { mint, spacePaths, userKeyOf, writeSecretFile } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -45,6 +45,18 @@ test('the row that tells the age has the shape of every row', async () => {
   await expect
     .poll(() => shown('=feed'))
     .toEqual({ live: [], durable: [], observedAt: expect.any(Number) });
+});
+
+test('junk that an agent has had stored under a key of no agent does not end the feed', async () => {
+  const link = await world.link(await world.agent('mallory'));
+  await daemon.stop();
+  const reply = bucketSubject(NAMES.buckets.membership, '*');
+  link.nc.publish(`${NAMES.prefix}.chat.local.mallory.team`, 'x', { reply });
+  await expect.poll(() => shown('*')).toHaveProperty('stream');
+  const before = (await shown('=feed'))?.observedAt ?? Infinity;
+  daemon = await world.daemon({ feedEveryMs: 200 });
+  await expect.poll(async () => (await shown('=feed'))?.observedAt).toBeGreaterThan(before);
+  await expect.poll(part).toMatchObject({ state: 'serving' });
 });
 
 test('S60 a feed that lost its view of the memberships shows its age, and comes back with what changed', async () => {
