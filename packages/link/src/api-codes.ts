@@ -63,8 +63,8 @@ export interface ApiError {
 
 export const isTransient = (e: ApiError): boolean => TRANSIENT.has(e.err_code);
 
-/** The system has refused something of a file of messages. By its name in the text, for want of a code. */
-export const isOfFile = (e: ApiError): boolean => e.description.includes('.blk: ');
+/** The system has refused something of a file of messages. By its path in the text, for want of a code. */
+export const isOfFile = (e: ApiError): boolean => /[/\\]\d+\.blk: /.test(e.description);
 
 export const detailOf = (e: ApiError): string => `${e.description} (${e.err_code})`;
 

@@ -9,38 +9,52 @@ type Read = Outcome<StoredMessage | undefined, ApiRefusal>;
 
 /** Between two questions a message may come, and go again. */
 const TRIES_MAX = 3;
+/** Of a walk, which asks for each message. */
+const WALK_MESSAGES_MAX = 4_096;
+const WALK_BYTES_MAX = 32 << 20;
+/** For the last of `>` the broker reads its last sequence, whose message may be gone. */
+const ALL = '*.>';
+const UNREADABLE = unknown(
+  'the broker counts a message that it cannot read: a failing disk, or a damaged file',
+);
 
 /** Like `lastOf`, with one more call for `undefined`. Needs `STREAM.INFO`. */
-export function provedLastOf(api: ProvingApi, stream: string, subject: string): Promise<Read> {
-  // For `>` alone the broker reads its last sequence, whose message may be gone.
-  const filter = subject === '>' ? '*.>' : subject;
-  return proved(
-    stream,
-    () => api.lastOf(stream, filter),
-    () => api.hasSubject(stream, filter),
-  );
+export async function provedLastOf(
+  api: ProvingApi,
+  stream: string,
+  subject: string,
+): Promise<Read> {
+  const last = await countedLastOf(api, stream, subject);
+  return last === UNREADABLE ? walk(api, { stream, subject, fromSeq: 1 }, 'last') : last;
 }
 
 /** Like `nextOf`, with one or two more calls for `undefined`. Needs `STREAM.INFO`. */
-export function provedNextOf(
+export async function provedNextOf(
   api: ProvingApi,
   stream: string,
   subject: string,
   fromSeq: number,
 ): Promise<Read> {
-  return proved(
-    stream,
+  const next = await borneOut(
     () => api.nextOf(stream, subject, fromSeq),
     async () => {
       if (fromSeq <= 1) return api.hasSubject(stream, subject);
-      const last = await provedLastOf(api, stream, subject);
-      return last.kind === 'done' ? done((last.value?.seq ?? -1) >= fromSeq) : last;
+      const last = await countedLastOf(api, stream, subject);
+      return last.kind === 'done' ? done((last.value?.seq ?? 0) >= fromSeq) : last;
     },
+  );
+  return next === UNREADABLE ? walk(api, { stream, subject, fromSeq }, 'first') : next;
+}
+
+function countedLastOf(api: ProvingApi, stream: string, subject: string): Promise<Read> {
+  const filter = subject === '>' ? ALL : subject;
+  return borneOut(
+    () => api.lastOf(stream, filter),
+    () => api.hasSubject(stream, filter),
   );
 }
 
-async function proved(
-  stream: string,
+async function borneOut(
   read: () => Promise<Read>,
   isThere: () => Promise<Outcome<boolean, ApiRefusal>>,
 ): Promise<Read> {
@@ -51,5 +65,37 @@ async function proved(
     if (there.kind !== 'done') return there;
     if (!there.value) return found;
   }
-  return unknown(`the broker cannot read a message of ${stream}`);
+  return UNREADABLE;
+}
+
+/**
+ * A damaged message is counted too, and nobody should wait for it. The broker passes over such a one and stops at a
+ * file that it cannot read, so whoever gets to the stream's last message has seen all that is left.
+ */
+async function walk(
+  api: ProvingApi,
+  { stream, subject, fromSeq }: { stream: string; subject: string; fromSeq: number },
+  wanted: 'first' | 'last',
+): Promise<Read> {
+  const end = await countedLastOf(api, stream, ALL);
+  if (end.kind !== 'done' || end.value === undefined) return end;
+  let found: StoredMessage | undefined;
+  for (let seq = fromSeq, count = 0, bytes = 0; seq <= end.value.seq; count++) {
+    if (count === WALK_MESSAGES_MAX || bytes > WALK_BYTES_MAX) return UNREADABLE;
+    const next = await api.nextOf(stream, '>', seq);
+    if (next.kind !== 'done') return next;
+    if (next.value === undefined) return UNREADABLE;
+    if (matches(subject, next.value.subject)) found = next.value;
+    if (found !== undefined && wanted === 'first') break;
+    seq = next.value.seq + 1;
+    bytes += next.value.bytes;
+  }
+  return done(found);
+}
+
+function matches(filter: string, subject: string): boolean {
+  const [wanted, tokens] = [filter.split('.'), subject.split('.')];
+  const fits =
+    wanted.at(-1) === '>' ? tokens.length >= wanted.length : tokens.length === wanted.length;
+  return fits && wanted.every((token, i) => token === '*' || token === '>' || token === tokens[i]);
 }

@@ -1,9 +1,18 @@
 // A broker whose disk fails a read answers that there is no such message (ADR 101).
-import { Bucket, JetStreamApi, provedNextOf, readBucket, readPage } from '@plane3/link';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import {
+  Bucket,
+  JetStreamApi,
+  provedLastOf,
+  provedNextOf,
+  readBucket,
+  readPage,
+} from '@plane3/link';
 import { done } from '@plane3/protocol';
 import { failReads } from '@plane3/testkit';
 import { expect, test } from 'vitest';
-import { broker, createBucket, link, text, utf8 } from './support/links.ts';
+import { broker, createBucket, createStream, link, text, utf8 } from './support/links.ts';
 
 const PAGE = { entries: 10, bytes: 1 << 20 };
 
@@ -51,4 +60,25 @@ test('no row, page or view takes a failed read for absence, and each has it all 
 test('a removal that fails so does not say that the message was not there', async () => {
   const { api } = await unreadable();
   for (const seq of [1, 2]) expect((await api.deleteSeq('KV_b', seq)).kind).not.toBe('done');
+});
+
+test('a damaged message, which is counted and not given either, holds up nobody', async () => {
+  const nats = await broker();
+  const first = await link(nats.url);
+  await createStream(first, 'S', { subjects: ['s.>'] });
+  const bodies = ['s.a.x whole', 's.a.x flipped', 's.b flipped', 's.a.x.y whole', 's.c whole'];
+  for (const body of bodies)
+    await first.nc.request(body.split(' ')[0] ?? '', body, { timeout: 30_000 });
+  await nats.kill('SIGTERM');
+  const file = path.join(nats.store, 'jetstream/$G/streams/S/msgs/1.blk');
+  writeFileSync(file, readFileSync(file, 'latin1').replaceAll('flipped', 'flopped'), 'latin1');
+  await nats.restart();
+  const api = new JetStreamApi(await link(nats.url));
+  expect(await api.hasSubject('S', 's.b')).toEqual(done(true));
+  expect(await provedLastOf(api, 'S', 's.b')).toEqual(done(undefined));
+  expect(await provedLastOf(api, 'S', 's.*.x')).toMatchObject(done({ seq: 1 }));
+  expect(await provedNextOf(api, 'S', 's.a.x', 2)).toEqual(done(undefined));
+  const page = await readPage(api, { stream: 'S', subject: 's.b', seq: 1 }, PAGE);
+  expect(page).toMatchObject(done({ complete: true }));
+  expect(await api.deleteSeq('S', 3)).toEqual(done(false));
 });

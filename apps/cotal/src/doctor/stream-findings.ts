@@ -30,9 +30,9 @@ export function streamFindings({
     found.push(
       warning(
         'read-failed',
-        `the broker has failed to read files of ${unread.join(', ')} since its start: what needs them waits while that lasts`,
+        `the broker has failed to read files of ${unread.join(', ')} since its start: what needs them waits, and where it was for a removal that stream has stopped`,
         null,
-        'its log names file and cause; see to the disk, or to its limit of open files',
+        'its log names file and cause; see to the disk, or to its limit of open files, then: cotal down && cotal up',
       ),
     );
   for (const { stream, note } of holes)
