@@ -1,4 +1,4 @@
-import type { ApiRefusal, JetStreamApi, Publisher, StoredMessage } from '@plane3/link';
+import { type ApiRefusal, type JetStreamApi, type Publisher, provedLastOf } from '@plane3/link';
 import {
   causeOf,
   done,
@@ -34,7 +34,7 @@ export class NatsSchedules implements Schedules {
   }
 
   async armed(timer: TimerSubject): Promise<ArmedSeen> {
-    const last = await this.#last(timer, 'armed');
+    const last = await this.#api.lastOf(this.#stream, this.#subject(timer, 'armed'));
     if (last.kind !== 'done') return { kind: 'unknown', cause: causeOf(last) };
     const m = last.value;
     if (m === undefined) return { kind: 'nothing' };
@@ -45,7 +45,7 @@ export class NatsSchedules implements Schedules {
   }
 
   async lastFire(timer: TimerSubject): Promise<FiredSeen> {
-    const last = await this.#last(timer, 'fire');
+    const last = await provedLastOf(this.#api, this.#stream, this.#subject(timer, 'fire'));
     if (last.kind !== 'done') return { kind: 'unknown', cause: causeOf(last) };
     const m = last.value;
     if (m === undefined) return { kind: 'none' };
@@ -97,12 +97,5 @@ export class NatsSchedules implements Schedules {
 
   #subject(timer: TimerSubject, verb: 'armed' | 'fire'): string {
     return timerSubject(this.#prefix, { ...timer, verb });
-  }
-
-  #last(
-    timer: TimerSubject,
-    verb: 'armed' | 'fire',
-  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
-    return this.#api.lastOf(this.#stream, this.#subject(timer, verb));
   }
 }
