@@ -250,7 +250,7 @@ test('a recreated hand-over stream ends the term; the next one hands everything 
   expect(d.events).toContain('hand-over-recreated');
   await d.start();
   d.reader.attached(BOB, { forMs: 60_000 });
-  await eventually(() => d.reader.status().counters.durables.made >= 1);
+  await eventually(async () => must(await s.handOver().floorOf(BOB))); // Eve's may be made first
   const taken = await s.pull(BOB, 1);
   expect(taken).toHaveLength(1);
   await s.ack(taken);
