@@ -14,15 +14,15 @@ const BATCH_FROM_REPLICATED = 2;
 const NOT_SENT = unknown('not-sent');
 
 /**
- * From how many messages on that stream is written in batches; `undefined`: never.
+ * From how many messages on that stream is written in batches; infinity: never.
  *
  * @param unreplicated the answer for a stream that takes batches and has one replica
  */
 export function batchFromOf(
   config: { readonly num_replicas: number; readonly allow_atomic?: boolean },
-  unreplicated: number | undefined,
-): number | undefined {
-  if (config.allow_atomic !== true) return undefined;
+  unreplicated = Number.POSITIVE_INFINITY,
+): number {
+  if (config.allow_atomic !== true) return Number.POSITIVE_INFINITY;
   return config.num_replicas > 1 ? BATCH_FROM_REPLICATED : unreplicated;
 }
 
@@ -69,6 +69,11 @@ export class GroupCommit<Token> {
       notStored: (token, outcome) => this.#notStored(token, outcome),
       isWanted: (token) => this.#isWanted(token),
     });
+  }
+
+  /** Without batches a lane does better. */
+  get hasBatches(): boolean {
+    return Number.isFinite(this.batchFrom);
   }
 
   publish(message: GroupMessage<Token>): void {

@@ -67,8 +67,6 @@ export class NatsCopyStore implements CopyStore {
   private readonly subjects: string;
   private readonly groups: GroupCommit<(answer: Answer) => void>;
   private readonly runs: CopyRuns;
-  /** Each write is dear here, whoever acknowledges it. */
-  private inGroups = false;
   private inRuns = false;
   /** Copies of others would end runs early, and the rest of one lies behind later posts of a member. */
   private readonly isShared: boolean;
@@ -138,14 +136,14 @@ export class NatsCopyStore implements CopyStore {
   }
 
   private publish(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
-    const shared = (this.inGroups ? this.groupHeaders : this.headers).of(copy.shared);
+    const shared = (this.groups.hasBatches ? this.groupHeaders : this.headers).of(copy.shared);
     const subject = this.subjects + copy.member;
     const own = [[HEADER.msgId, this.idOf(copy)]] as const;
     const { body } = copy;
     if (shared === undefined) {
       const detail = 'line break in a header';
       queueMicrotask(() => onAnswer({ kind: 'refused', reason: 'rejected', detail }));
-    } else if (this.inGroups)
+    } else if (this.groups.hasBatches)
       this.groups.publish({ subject, body, shared, own, expected: this.fence, token: onAnswer });
     else this.lane.publish(subject, body, shared, own, onAnswer);
   }
@@ -213,10 +211,8 @@ export class NatsCopyStore implements CopyStore {
   /** What the broker says that the stream can do; a scan precedes every cursor and every copy. */
   private useAbilities(config: StreamInfo['config']): void {
     this.cursorTtl = config.allow_msg_ttl === true ? [[HEADER.ttl, 'never']] : [];
-    const from = batchFromOf(config, this.batchFrom);
-    this.inGroups = from !== undefined;
-    this.inRuns = !this.inGroups && config.num_replicas <= 1 && !this.isShared;
-    this.groups.batchFrom = from ?? Number.POSITIVE_INFINITY;
+    this.groups.batchFrom = batchFromOf(config, this.batchFrom);
+    this.inRuns = !this.groups.hasBatches && config.num_replicas <= 1 && !this.isShared;
   }
 
   async levels(of = '*.*.*'): ReturnType<CopyStore['levels']> {

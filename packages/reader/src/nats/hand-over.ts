@@ -111,7 +111,6 @@ export class NatsHandOver implements HandOver {
   #fence = 0;
   /** The header lines that name it. */
   #expected: HeaderList = [];
-  #inGroups = false;
   /** Not by the greeting: a single broker may name a cluster there, and its durables must end with it (ADR 74). */
   #isReplicated = false;
   /** The header by which a message expires; none where the stream does not allow it. */
@@ -154,7 +153,7 @@ export class NatsHandOver implements HandOver {
     this.#lane = o.publisher.lane(sink);
     this.#groups = o.publisher.groups(sink);
     this.#posts = new PostHeaders(o.sign, () =>
-      this.#inGroups ? this.#ttl : [...this.#expected, ...this.#ttl],
+      this.#groups.hasBatches ? this.#ttl : [...this.#expected, ...this.#ttl],
     );
     this.useFence(0);
   }
@@ -175,9 +174,7 @@ export class NatsHandOver implements HandOver {
     if (info.kind !== 'done') return inOurWords(info);
     const seconds = Math.max(1, Math.ceil(this.#o.copyTtlMs / 1_000));
     this.#ttl = info.value.config.allow_msg_ttl === true ? [[HEADER.ttl, `${seconds}s`]] : [];
-    const from = batchFromOf(info.value.config, this.#o.batchFrom);
-    this.#inGroups = from !== undefined;
-    this.#groups.batchFrom = from ?? Number.POSITIVE_INFINITY;
+    this.#groups.batchFrom = batchFromOf(info.value.config, this.#o.batchFrom);
     this.#posts.clear();
     this.#isReplicated = info.value.config.num_replicas > 1;
     // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
@@ -235,7 +232,7 @@ export class NatsHandOver implements HandOver {
     const subject = `${this.#head}${entry.entry.member}`;
     // Without these lines a stale holder's copy would be stored.
     if (shared === undefined) queueMicrotask(() => open.onAnswer(refused('rejected', 'a header')));
-    else if (this.#inGroups)
+    else if (this.#groups.hasBatches)
       this.#groups.publish({ subject, body, shared, own, expected: this.#expected, token: open });
     else this.#lane.publish(subject, body, shared, own, open);
     this.#purges.noteCopy(body.length);
