@@ -110,14 +110,14 @@ async function measure(load) {
     ]);
     const now = await settled(load);
     rounds.push(rssMib());
-    say(`${n}/${ROUNDS} ${rounds.at(-1)} MiB, ${load.crowd.received} copies confirmed`);
+    say(`${n}/${ROUNDS} ${rounds.at(-1)} MiB, ${load.crowd.tally.received} copies confirmed`);
     if (n > 1) continue;
     base = now;
     await sleep(REST_MS);
     report.rss_mib = { after_first_twentieth: rounds[0], the_same_at_rest: rssMib() };
     say(`at rest ${rssMib()} MiB`);
   }
-  Object.assign(report, { copies: load.crowd.received, asked_again: askedAgain });
+  Object.assign(report, { copies: load.crowd.tally.received, asked_again: askedAgain });
   const idleUntilMs = performance.now() + Number(flags['idle-s']) * 1_000;
   while (performance.now() < idleUntilMs) {
     await sleep(Math.min(LOOK_MS, idleUntilMs - performance.now()));

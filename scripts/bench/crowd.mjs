@@ -28,7 +28,6 @@ export class Crowd {
   constructor(mesh, link, members, tally = { received: 0 }) {
     Object.assign(this, { mesh, link, members, tally });
     this.ears = [];
-    this.received = 0;
     this.firstMs = undefined;
     this.latencies = [];
   }
@@ -68,7 +67,7 @@ export class Crowd {
     return new Crowd(mesh, link, members);
   }
 
-  /** The first `count` of them; what they receive is counted apart. */
+  /** The first `count` of them; their times are kept apart. */
   first(count) {
     return new Crowd(this.mesh, this.link, this.members.slice(0, count), this.tally);
   }
@@ -114,7 +113,6 @@ export class Crowd {
   }
 
   #take(m) {
-    this.received++;
     this.tally.received++;
     this.firstMs ??= performance.now();
     const at = /"t":([0-9.]+)/.exec(m.string())?.[1];
