@@ -54,7 +54,7 @@ export type {
   LinkOptions,
   LinkSubscription,
 } from './link-types.ts';
-export { type ProvingApi, provedLastOf, provedNextOf } from './proved-reads.ts';
+export { type ProvingApi, provedAtSeq, provedLastOf, provedNextOf } from './proved-reads.ts';
 export type { NotStored } from './publish-answer.ts';
 export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from './publisher.ts';
 export { type ConsumerName, Puller } from './puller.ts';

@@ -46,6 +46,18 @@ export async function provedNextOf(
   return next === UNREADABLE ? walk(api, { stream, subject, fromSeq }, 'first') : next;
 }
 
+/** Like `atSeq`, with one to three more calls for `undefined`. Needs `STREAM.INFO`. */
+export async function provedAtSeq(
+  api: ProvingApi & Pick<JetStreamApi, 'atSeq'>,
+  stream: string,
+  seq: number,
+): Promise<Read> {
+  const there = await api.atSeq(stream, seq);
+  if (there.kind !== 'done' || there.value !== undefined) return there;
+  const next = await provedNextOf(api, stream, '>', seq);
+  return next.kind === 'done' && next.value?.seq !== seq ? there : next;
+}
+
 function countedLastOf(api: ProvingApi, stream: string, subject: string): Promise<Read> {
   const filter = subject === '>' ? ALL : subject;
   return borneOut(
@@ -86,11 +98,15 @@ async function walk(
     if (next.kind !== 'done') return next;
     if (next.value === undefined) return UNREADABLE;
     if (matches(subject, next.value.subject)) found = next.value;
-    if (found !== undefined && wanted === 'first') break;
+    if (found !== undefined && wanted === 'first') return done(found);
     seq = next.value.seq + 1;
     bytes += next.value.bytes;
   }
-  return done(found);
+  // A row that was written over before the walk came to it lies behind that end.
+  const now = await (wanted === 'last'
+    ? api.lastOf(stream, subject)
+    : api.nextOf(stream, subject, fromSeq));
+  return now.kind === 'done' && now.value === undefined ? done(found) : now;
 }
 
 function matches(filter: string, subject: string): boolean {
