@@ -4,6 +4,8 @@ import {
   type JetStreamApi,
   type PublishAnswer,
   type Publisher,
+  provedAtSeq,
+  provedNextOf,
   readPage,
   type StoredMessage,
 } from '@plane3/link';
@@ -135,7 +137,7 @@ export class DeadLetterBook {
   }
 
   async find(id: number): Promise<Outcome<Letter | undefined>> {
-    const o = await this.#p.api.atSeq(this.#stream, id);
+    const o = await provedAtSeq(this.#p.api, this.#stream, id);
     if (o.kind !== 'done') return o;
     return done(o.value === undefined ? undefined : this.#letterOf(o.value));
   }
@@ -217,7 +219,7 @@ export class DeadLetterBook {
     const place = { stream: this.#stream, subject: `${names.prefix}.dead.${d.member}` };
     const isLeft = isMeantBy(d);
     for (let seq = 1, count = 0; ; ) {
-      const next = await api.nextOf(place.stream, place.subject, seq);
+      const next = await provedNextOf(api, place.stream, place.subject, seq);
       if (next.kind === 'refused' && next.reason === 'not-found') return done(count); // no stream
       if (next.kind !== 'done') return next;
       if (next.value === undefined) return done(count);

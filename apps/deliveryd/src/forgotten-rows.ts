@@ -1,4 +1,4 @@
-import type { JetStreamApi } from '@plane3/link';
+import type { JetStreamApi, ViewFacts } from '@plane3/link';
 import { done, type Outcome, type SpaceNames } from '@plane3/protocol';
 import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
@@ -59,11 +59,11 @@ export async function forgottenByCursor(
 /** Of memberships and channels whose lost revisions stay used. Only a warning: no start fails for it. */
 export async function tellHollowEnds(
   o: Look,
-  buckets: Readonly<Record<'members' | 'channels', ReadBucket>>,
+  buckets: Readonly<Record<'members' | 'channels', Pick<ViewFacts, 'revision' | 'isEndEmpty'>>>,
 ): Promise<void> {
   for (const bucket of ['members', 'channels'] as const) {
     const last = buckets[bucket].revision;
-    const end = await hollowEnd(o.api, o.names.buckets[bucket], last);
+    const end = await hollowEnd(o.api, o.names.buckets[bucket], buckets[bucket]);
     if (end.kind === 'done' && end.value !== undefined && end.value.ageMs < NOTHING_EXPIRES_MS)
       tellEndLost(o, { bucket, last });
   }

@@ -1,4 +1,4 @@
-import { brokerTimeOf, type JetStreamApi } from '@plane3/link';
+import { brokerTimeOf, type JetStreamApi, type ViewFacts } from '@plane3/link';
 import { bucketStream, done, type Outcome } from '@plane3/protocol';
 
 /**
@@ -6,15 +6,14 @@ import { bucketStream, done, type Outcome } from '@plane3/protocol';
  * sequences: the bucket ends where it did, with nothing there, and older rows are back (ADR 63). A row that
  * has expired leaves the same.
  *
- * @param revision where the bucket was seen to end
  * @returns how long ago that was written, by the broker's clock; `undefined`: it is there, or not the end any more
  */
 export async function hollowEnd(
   api: JetStreamApi,
   bucket: string,
-  revision: number,
+  { revision, isEndEmpty }: Pick<ViewFacts, 'revision' | 'isEndEmpty'>,
 ): Promise<Outcome<{ readonly ageMs: number } | undefined>> {
-  if (revision === 0) return done(undefined);
+  if (!isEndEmpty) return done(undefined); // a second read could fail, and pass for its loss
   const there = await api.atSeq(bucketStream(bucket), revision);
   if (there.kind !== 'done') return there;
   if (there.value !== undefined) return done(undefined);

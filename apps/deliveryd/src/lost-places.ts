@@ -4,6 +4,8 @@ import {
   incarnationOf,
   type JetStreamApi,
   type KvEntry,
+  provedAtSeq,
+  provedLastOf,
   type StoredMessage,
   type StreamInfo,
 } from '@plane3/link';
@@ -46,7 +48,7 @@ export type PlaceJudge = (
 /**
  * Whether the post in one of the places is younger than the row that names it: then the stream has lost its end and grown
  * past it again, and the new posts up to there would be owed to nobody (ADR 91). Up to the cursor fan-out looks for itself.
- * A later row may be of after the cut, and says nothing of an earlier one; but one question answers for all rows of 2 s.
+ * A later row may be of after the cut, and says nothing of an earlier one; but one look answers for all rows of 2 s.
  */
 export const placeJudge =
   (o: Streams & { readonly shard: number }): PlaceJudge =>
@@ -83,14 +85,20 @@ async function oldUpTo(
   seq: number,
   atMs: number,
 ): Promise<Outcome<number>> {
+  // First: a search by time passes over a file that cannot be read.
+  const post = await provedAtSeq(posts, stream, seq);
+  if (post.kind !== 'done') return post;
   const young = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
   if (young.kind !== 'done') return young;
-  if (young.value === undefined) return done(Number.POSITIVE_INFINITY);
-  if (young.value.seq > seq) return done(young.value.seq - 1);
+  if (young.value === undefined) {
+    const last = await provedLastOf(posts, stream, '>');
+    if (last.kind !== 'done') return last;
+    if (last.value === undefined || !isYounger(last.value, atMs))
+      return done(Number.POSITIVE_INFINITY);
+  } else if (young.value.seq > seq) return done(young.value.seq - 1);
   // A clock that was set back leaves younger posts before an old one.
-  const post = await posts.atSeq(stream, seq);
-  if (post.kind !== 'done') return post;
-  return done(isYounger(post.value ?? young.value, atMs) ? 0 : seq);
+  const there = post.value ?? young.value;
+  return done(there !== undefined && isYounger(there, atMs) ? 0 : seq);
 }
 
 const isYounger = (m: StoredMessage, atMs: number): boolean =>
@@ -150,9 +158,9 @@ export async function isCopyOfLostPost(
   copy: ScannedCopy,
   hasOneClock: boolean,
 ): Promise<Outcome<boolean>> {
-  const entry = await vault.atSeq(names.streams.inbox, copy.storeSeq);
+  const entry = await provedAtSeq(vault, names.streams.inbox, copy.storeSeq);
   if (entry.kind !== 'done') return entry;
-  const post = await space.atSeq(names.streams.chat, copy.seq);
+  const post = await provedAtSeq(space, names.streams.chat, copy.seq);
   if (post.kind !== 'done') return post;
   const [stored, there] = [entry.value, post.value];
   if (stored === undefined || there === undefined) return done(false);

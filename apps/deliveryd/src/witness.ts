@@ -143,8 +143,7 @@ export class Witness {
     const { link, names, rights } = this.#p;
     const { revision } = rights;
     if (before.length === 0 || before.some((s) => s.revision >= revision)) return done(undefined);
-    if (!rights.isEndEmpty) return done(undefined); // a second read could fail, and pass for its loss
-    const hollow = await hollowEnd(new JetStreamApi(link), names.buckets.acl, revision);
+    const hollow = await hollowEnd(new JetStreamApi(link), names.buckets.acl, rights);
     return hollow.kind === 'done' ? done(hollow.value && lacksRow(revision)) : hollow;
   }
 

@@ -56,6 +56,7 @@ function bookOf() {
       },
       deleteSeq: async () => done(true),
       nextOf: async () => done(undefined),
+      hasSubject: async () => done(false),
     } as unknown as JetStreamApi,
     publisher: {
       publish: async (_subject: string, _body: Uint8Array, headers: HeaderList) => {

@@ -26,3 +26,12 @@ test('a list of dead letters ends where the leader says, not where a replica tha
     done({ letters: [{ id: 1 }, { id: 2 }] }),
   );
 });
+
+test('letters that the disk does not give back are neither "not found" nor gone with a leave', async () => {
+  const none = async () => done(undefined);
+  const api = { atSeq: none, nextOf: none, lastOf: none, hasSubject: async () => done(true) };
+  const parts = { api, names: NAMES, reader: { dispose: async () => done(0) } };
+  const book = new DeadLetterBook(parts as never);
+  const left = book.dispose({ member: 'local.bob.u', reason: 'retired' });
+  expect([(await book.drop(1)).kind, (await left).kind]).toEqual(['unknown', 'unknown']);
+});

@@ -34,6 +34,8 @@ export interface ViewFacts {
   readonly lastEventAt: number | undefined;
   readonly size: number;
   readonly revision: number;
+  /** No row came at that revision. */
+  readonly isEndEmpty: boolean;
   readonly foreign: number;
   /** Of one of those. */
   readonly foreignKey: string | undefined;
@@ -247,6 +249,7 @@ export class BucketView<T> {
       lastEventAt: this.#feed.lastEventAt,
       size: this.size,
       revision: this.revision,
+      isEndEmpty: this.isEndEmpty,
       foreign: this.foreign,
       foreignKey: this.#rows.foreign.values().next().value,
       undelivered: this.#checks.others,

@@ -127,6 +127,9 @@ export class HistoryReader {
     const pulled = await this.#api.consumerInfo(this.#stream, this.#name);
     if (pulled.kind === 'unknown') return pulled;
     if (pulled.kind !== 'done' || pulled.value.created !== begun.value.created) return SHARED;
+    // Evicted posts are counted no more. It waits before those that the disk does not give back (ADR 101).
+    if (posts.value.length < wanted && pulled.value.num_pending > 0)
+      return unknown('the broker counts posts that it does not give');
     return done({ posts: posts.value.filter((p) => p.seq <= (upTo ?? p.seq)), more });
   }
 

@@ -1,7 +1,7 @@
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
 import { chatFilter, historyDurable, refused } from '@plane3/protocol';
-import { type NatsProc, startNats } from '@plane3/testkit';
+import { failReads, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HistoryReader } from '../src/history.ts';
 import {
@@ -181,4 +181,24 @@ test('a consumer that is still there after its deletion, as on a cluster, fails 
   expect(await reader.read('team', { last: 1 })).toMatchObject({ value: { posts: [{}] } });
   create.mockResolvedValue(refused('conflict'));
   expect(await reader.read('team', { last: 1 })).toMatchObject({ reason: 'rejected' });
+});
+
+test('posts that the disk does not give back are no empty history', async () => {
+  const own = await startNats();
+  onTestFinished(() => own.stop());
+  const first = await openTestLink(own, 'first');
+  await provision(first);
+  for (const text of 'ab') await postAs(new Publisher(first), messageOf({ text }));
+  await first.close();
+  await own.kill('SIGTERM');
+  await own.restart();
+  const link = await openTestLink(own, 'second');
+  onTestFinished(() => link.close());
+  const stream = NAMES.streams.chat;
+  const history = new HistoryReader({ link, stream, prefix: NAMES.prefix, member: ALICE });
+  const mend = failReads(own.store, stream);
+  for (const seq of [1, 2]) await new JetStreamApi(link).atSeq(stream, seq);
+  expect(await history.read('team', { last: 5 })).toMatchObject({ kind: 'unknown' });
+  mend();
+  expect(await history.read('team', { last: 5 })).toMatchObject({ value: { posts: [{}, {}] } });
 });

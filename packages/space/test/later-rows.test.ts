@@ -26,6 +26,9 @@ async function laterKeys(written: string[], next: () => string[]) {
       const key = String(written[seq - 1]);
       return done(written.includes(key, seq) ? undefined : message(key));
     },
+    nextOf: async () => done({ ...message('a'), seq: written.length }),
+    lastOf: () => expect.unreachable(),
+    hasSubject: () => expect.unreachable(),
   };
   const o = await readLaterRows(api, 'KV', 1, (row) => keys.push(row.subject));
   return o.kind === 'done' ? keys : o;

@@ -6,6 +6,7 @@ import {
   JetStreamApi,
   type Link,
   lastStoredBy,
+  provedNextOf,
 } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { Frontier, JoinPlace, PlaceLeft } from '../membership.ts';
@@ -58,7 +59,7 @@ export class NatsFrontier implements FrontierReader {
   }
 
   async ageBehind(cursor: number): Promise<Outcome<number | undefined>> {
-    const oldest = await this.#api.nextOf(this.#stream, '>', cursor + 1);
+    const oldest = await provedNextOf(this.#api, this.#stream, '>', cursor + 1);
     if (oldest.kind !== 'done') return oldest;
     if (oldest.value === undefined) return done(undefined);
     const now = await this.#brokerNowMs();
@@ -75,7 +76,7 @@ export class NatsFrontier implements FrontierReader {
     if (end.kind !== 'done') return end;
     const left = await lastStoredBy(this.#api, this.#stream, seq, atMs);
     if (left.kind !== 'done') return left;
-    const next = await this.#api.nextOf(this.#stream, '>', left.value + 1);
+    const next = await provedNextOf(this.#api, this.#stream, '>', left.value + 1);
     if (next.kind !== 'done') return next;
     const isLost = end.value.seq < seq || (next.value !== undefined && next.value.seq <= seq);
     return done({ seq: left.value, isLost });

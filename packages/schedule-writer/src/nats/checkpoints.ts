@@ -1,4 +1,4 @@
-import type { JetStreamApi } from '@plane3/link';
+import { type JetStreamApi, provedLastOf } from '@plane3/link';
 import {
   BROKER_HEADERS,
   bucketStream,
@@ -25,7 +25,8 @@ export class NatsCheckpoints implements Checkpoints {
 
   async status(endpoint: string, timerId: string): Promise<CheckpointSeen> {
     const key = checkpointStatusKey(endpoint, timerId);
-    const row = await this.#api.lastOf(
+    const row = await provedLastOf(
+      this.#api,
       bucketStream(this.#bucket),
       bucketSubject(this.#bucket, key),
     );

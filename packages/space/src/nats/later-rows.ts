@@ -5,7 +5,9 @@ import {
   type ApiRefusal,
   type JetStreamApi,
   type Link,
+  type ProvingApi,
   Publisher,
+  provedAtSeq,
   type StoredMessage,
 } from '@plane3/link';
 import { done, HEADER, type Outcome, refused } from '@plane3/protocol';
@@ -33,7 +35,7 @@ export function savedRow(m: StoredMessage): SavedRow {
  * are the bucket as it was at one moment of this call. `conflict`: the writers are too fast.
  */
 export async function readLaterRows(
-  api: Pick<JetStreamApi, 'streamInfo' | 'atSeq'>,
+  api: ProvingApi & Pick<JetStreamApi, 'streamInfo' | 'atSeq'>,
   stream: string,
   headSeq: number,
   write: (row: SavedRow) => void,
@@ -47,7 +49,7 @@ export async function readLaterRows(
     let isWhole = true;
     while (readSeq < endSeq) {
       const length = Math.min(READS_AT_ONCE, endSeq - readSeq);
-      const reads = Array.from({ length }, () => api.atSeq(stream, ++readSeq));
+      const reads = Array.from({ length }, () => provedAtSeq(api, stream, ++readSeq));
       for (const o of await Promise.all(reads)) {
         if (o.kind !== 'done') return o;
         if (o.value === undefined) isWhole = false;

@@ -1,0 +1,66 @@
+// What must not be concluded from a broker's "no such message" while its disk fails reads (ADR 101).
+import { Bucket, JetStreamApi, lastStoredBy } from '@plane3/link';
+import { bucketStream, done } from '@plane3/protocol';
+import { NatsFrontier } from '@plane3/registry/nats';
+import { readLaterRows } from '@plane3/space/nats';
+import { failReads } from '@plane3/testkit';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { placeJudge } from '../src/lost-places.ts';
+import { must, NAMES, World } from './world.ts';
+
+let world: World;
+beforeEach(async () => {
+  world = await World.start();
+});
+afterEach(() => world.stop());
+
+/** Answers how to end it. */
+async function makeUnreadable(profile: 'delivery' | 'delivery-vault', stream: string) {
+  await world.restartBroker('orderly');
+  const api = new JetStreamApi(await world.links.get(profile));
+  const { state } = must(await api.streamInfo(stream));
+  const mend = failReads(world.root, stream);
+  for (let seq = 1; seq <= state.last_seq; seq++) await api.atSeq(stream, seq);
+  expect(await api.atSeq(stream, state.first_seq)).toEqual(done(undefined));
+  return { api, mend };
+}
+
+test('unreadable posts are taken neither for lost, nor for sound, nor for young', async () => {
+  const poster = await world.foreign(await world.agent('poster', { read: ['team'] }));
+  for (const text of ['one', 'two']) await poster.post('team', text);
+  const { chat } = NAMES.streams;
+  const { api, mend } = await makeUnreadable('delivery', chat);
+  const frontier = new NatsFrontier(await world.links.get('delivery'), chat);
+  const vault = new JetStreamApi(await world.links.get('delivery-vault'));
+  const isLost = placeJudge({ space: api, vault, names: NAMES, shard: 0 });
+  const readRow = async () => done({ revision: 1, time: '2020-01-01T00:00:00Z' });
+  const answers = () =>
+    Promise.all([
+      lastStoredBy(api, chat, 2, Date.now()),
+      frontier.lastLeftOf({ seq: 2, atMs: Date.now() }),
+      frontier.ageBehind(1),
+      isLost('a', [{ seq: 2, revision: 1, readRow }]),
+    ]);
+  expect(await answers()).toMatchObject(Array(4).fill({ kind: 'unknown' }));
+  mend();
+  expect(await answers()).toEqual(
+    [2, { seq: 2, isLost: false }, expect.any(Number), true].map(done),
+  );
+});
+
+test('a backup does not go without the rows that were written during it', async () => {
+  const bucket = new Bucket(
+    await world.links.get('delivery-vault'),
+    undefined,
+    NAMES.buckets.state,
+  );
+  for (const key of 'xy') must(await bucket.put(key, Buffer.from(key)));
+  const stream = bucketStream(NAMES.buckets.state);
+  const { mend } = await makeUnreadable('delivery-vault', stream);
+  const api = new JetStreamApi(await world.links.get('backup-vault'));
+  const rows: unknown[] = [];
+  const read = () => readLaterRows(api, stream, 1, (row) => rows.push(row));
+  expect(await read()).toMatchObject({ kind: 'unknown' });
+  mend();
+  expect([await read(), rows.length]).toEqual([done(undefined), 1]);
+});
