@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -251,6 +252,27 @@ it.each(['chat', 'inbox'])('a backup whose %s fits no disk changes nothing', asy
   for (const m of [mesh, other])
     expect(await m.run('restore', folder, '--older')).toMatchObject(refusal);
   expect(new TrustStore(other.root).state('main')).toBe('absent');
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+});
+
+it('a backup with a copy that nats-server 2.14.0 gave up changes nothing', async () => {
+  const { mesh, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('backup', folder);
+  await post(SMALL.bytes);
+  await mesh.ok('down');
+  writeFileSync(path.join(folder, 'errors.txt'), 'input/output error');
+  const set = readBackupSet(folder);
+  for (const s of set.streams.filter((s) => s.role === 'inbox')) {
+    const tar = execFileSync('tar', ['-cf', '-', s.file, 'errors.txt'], { cwd: folder });
+    const copy = Buffer.concat([Buffer.alloc(8, 1), tar]); // one plain chunk of S2
+    copy.writeUIntLE(copy.length - 4, 1, 3);
+    writeFileSync(path.join(folder, s.file), copy);
+    s.sha256 = createHash('sha256').update(copy).digest('hex');
+  }
+  writeBackupSet(folder, set);
+  expect((await mesh.run('restore', folder, '--older')).stderr).toContain('input/output error');
   await mesh.ok('up');
   await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
 });

@@ -10,13 +10,14 @@ export interface CopyNeeds {
 }
 
 const ARCHIVE = { magic: 'NATSARC1', versionMin: '2.15.0' };
+/** What brokers before that write: places in a header of POSIX ustar. */
+const TAR = { blockBytes: 512, size: [124, 136], magic: [257, 262] } as const;
+const ERROR_FILE = 'errors.txt';
 
 /** `undefined`: a copy of an earlier broker, which is taken as it is, or of an unknown form. */
 export function needsOf(pieces: Iterable<Uint8Array>): CopyNeeds | undefined {
-  const blocks = unpackS2(pieces);
-  const bytes = new Bytes(blocks);
-  try {
-    for (const letter of Buffer.from(ARCHIVE.magic)) if (bytes.next() !== letter) return undefined;
+  return reading(pieces, (bytes) => {
+    if (bytes.text(ARCHIVE.magic.length) !== ARCHIVE.magic) return undefined;
     let payloadBytesMin = 0;
     // Entries: the state, the consumers, the messages (those with a sequence), and one without a name.
     for (let nameBytes = bytes.number(); nameBytes > 0; nameBytes = bytes.number()) {
@@ -27,32 +28,65 @@ export function needsOf(pieces: Iterable<Uint8Array>): CopyNeeds | undefined {
       bytes.skip(nameBytes + size);
     }
     return { versionMin: ARCHIVE.versionMin, payloadBytesMin };
+  });
+}
+
+/**
+ * Why the broker gave the copy up, in its words; no broker takes such a one back. nats-server 2.14.0 may say
+ * that nowhere but in the copy. `undefined` also for a later or unknown form.
+ */
+export function failureIn(pieces: Iterable<Uint8Array>): string | undefined {
+  return reading(pieces, (bytes) => {
+    for (;;) {
+      const header = bytes.text(TAR.blockBytes);
+      if (header.slice(...TAR.magic) !== 'ustar') return undefined;
+      const size = Number.parseInt(header.slice(...TAR.size), 8);
+      if (header.startsWith(`${ERROR_FILE}\0`)) return bytes.text(Math.min(size, TAR.blockBytes));
+      bytes.skip(Math.ceil(size / TAR.blockBytes) * TAR.blockBytes);
+    }
+  });
+}
+
+/** What cannot be read is left to the broker. */
+function reading<T>(pieces: Iterable<Uint8Array>, read: (bytes: Bytes) => T): T | undefined {
+  const bytes = new Bytes(pieces);
+  try {
+    return read(bytes);
   } catch (e) {
     if (e instanceof RangeError) return undefined;
     throw e;
   } finally {
-    blocks.return(undefined);
+    bytes.close();
   }
 }
 
-/** Blocks as one row of bytes. Reading beyond its end is a RangeError. */
+/** A copy as one row of unpacked bytes. Reading beyond its end is a RangeError. */
 class Bytes {
-  readonly #blocks: Iterator<Uint8Array>;
+  readonly #blocks: Generator<Uint8Array>;
   #block: Uint8Array = new Uint8Array(0);
   #at = 0;
 
-  constructor(blocks: Iterator<Uint8Array>) {
-    this.#blocks = blocks;
+  constructor(pieces: Iterable<Uint8Array>) {
+    this.#blocks = unpackS2(pieces, (size) => {
+      if (this.#at < size) return false;
+      this.#at -= size;
+      return true;
+    });
   }
 
   next(): number {
-    while (this.#at >= this.#block.length) {
+    if (this.#at >= this.#block.length) {
+      this.#at -= this.#block.length;
       const { done, value } = this.#blocks.next();
       if (done) throw new RangeError('the copy ends early');
-      this.#at -= this.#block.length;
       this.#block = value;
     }
     return this.#block[this.#at++] ?? 0;
+  }
+
+  /** A character for each byte. */
+  text(length: number): string {
+    return String.fromCharCode(...Array.from({ length }, () => this.next()));
   }
 
   /** Seven bits a byte, the lowest first. */
@@ -67,5 +101,9 @@ class Bytes {
 
   skip(bytes: number): void {
     this.#at += bytes;
+  }
+
+  close(): void {
+    this.#blocks.return(undefined);
   }
 }

@@ -15,7 +15,7 @@ export {
   type StreamCopy,
   writeBackupSet,
 } from './backup-set.ts';
-export { type CopyNeeds, needsOf } from './copy-needs.ts';
+export { type CopyNeeds, failureIn, needsOf } from './copy-needs.ts';
 export { hasCurrentRights } from './current-rights.ts';
 export {
   COTAL_FOLDER,

@@ -12,9 +12,13 @@ const SHORT_BYTES = 32;
 
 /**
  * The blocks of a stream that comes in pieces of any size.
+ * @param skips asked with the size of each block; true: it is passed over, which takes no time
  * @throws RangeError for what is no S2
  */
-export function* unpackS2(pieces: Iterable<Uint8Array>): Generator<Buffer> {
+export function* unpackS2(
+  pieces: Iterable<Uint8Array>,
+  skips: (bytes: number) => boolean = () => false,
+): Generator<Buffer> {
   let rest = Buffer.alloc(0);
   for (const piece of pieces) {
     rest = Buffer.concat([rest, piece]);
@@ -22,25 +26,30 @@ export function* unpackS2(pieces: Iterable<Uint8Array>): Generator<Buffer> {
       const end = CHUNK_HEAD_BYTES + rest.readUIntLE(1, 3);
       if (rest.length < end) break;
       const data = rest.subarray(CHUNK_HEAD_BYTES + CHECKSUM_BYTES, end);
-      if (rest[0] === CHUNK.plain) yield data;
-      if (rest[0] === CHUNK.packed) yield unpackBlock(data);
+      if (rest[0] === CHUNK.plain && !skips(data.length)) yield data;
+      if (rest[0] === CHUNK.packed && !skips(headOf(data).size)) yield unpackBlock(data);
       rest = rest.subarray(end);
     }
   }
 }
 
+/** What a packed block unpacks to, and where its tags begin. */
+function headOf(from: Buffer): { size: number; at: number } {
+  let [size, at] = [0, 0];
+  for (let [byte, unit] = [128, 1]; byte >= 128; unit *= 128) {
+    byte = from.readUInt8(at++);
+    size += (byte % 128) * unit;
+  }
+  if (!(size <= BLOCK_BYTES_MAX)) throw new RangeError(`an S2 block of ${size} bytes`);
+  return { size, at };
+}
+
 function unpackBlock(from: Buffer): Buffer {
-  let at = 0;
+  let { size, at } = headOf(from);
   const take = (bytes: number): number => {
     at += bytes;
     return from.readUIntLE(at - bytes, bytes);
   };
-  let size = 0;
-  for (let [byte, unit] = [128, 1]; byte >= 128; unit *= 128) {
-    byte = take(1);
-    size += (byte % 128) * unit;
-  }
-  if (!(size <= BLOCK_BYTES_MAX)) throw new RangeError(`an S2 block of ${size} bytes`);
   const to = Buffer.alloc(size);
   let back = 0;
   for (let filled = 0; filled < size; ) {

@@ -1,9 +1,9 @@
 // Our reading of a copy, against what a real broker has packed.
 import { randomBytes } from 'node:crypto';
 import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
-import { needsOf } from '@plane3/space';
+import { failureIn, needsOf } from '@plane3/space';
 import { copyOut } from '@plane3/space/nats';
-import { type NatsProc, startNats } from '@plane3/testkit';
+import { failReads, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { unpackS2 } from '../src/s2.ts';
 import { PLAIN } from './support/broker.ts';
@@ -62,4 +62,16 @@ test('a copy needs room for its largest message, unless it is of a broker before
 test('what cannot be read is left to the broker', () => {
   for (const bytes of [copy.subarray(0, copy.length / 2), randomBytes(100_000), Buffer.alloc(0)])
     expect(needsOf([bytes])).toBeUndefined();
+});
+
+test('a copy of files that cannot be read fails, or says so in itself; a whole one does not', async () => {
+  expect(failureIn([copy])).toBeUndefined();
+  await link.close();
+  await nats.kill('SIGTERM');
+  await nats.restart();
+  link = await openLink({ name: 'copies', servers: [nats.url], transport: PLAIN });
+  failReads(nats.store, 'S');
+  const pieces: Uint8Array[] = [];
+  const o = await copyOut(link, 'S', (p) => pieces.push(p.slice()));
+  expect(o.kind === 'unknown' ? o.cause : failureIn(pieces)).toContain('.blk');
 });

@@ -4,10 +4,12 @@ import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { cursorMessages } from '@plane3/deliveryd';
 import { incarnationOf, JetStreamApi } from '@plane3/link';
-import { done, type Outcome, Plane3Error } from '@plane3/protocol';
+import { done, type Outcome, Plane3Error, unknown } from '@plane3/protocol';
 import {
   type BackupFile,
+  failureIn,
   KEPT_ROLES,
+  piecesOf,
   REPLAYED_ROLES,
   RESTORING,
   type StreamCopy,
@@ -109,7 +111,7 @@ async function copyOne(d: Draft, role: StreamRole): Promise<StreamCopy> {
     if (attempt === ATTEMPTS_MAX)
       throw new Plane3Error('deadline-exceeded', {
         detail: `${name} was not copied in ${attempt} attempts: ${o.cause}`,
-        help: 'try again when there is less traffic; or stop the mesh and copy its folder .cotal',
+        help: 'see to a disk that fails, else try again when there is less traffic; or stop the mesh and copy its folder .cotal',
       });
     d.out.note(`${name}: ${o.cause}`);
   }
@@ -130,6 +132,8 @@ async function tryCopy(
     copyOut(link, name, write, { withConsumers: !AGENTS_FOLLOW.includes(role) }),
   );
   if (head.kind !== 'done') return head;
+  const failure = failureIn(piecesOf(d.folder, file));
+  if (failure !== undefined) return unknown(`the copy ended with: ${failure}`);
   const { config, state } = head.value;
   const copy: StreamCopy = { ...of, ...file, incarnation, head: { config, state } };
   if (REPLAYED_ROLES.includes(role)) {

@@ -3,6 +3,7 @@ import type { Link } from '@plane3/link';
 import { atLeast, Plane3Error } from '@plane3/protocol';
 import {
   type CopyNeeds,
+  failureIn,
   type MeshRecord,
   needsOf,
   PAYLOAD_BYTES_MAX_DEFAULT,
@@ -18,6 +19,18 @@ export const readNeeds = (folder: string, copies: readonly StreamCopy[]): Needs 
 /** The `max_payload` of a broker that takes all of them. */
 export const payloadBytesFor = (needs: Needs): number =>
   Math.max(PAYLOAD_BYTES_MAX_DEFAULT, ...[...needs.values()].map((n) => n?.payloadBytesMin ?? 0));
+
+/** An earlier `cotal backup` took such a copy for whole. Throws `failed-precondition`. */
+export function requireFinished(folder: string, copies: readonly StreamCopy[]): void {
+  for (const s of copies) {
+    const failure = failureIn(piecesOf(folder, s));
+    if (failure !== undefined)
+      throw new Plane3Error('failed-precondition', {
+        detail: `the broker gave the copy of ${s.name} up (${failure}): no stream was changed`,
+        help: 'take another backup',
+      });
+  }
+}
 
 /** @throws Plane3Error `failed-precondition` */
 export function requireTaken(

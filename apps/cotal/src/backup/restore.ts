@@ -45,7 +45,7 @@ import {
 import { sealIfNew } from './copied-store.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
-import { type Needs, payloadBytesFor, readNeeds, requireTaken } from './needs.ts';
+import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import { type Found, isForked, placeOf, planRestore, type Standing, takenAnew } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
@@ -136,6 +136,7 @@ async function bringBack(
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
   const { replace } = plan;
+  requireFinished(from, replace);
   requireTaken(await links.get('operator-vault'), ctx.record.broker, needs, replace);
   const going = goingFor(ctx.names, replace);
   const written = set.streams.filter((s) => found.streams.get(placeOf(s))?.lastSeq);
