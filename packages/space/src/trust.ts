@@ -316,7 +316,7 @@ export class Trust {
     const token = await encodeAccount(`${account} ${this.space}`, publicKey, claims, {
       signer,
     } as never);
-    return outranking(token, [replaced, this.#toldBroker(account)], signer);
+    return outranking(token, [replaced, this.toldBroker(account)], signer);
   }
 
   /** Where JetStream answers calls that destroy in the account of the agents: a secret. */
@@ -371,7 +371,7 @@ export class Trust {
    */
   revocations(account: Account): Record<string, number> {
     // What an own broker knows already: the keys, and with them older revocations, may be of a backup.
-    const all = { ...revocationsIn(this.#toldBroker(account)), ...this.#revoked.of(account) };
+    const all = { ...revocationsIn(this.toldBroker(account)), ...this.#revoked.of(account) };
     const fromS = this.#revoked.expiredBeforeS();
     return Object.fromEntries(Object.entries(all).filter(([, untilS]) => untilS >= fromS));
   }
@@ -382,7 +382,7 @@ export class Trust {
   }
 
   /** The token that an own broker holds; empty without one. */
-  #toldBroker(account: Account): string {
+  toldBroker(account: Account): string {
     const file = join(this.#paths.resolverFolder, `${this.accountKey(account)}.jwt`);
     return readFileIfPresent(file) ?? '';
   }

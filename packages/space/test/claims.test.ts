@@ -1,7 +1,7 @@
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type Account, decode } from '@nats-io/jwt';
 import type { Link } from '@plane3/link';
-import { newUserKey, TrustStore } from '@plane3/space';
+import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { newRoot } from './support/broker.ts';
@@ -52,4 +52,26 @@ test.each([0, 599, 600, 1_500])(
 
 test('a single broker is told once', async () => {
   expect(await pushedAfterS(false)).toEqual([0]);
+});
+
+test('where no answers come an own broker is told all the same, and one elsewhere, which may know more, is not', async () => {
+  const root = newRoot();
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const trust = await new TrustStore(root).create('main');
+  const earlier = await trust.accountJwt('space');
+  const { publicKey } = newUserKey();
+  trust.revoke('space', publicKey, Date.now() + 60_000);
+  const told: string[] = [];
+  const request = async (subject: string, token: string) => {
+    if (subject.endsWith('UPDATE'))
+      told.push(...Object.keys(decode<Account>(token).nats.revocations ?? {}));
+    throw new Error('timeout');
+  };
+  const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
+  const push = async () => [(await pushAccount(link, trust, 'space')).kind, ...told];
+  expect(await push()).toEqual(['unknown']);
+  const { resolverFolder } = spacePaths(root, 'main');
+  mkdirSync(resolverFolder, { recursive: true });
+  writeFileSync(`${resolverFolder}/${trust.accountKey('space')}.jwt`, earlier);
+  expect(await push()).toEqual(['unknown', publicKey]);
 });

@@ -45,7 +45,7 @@ export async function pushAccount(
 
 /** Replaces the token that the broker holds. */
 async function pushOver(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
-  const held = account === 'space' ? await ask(systemLink, lookupSubject(trust), '') : done('');
+  const held = account === 'space' ? await heldToken(systemLink, trust) : done('');
   if (held.kind !== 'done') return held;
   learnRevocations(trust, held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
@@ -64,6 +64,13 @@ async function pushOver(systemLink: Link, trust: Trust, account: Account): Promi
     return done(undefined);
   }
   return unknown('revocations kept coming while the account was pushed');
+}
+
+/** An agent can drown the broker's answers, but a push takes effect without one (ADR 102). */
+async function heldToken(systemLink: Link, trust: Trust): Promise<Outcome<string, PushRefusal>> {
+  const held = await ask(systemLink, lookupSubject(trust), '');
+  const stored = held.kind === 'unknown' ? trust.toldBroker('space') : '';
+  return stored === '' ? held : done(stored);
 }
 
 /**
