@@ -88,7 +88,7 @@ function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusP
   const waits = fanOut.waitsForDirectory
     ? 'posts wait until rights, classes and memberships are proved current'
     : undefined;
-  const held = classTrouble?.slice(0, REASON_LENGTH_MAX) ?? waits;
+  const held = classTrouble?.slice(0, REASON_LENGTH_MAX) ?? waits ?? fanOut.starvedBy;
   const reason = fanOut.reason?.detail ?? held;
   return {
     state: fanOut.phase === 'running' && held === undefined ? 'serving' : 'degraded',

@@ -94,6 +94,8 @@ export interface FanOutStatus {
   readonly since: number;
   /** Whether posts wait because a view behind the directory is not proved current. */
   readonly waitsForDirectory: boolean;
+  /** Why the source broke off, while none of the posts that wait has come since: also in a new run. */
+  readonly starvedBy: string | undefined;
   readonly cursor: { readonly incarnation: string; readonly seq: number } | undefined;
   readonly decided: number | undefined;
   /** Posts that the stored cursor does not cover, those still in the source included. */

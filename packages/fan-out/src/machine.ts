@@ -90,6 +90,7 @@ export const initial = (
   lossesOpen: 0,
   recoveriesInARow: 0,
   sourcePending: 0,
+  starvedBy: undefined,
 });
 
 export function step(state: State, event: Event): Stepped {
@@ -141,6 +142,7 @@ function apply(s: State, event: Event, out: Decision[]): void {
       if (s.phase === 'recovering') run(s, out);
       break;
     case 'failed':
+      if (event.reason.trouble === 'source-broken') s.starvedBy = event.reason.detail;
       trouble(s, event.reason.trouble, event.reason.detail, out);
       break;
     case 'retry':
@@ -224,6 +226,7 @@ function onRecovered(
   s.storeSeq = event.storeSeq;
   s.deadSeq = event.deadSeq;
   s.sourcePending = Math.max(0, event.source.lastSeq - s.completed);
+  if (s.sourcePending === 0) s.starvedBy = undefined;
   // The scan has answered for every write that nobody could answer for.
   for (const copy of s.unresolved) close(s, copy);
   s.unresolved = [];

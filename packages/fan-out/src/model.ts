@@ -311,6 +311,8 @@ export interface State {
   unresolved: Copy[];
   recoveriesInARow: number;
   sourcePending: number;
+  /** Why the source broke off, until a post comes or none waits. */
+  starvedBy: string | undefined;
 }
 
 export interface StartOptions {

@@ -120,6 +120,7 @@ export function onPassedOver(s: State, throughSeq: number, out: Decision[]): voi
   if (s.phase !== 'running') return;
   s.passedOver = Math.max(s.passedOver, throughSeq);
   s.sourcePending = 0; // no post comes that would say so
+  s.starvedBy = undefined;
   settleDown(s, out);
 }
 

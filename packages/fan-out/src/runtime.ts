@@ -310,6 +310,7 @@ export class FanOut {
       reason: s.reason,
       since: this.since,
       waitsForDirectory: s.phase === 'running' && !s.directoryCurrent,
+      starvedBy: s.starvedBy,
       cursor: this.cursor(),
       decided: s.decided,
       cursorLag: s.sourcePending + s.waiting.length + s.window.length,

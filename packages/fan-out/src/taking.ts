@@ -22,6 +22,7 @@ export function onPost(s: State, event: Extract<Event, { kind: 'post' }>, out: D
   if (s.phase !== 'running') return;
   s.asked = Math.max(0, s.asked - 1);
   s.sourcePending = event.post.pending;
+  s.starvedBy = undefined;
   s.waiting.push(event.post);
   pump(s, out);
 }

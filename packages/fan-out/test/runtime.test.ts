@@ -1,6 +1,7 @@
 import type { FanOut } from '@plane3/fan-out';
-import { decodeFrame, HEADER } from '@plane3/protocol';
-import { describe, expect, test } from 'vitest';
+import { MemoryPostSource } from '@plane3/fan-out/memory';
+import { decodeFrame, done, HEADER } from '@plane3/protocol';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { bodyOf, breathe, key, peer, subjectOf, World } from './world.ts';
 
 const phaseOf = (f: FanOut) => f.status().phase;
@@ -281,6 +282,24 @@ describe('the source', () => {
     say(w);
     expect(await w.settle(f)).toBe(true);
     expect(w.copies()).toHaveLength(4);
+  });
+
+  test('a new run does not hide that waiting posts do not come', async () => {
+    const w = team();
+    const f = await w.started();
+    const mute = { ask() {}, passed() {}, close() {} };
+    const open = vi.spyOn(MemoryPostSource.prototype, 'open').mockResolvedValueOnce(done(mute));
+    onTestFinished(() => open.mockRestore());
+    w.chat.breakRun('the consumer gives out none');
+    say(w);
+    expect(await w.settle(f)).toBe(false);
+    expect(f.status()).toMatchObject({
+      phase: 'running',
+      starvedBy: 'the consumer gives out none',
+    });
+    const sink = open.mock.calls[0]?.[1];
+    sink?.post({ ...(w.chat.after(0) ?? expect.unreachable()), pending: 5 });
+    await expect.poll(() => f.status().starvedBy).toBeUndefined();
   });
 
   test('a recreated stream is noticed before the old cursor is used, and refused', async () => {
