@@ -99,7 +99,7 @@ export class Mesh {
   }
 
   async mail(name: string, ...flags: string[]): Promise<{ text: string; redelivered: boolean }[]> {
-    const a = await this.run('inbox', '--as', name, '--json', ...flags);
+    const a = await this.#quickly('inbox', '--as', name, '--json', ...flags);
     if (a.code !== 0) throw new Error(`inbox of ${name} ended with ${a.code}:\n${a.stderr}`);
     return a.lines();
   }

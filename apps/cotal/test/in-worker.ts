@@ -1,10 +1,10 @@
-// The verbs by which tests set a scene, run from the sources in this very process: to start the program takes
+// The verbs by which tests set a scene and look at it, run from the sources in this very process: to start the program takes
 // ten times as long as they do.
 import { vi } from 'vitest';
 import { runVerb } from '../src/run-verb.ts';
 
 /** They start no program, and read nothing of their environment. */
-const VERBS = ['agent', 'channel', 'join', 'leave', 'post', 'pending', 'down'];
+const VERBS = ['agent', 'channel', 'join', 'leave', 'post', 'pending', 'inbox', 'status', 'down'];
 const STREAMS = ['stdout', 'stderr'] as const;
 
 let isBusy = false;
@@ -27,8 +27,9 @@ export interface Ran {
 async function run(args: readonly string[]): Promise<Ran> {
   const said = { stdout: '', stderr: '' };
   const spies = STREAMS.flatMap((name) => [
-    vi.spyOn(process[name], 'write').mockImplementation((text) => {
+    vi.spyOn(process[name], 'write').mockImplementation((text, onWritten: unknown) => {
       said[name] += text;
+      if (typeof onWritten === 'function') onWritten();
       return true;
     }),
     vi.spyOn(process[name], 'on').mockReturnThis(), // its listeners are for the life of a process
