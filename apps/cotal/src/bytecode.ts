@@ -30,7 +30,8 @@ export function writeBytecode(file: string, script: Script): void {
 
 function compiled(file: string): Script | undefined {
   // Flags of the engine void bytecode, and source maps are for what Node has loaded.
-  if (process.execArgv.length > 0 || process.sourceMapsEnabled) return undefined;
+  const hasFlags = process.execArgv.some((flag) => !flag.startsWith('--v8-pool-size=')); // that one is Node's
+  if (hasFlags || process.sourceMapsEnabled) return undefined;
   try {
     const kept = readFileSync(bytecodeFileOf(file));
     const [source, bytecode] = [readFileSync(file), kept.subarray(0, -SUM_BYTES)];

@@ -3,12 +3,13 @@ import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 
+/** What runs for months should be small. One helper thread instead of four saves 10 MiB: each keeps what it has ever needed. */
+const ONE_HELPER = '--v8-pool-size=1';
 /**
- * What runs for months should be small. Half the engine's own room for new objects saves 16 MiB and
- * costs a daemon at its limit a twentieth of its time. One helper thread instead of four saves 10 MiB:
- * each keeps what it has ever needed (docs/performance.md).
+ * Half the engine's own room for new objects saves 16 MiB and costs a daemon at its limit a twentieth of its time
+ * (docs/performance.md). The manager never fills that room, and such a flag voids all bytecode, Node's own too.
  */
-const ENGINE = ['--max-semi-space-size=8', '--v8-pool-size=1'];
+const SMALL_NURSERY = '--max-semi-space-size=8';
 
 /** By name, where the user has one. */
 export function ownerOf(file: string): string {
@@ -46,8 +47,9 @@ export function spawnSelf(
   requireOwnMesh(o.stderrFile);
   mkdirSync(path.dirname(o.stderrFile), { recursive: true });
   const fd = openSync(o.stderrFile, 'a', 0o640);
+  const engine = args[0] === 'deliver' ? [SMALL_NURSERY, ONE_HELPER] : [ONE_HELPER];
   try {
-    const child = spawn(process.execPath, [...ENGINE, ...process.execArgv, main, ...args], {
+    const child = spawn(process.execPath, [...engine, ...process.execArgv, main, ...args], {
       detached: true,
       stdio: ['ignore', 'ignore', fd],
       cwd: path.parse(process.cwd()).root,

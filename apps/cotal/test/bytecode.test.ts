@@ -37,7 +37,8 @@ test.each([
   expect(readdirSync(path.dirname(file))).toEqual(files);
 });
 
-test('a program with flags of its own does not read it', () => {
+test('a program with flags of its own does not read it, but for the manager’s', () => {
+  expect(requireCompiled(scene((b) => b, ['--v8-pool-size=1']))).toContain('built.');
   expect(requireCompiled(scene((b) => b, ['--enable-source-maps']))).toContain('source');
 });
 
