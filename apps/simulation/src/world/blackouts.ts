@@ -7,6 +7,7 @@ import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { BOOT_MS, blackoutKindOf, NEAR_MS, UNSYNCED_MS_MAX } from './blackout-kinds.ts';
 import type { BlackoutLedger, Left } from './blackout-ledger.ts';
+import { failReads } from './failing-reads.ts';
 import { killBroker } from './faults.ts';
 import type { Inhabitant } from './person.ts';
 import { BROKER_URL } from './stage.ts';
@@ -40,6 +41,8 @@ export function planBlackouts(world: World, ledger: BlackoutLedger, workload: Wo
         loseEnds(world, ledger, disks, chance);
         const clock = world.chanceOf(`clock at ${part}`);
         if (clock.often(0.4) && world.has(`clock at ${part}`)) bootBehind(world, disks, clock);
+        const reads = world.chanceOf(`reads behind ${part}`);
+        if (reads.often(0.2) && world.has(`reads behind ${part}`)) bootUnwell(world, disks, reads);
         world.later(0, () => workload.behindBlackout());
         if (world.hasMildBlackouts && world.has(`daemons behind ${part}`))
           hinderDaemons(world, world.chanceOf(`daemons behind ${part}`));
@@ -179,6 +182,14 @@ function bootBehind(world: World, disks: Map<string, Disk>, chance: Chance): voi
   world.stepBrokerClock(bootMs - EPOCH_MS - world.agenda.nowMs);
   world.mark('booted with a clock that is behind');
   world.later(chance.next() * CLOCK_UNSET_MS_MAX, () => world.stepBrokerClock(0));
+}
+
+/** Its disk fails reads just while a daemon finds out what the cut has taken. */
+function bootUnwell(world: World, disks: Map<string, Disk>, chance: Chance): void {
+  const struck = [...disks]
+    .filter(([name]) => chance.often(name === world.names.streams.chat ? 0.7 : 0.15))
+    .flatMap(([name, { jetstream }]) => jetstream.streams.get(name) ?? []);
+  world.later(chance.next() ** 2 * NEAR_MS, () => failReads(world, chance, struck));
 }
 
 /** Whoever runs on that machine. A member that knows the wire alone asks again for what it wants only at its start. */

@@ -6,6 +6,7 @@ import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Line } from '../host/network.ts';
 import type { Process } from '../host/process.ts';
+import { failReads } from './failing-reads.ts';
 import { LEASE_TTL_MS } from './stage.ts';
 import type { World } from './world.ts';
 
@@ -261,18 +262,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'reads fail': (world, chance, { process }) => {
     const { jetstream } = world.account(chance.often(0.7) ? 'vault' : 'space');
     const struck = [...jetstream.streams.values()].filter(() => chance.often(0.3));
-    for (const { stream } of struck) {
-      world.note(world.brokerProcess, `${stream.name} cannot be read`);
-      stream.unreadableThrough = stream.shelf.last - chance.pick([0, 0, 3, 20]);
-    }
+    failReads(world, chance, struck);
     if (chance.often(0.3)) process?.kill(); // a start reads most
-    world.later(chance.next() * 12_000, () => {
-      for (const { stream, consumers } of struck) {
-        stream.unreadableThrough = 0;
-        for (const consumer of consumers.values()) consumer.pump();
-      }
-      world.broker.flush();
-    });
   },
   'replica lags': (world, chance) => {
     const { inbox, dead } = world.names.streams;
