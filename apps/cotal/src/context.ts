@@ -146,6 +146,7 @@ export async function withAdmin<T>(
     servers,
     transport,
     pushTurn: pushTurnOf(mesh.out, mesh.paths),
+    isOwnBroker: mesh.record.broker === 'own',
   });
   try {
     return await act(links);

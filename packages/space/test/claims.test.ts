@@ -68,10 +68,14 @@ test('where no answers come an own broker is told all the same, and one elsewher
     throw new Error('timeout');
   };
   const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
-  const push = async () => [(await pushAccount(link, trust, 'space')).kind, ...told];
-  expect(await push()).toEqual(['unknown']);
+  const push = async (isOwnBroker: boolean) => [
+    (await pushAccount(link, trust, 'space', undefined, { isOwnBroker })).kind,
+    ...told,
+  ];
+  expect(await push(true)).toEqual(['unknown']);
   const { resolverFolder } = spacePaths(root, 'main');
   mkdirSync(resolverFolder, { recursive: true });
   writeFileSync(`${resolverFolder}/${trust.accountKey('space')}.jwt`, earlier);
-  expect(await push()).toEqual(['unknown', publicKey]);
+  expect(await push(false)).toEqual(['unknown']);
+  expect(await push(true)).toEqual(['unknown', publicKey]);
 });

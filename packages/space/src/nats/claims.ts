@@ -27,15 +27,20 @@ const turns = new OneAtATime<string>();
 /**
  * Makes the account's token of now known to the broker, which ends the connections of every
  * revoked user at once and refuses them from then on.
+ *
+ * `isOwnBroker`: it keeps its tokens in the root of `trust`, so it is told even where it answers nothing.
  */
 export async function pushAccount(
   systemLink: Link,
   trust: Trust,
   account: Account,
   inTurn: PushTurn = (push) => push(),
+  { isOwnBroker = false } = {},
 ): Promise<Pushed> {
   const push = () =>
-    turns.run(trust.accountKey(account), () => inTurn(() => pushOver(systemLink, trust, account)));
+    turns.run(trust.accountKey(account), () =>
+      inTurn(() => pushOver(systemLink, trust, account, isOwnBroker)),
+    );
   const pushed = await push();
   if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
   // A broker that has missed this push could give all others an earlier token of the same second.
@@ -44,8 +49,13 @@ export async function pushAccount(
 }
 
 /** Replaces the token that the broker holds. */
-async function pushOver(systemLink: Link, trust: Trust, account: Account): Promise<Pushed> {
-  const held = account === 'space' ? await heldToken(systemLink, trust) : done('');
+async function pushOver(
+  systemLink: Link,
+  trust: Trust,
+  account: Account,
+  isOwnBroker: boolean,
+): Promise<Pushed> {
+  const held = account === 'space' ? await heldToken(systemLink, trust, isOwnBroker) : done('');
   if (held.kind !== 'done') return held;
   learnRevocations(trust, held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
@@ -67,9 +77,13 @@ async function pushOver(systemLink: Link, trust: Trust, account: Account): Promi
 }
 
 /** An agent can drown the broker's answers, but a push takes effect without one (ADR 102). */
-async function heldToken(systemLink: Link, trust: Trust): Promise<Outcome<string, PushRefusal>> {
+async function heldToken(
+  systemLink: Link,
+  trust: Trust,
+  isOwnBroker: boolean,
+): Promise<Outcome<string, PushRefusal>> {
   const held = await ask(systemLink, lookupSubject(trust), '');
-  const stored = held.kind === 'unknown' ? trust.toldBroker('space') : '';
+  const stored = held.kind === 'unknown' && isOwnBroker ? trust.toldBroker('space') : '';
   return stored === '' ? held : done(stored);
 }
 

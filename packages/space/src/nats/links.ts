@@ -17,6 +17,8 @@ export interface AdminOptions {
   readonly transport: Transport;
   /** Needed where several processes revoke with one root. */
   readonly pushTurn?: PushTurn;
+  /** See {@link pushAccount}. */
+  readonly isOwnBroker?: boolean;
 }
 
 /**
@@ -52,7 +54,8 @@ export class AdminLinks {
 
   /** {@link pushAccount} in its turn. `trust`: whose token, if not of the one that signs these connections. */
   async push(account: Account, trust = this.trust): Promise<Outcome<void, PushRefusal>> {
-    return pushAccount(await this.get('claims-pusher'), trust, account, this.#options.pushTurn);
+    const { pushTurn, isOwnBroker = false } = this.#options;
+    return pushAccount(await this.get('claims-pusher'), trust, account, pushTurn, { isOwnBroker });
   }
 
   async close(): Promise<void> {
