@@ -1,4 +1,4 @@
-import { Bucket, JetStreamApi, Link, provedNextOf, type StoredMessage, within } from '@plane3/link';
+import { Bucket, JetStreamApi, Link, type StoredMessage, within } from '@plane3/link';
 import {
   checkpointSpecKey,
   Plane3Error,
@@ -43,7 +43,7 @@ export async function timersList(mesh: MeshContext): Promise<void> {
     const filter = `${mesh.names.prefix}.ept.*.*.*.*.armed`;
     const armed: ArmedTimer[] = [];
     for (let from = 1; armed.length < LIST_MAX; ) {
-      const m = proved(await provedNextOf(api, mesh.names.streams.timers, filter, from));
+      const m = proved(await api.nextOf(mesh.names.streams.timers, filter, from));
       if (m === undefined) break;
       from = m.seq + 1;
       const timer = armedTimer(mesh.names.prefix, m, nowMs);

@@ -1,12 +1,6 @@
 import type { DeadLetterFacts, Explained } from '@plane3/endpoint';
 import type { GapLedger } from '@plane3/fan-out';
-import {
-  copiedLivesOf,
-  incarnationOf,
-  type JetStreamApi,
-  provedAtSeq,
-  type StoredMessage,
-} from '@plane3/link';
+import { copiedLivesOf, incarnationOf, type JetStreamApi, type StoredMessage } from '@plane3/link';
 import {
   done,
   judgePost,
@@ -114,7 +108,7 @@ export class Explainer {
         ...(entry === undefined ? {} : { entry }),
       });
     }
-    const post = await provedAtSeq(this.#p.chat, this.#p.names.streams.chat, seq);
+    const post = await this.#p.chat.atSeq(this.#p.names.streams.chat, seq);
     return post.kind === 'done'
       ? done(this.#ofPost(lifecycle, { channel, seq, incarnation }, post.value))
       : post;

@@ -5,7 +5,6 @@ import {
   type JetStreamApi,
   type KvEntry,
   provedAtSeq,
-  provedLastOf,
   type StoredMessage,
   type StreamInfo,
 } from '@plane3/link';
@@ -85,23 +84,23 @@ async function oldUpTo(
   seq: number,
   atMs: number,
 ): Promise<Outcome<number>> {
-  // First: a search by time passes over a file that cannot be read.
-  const post = await provedAtSeq(posts, stream, seq);
-  if (post.kind !== 'done') return post;
   const young = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
   if (young.kind !== 'done') return young;
+  // That search passes over a file that cannot be read. The time of the last post lies in memory (ADR 102).
   if (young.value === undefined) {
-    const last = await provedLastOf(posts, stream, '>');
-    if (last.kind !== 'done') return last;
-    if (last.value === undefined || !isYounger(last.value, atMs))
-      return done(Number.POSITIVE_INFINITY);
-  } else if (young.value.seq > seq) return done(young.value.seq - 1);
+    const info = await posts.streamInfo(stream);
+    if (info.kind !== 'done') return info;
+    if (!isYounger({ time: info.value.state.last_ts }, atMs)) return done(Number.POSITIVE_INFINITY);
+  }
+  const post = await provedAtSeq(posts, stream, seq);
+  if (post.kind !== 'done') return post;
+  const youngSeq = young.value?.seq ?? seq + 1;
   // A clock that was set back leaves younger posts before an old one.
-  const there = post.value ?? young.value;
-  return done(there !== undefined && isYounger(there, atMs) ? 0 : seq);
+  const isLost = post.value === undefined ? youngSeq <= seq : isYounger(post.value, atMs);
+  return done(isLost ? 0 : Math.max(seq, youngSeq - 1));
 }
 
-const isYounger = (m: StoredMessage, atMs: number): boolean =>
+const isYounger = (m: Pick<StoredMessage, 'time'>, atMs: number): boolean =>
   Date.parse(m.time) - atMs >= YOUNGER_BY_MS_MIN;
 
 /** Behind which post its shard goes on, by the repairs since; `undefined`: it counts in another stream. */

@@ -37,14 +37,14 @@ test('unreadable posts are taken neither for lost, nor for sound, nor for young'
   const answers = () =>
     Promise.all([
       lastStoredBy(api, chat, 2, Date.now()),
-      frontier.lastLeftOf({ seq: 2, atMs: Date.now() }),
+      frontier.lastLeftOf({ seq: 1, atMs: Date.now() }),
       frontier.ageBehind(1),
       isLost('a', [{ seq: 2, revision: 1, readRow }]),
     ]);
   expect(await answers()).toMatchObject(Array(4).fill({ kind: 'unknown' }));
   mend();
   expect(await answers()).toEqual(
-    [2, { seq: 2, isLost: false }, expect.any(Number), true].map(done),
+    [2, { seq: 1, isLost: false }, expect.any(Number), true].map(done),
   );
 });
 
@@ -63,4 +63,26 @@ test('a backup does not go without the rows that were written during it', async 
   expect(await read()).toMatchObject({ kind: 'unknown' });
   mend();
   expect([await read(), rows.length]).toEqual([done(undefined), 1]);
+});
+
+test.each([
+  ['the cursor', true],
+  ['a join', false],
+])('a damaged last post, at which %s stands, keeps no daemon from serving', async (_, isFirst) => {
+  const daemon = await world.daemon();
+  const bob = await world.agent('bob', { read: ['team'] });
+  const poster = await world.foreign(await world.agent('poster', { read: ['team'] }));
+  if (isFirst) await world.joinAs(bob, 'team');
+  for (const text of ['whole', 'to be flipped']) await poster.post('team', text);
+  await world.joinAs(bob, 'team');
+  await world.fannedOut(2);
+  await daemon.end();
+  await world.damage('to be flipped', NAMES.streams.chat);
+  const frontier = new NatsFrontier(await world.links.get('delivery'), NAMES.streams.chat);
+  if (!isFirst)
+    expect(await frontier.lastLeftOf({ seq: 2, atMs: Date.now() })).toEqual(
+      done({ seq: 2, isLost: false }),
+    );
+  await world.daemon();
+  expect(await world.pending(bob)).toBe(isFirst ? 2 : 0);
 });

@@ -20,6 +20,7 @@ function judgeOf(postsAtMs: readonly (number | undefined)[]) {
     atSeq: (_: string, seq: number) => answer((p) => p.seq === seq),
     nextOf: (_: string, __: string, seq: number) => answer((p) => p.seq >= seq),
     lastOf: () => answer((p) => p === posts.at(-1)),
+    streamInfo: async () => done({ state: { last_ts: posts.at(-1)?.time } }),
   } as unknown as JetStreamApi;
   const vault = {
     lastOf: async () => done(undefined),
@@ -62,9 +63,9 @@ test('a clock that was set back before the post of a place shows none', async ()
   expect(await judgeOf([9_000, 500]).isLost([place(2, 1_000, 1)])).toEqual(done(false));
 });
 
-test('10,000 joins of ten seconds take eleven questions', async () => {
+test('10,000 joins of ten seconds take nine reads', async () => {
   const postsAtMs = Array.from({ length: 10_000 }, (_, ms) => ms);
   const { isLost, asked } = judgeOf(postsAtMs);
   expect(await isLost(postsAtMs.map((ms) => place(ms + 1, ms, ms)))).toEqual(done(false));
-  expect(asked.count).toBe(11);
+  expect(asked.count).toBe(9);
 });

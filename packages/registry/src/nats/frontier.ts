@@ -75,7 +75,9 @@ export class NatsFrontier implements FrontierReader {
     const end = await this.read();
     if (end.kind !== 'done') return end;
     const left = await lastStoredBy(this.#api, this.#stream, seq, atMs);
-    if (left.kind !== 'done') return left;
+    // A damaged last post cannot be told from an unreadable one, but its time lies in memory.
+    const isAtEnd = end.value.seq === seq && (end.value.atMs ?? Infinity) <= atMs;
+    if (left.kind !== 'done') return isAtEnd ? done({ seq, isLost: false }) : left;
     const next = await provedNextOf(this.#api, this.#stream, '>', left.value + 1);
     if (next.kind !== 'done') return next;
     const isLost = end.value.seq < seq || (next.value !== undefined && next.value.seq <= seq);
