@@ -1,7 +1,7 @@
 // A broker that stores no more since its disk has refused a write: only a new start mends that (ADR 98).
 import { existsSync } from 'node:fs';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { type AdminLinks, failedWrites } from '@plane3/space/nats';
+import { type AdminLinks, failedReplica, failedWrites } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { requireFitDisk } from './store-room.ts';
 import { stopOwnBroker } from './unsynced.ts';
@@ -20,17 +20,31 @@ export async function failedWriteOf(
   mesh: MeshContext,
   waitMs?: number,
 ): Promise<WriteFailure | undefined> {
+  if (mesh.record.replicas > 1) return undefined; // no reason to start no daemon
+  return ifAskable(mesh, (links) => failedWriteBy(links, waitMs));
+}
+
+/** For those who only tell: also of a cluster, where other brokers take streams over, but no consumers (ADR 102). */
+export async function failedWriteText(links: AdminLinks): Promise<string | undefined> {
+  const failed = await failedReplica(links).catch(unasked);
+  if (failed === undefined) return (await failedWriteBy(links))?.text;
+  return `a write of broker ${failed.broker} has failed (${failed.cause}), and the consumers that it leads may stand still`;
+}
+
+/** Health is told only to a root with the keys. */
+export async function ifAskable<T>(
+  mesh: MeshContext,
+  ask: (links: AdminLinks) => Promise<T>,
+): Promise<T | undefined> {
   if (mesh.record.mode === 'open' || !existsSync(mesh.paths.trustFile)) return undefined;
-  if (mesh.record.replicas > 1) return undefined; // another broker takes its streams over
-  return withAdmin(mesh, (links) => failedWriteBy(links, waitMs)).catch(unasked);
+  return withAdmin(mesh, ask).catch(unasked);
 }
 
 function unasked(e: unknown): undefined {
   if (!isPlane3Error(e)) throw e;
 }
 
-/** The same, for who has connections. */
-export async function failedWriteBy(
+async function failedWriteBy(
   links: AdminLinks,
   waitMs?: number,
 ): Promise<WriteFailure | undefined> {

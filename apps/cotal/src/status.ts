@@ -8,7 +8,7 @@ import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext, openStanding } from './context.ts';
 import { credentialState, STANDING } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
-import { failedWriteOf } from './failed-writes.ts';
+import { failedWriteText, ifAskable } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
 import { ago, isoOf } from './output.ts';
@@ -39,7 +39,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     await Promise.all([
       brokerPart(mesh),
       askBroker(mesh),
-      failedWriteOf(mesh),
+      ifAskable(mesh, failedWriteText),
       managerPart(mesh),
       daemonProcess(mesh),
       daemonAnswer(mesh),
@@ -47,7 +47,7 @@ export async function status(mesh: MeshContext): Promise<number> {
       supervision(mesh),
     ]);
   const { full, backstop } = asked;
-  const trouble = failedWrite?.text ?? (full && fullnessText(full));
+  const trouble = failedWrite ?? (full && fullnessText(full));
   const broker: BrokerPart =
     alive.state === 'serving' && trouble !== undefined
       ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type MeshContext, openContext } from '../src/context.ts';
-import { SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
+import { failedWriteText, SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
 import { Output } from '../src/output.ts';
 
 test.each([
@@ -19,4 +19,12 @@ test.each([
   const ask = async (_: MeshContext, waitMs = 0) =>
     waitMs < afterMs ? { text: 'silent', isSilent: true } : undefined;
   expect(await stopIfWriteFailed(mesh, ask)).toBe(is);
+});
+
+test('status and doctor are told of one broker of a cluster', async () => {
+  const errors = [{ type: 'STREAM', error: 'stream write error: read 1.blk: input/output error' }];
+  const data = Buffer.from(JSON.stringify({ server: { name: 'node-2' }, data: { errors } }));
+  const nc = { requestMany: async () => [{ data }] };
+  const links = { get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }) };
+  expect(await failedWriteText(links as never)).toContain('node-2');
 });

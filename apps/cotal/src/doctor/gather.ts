@@ -13,7 +13,6 @@ import {
   type AdminLinks,
   type Agent,
   Agents,
-  failedReplica,
   hiddenReads,
   missedRevocations,
   verifyStreams,
@@ -26,7 +25,7 @@ import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { failedWriteBy } from '../failed-writes.ts';
+import { failedWriteText } from '../failed-writes.ts';
 import { connectedKeys, issuedKeys } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
@@ -75,7 +74,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
-      failedWrite: isDown ? undefined : (await failedWriteBy(links))?.text,
+      failedWrite: isDown ? undefined : await failedWriteText(links),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
       loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
@@ -139,9 +138,6 @@ async function absentBroker(
   links: AdminLinks,
   streams: readonly StreamReport[],
 ): Promise<Facts['absent']> {
-  const failed = await failedReplica(links).catch(() => undefined); // a refused key has its own finding
-  if (failed !== undefined)
-    return `broker ${failed.broker} needs a new start, since a write has failed (${failed.cause})`;
   const looks = streams
     .filter((s) => (s.replicas ?? 1) > 1)
     .map(({ account, name }) => async () => {
