@@ -20,7 +20,7 @@ export async function failedWriteOf(
   mesh: MeshContext,
   waitMs?: number,
 ): Promise<WriteFailure | undefined> {
-  if (mesh.record.replicas > 1) return undefined; // no reason to start no daemon
+  if (mesh.record.replicas > 1) return undefined; // a cluster gets its daemon all the same
   return ifAskable(mesh, (links) => failedWriteBy(links, waitMs));
 }
 

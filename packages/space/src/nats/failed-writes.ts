@@ -49,7 +49,7 @@ export function failedWritesIn(
 }
 
 /**
- * The streams of this space that a single broker writes no more. None on a cluster, where another broker takes them over.
+ * The streams of this space that a single broker writes no more. None on a cluster: see {@link failedReplica}.
  * `silent`: it is connected and has not answered in time, as while a stream is locked. Throws only what `links.get` throws.
  */
 export async function failedWrites(
