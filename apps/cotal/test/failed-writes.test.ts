@@ -21,10 +21,20 @@ test.each([
   expect(await stopIfWriteFailed(mesh, ask)).toBe(is);
 });
 
-test('status and doctor are told of one broker of a cluster', async () => {
-  const errors = [{ type: 'STREAM', error: 'stream write error: read 1.blk: input/output error' }];
+test.each([
+  ['OURS', true],
+  ['OTHER', false],
+])('a failed write at one broker of a cluster, in account %s, is told: %s', async (account, is) => {
+  const errors = [
+    { type: 'STREAM', account, error: 'stream write error: read 1.blk: input/output error' },
+  ];
   const data = Buffer.from(JSON.stringify({ server: { name: 'node-2' }, data: { errors } }));
   const nc = { requestMany: async () => [{ data }] };
-  const links = { get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }) };
-  expect(await failedWriteText(links as never)).toContain('node-2');
+  const links = {
+    trust: { accountKey: () => 'OURS' },
+    get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }),
+  };
+  expect(await failedWriteText(links as never)).toEqual(
+    is ? expect.stringContaining('node-2') : undefined,
+  );
 });

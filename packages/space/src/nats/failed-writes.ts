@@ -2,6 +2,7 @@
 import { atLeast, done, type Outcome, parseRecord, unknown } from '@plane3/protocol';
 import * as z from 'zod';
 import { HEALTH_SUBJECT } from '../grants/system.ts';
+import { ACCOUNTS } from '../trust.ts';
 import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
@@ -79,13 +80,16 @@ export async function failedReplica(
 ): Promise<{ readonly broker: string; readonly cause: string } | undefined> {
   const { nc, isClustered, serverVersion } = await links.get('health-reader');
   if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
+  const accounts = ['', ...ACCOUNTS.map((a) => links.trust.accountKey(a))]; // none: of the broker itself
   try {
     const answers = await nc.requestMany(HEALTH_SUBJECT, QUESTION, {
       maxWait: ALL_ANSWER_WITHIN_MS,
     });
     for await (const { data } of answers) {
       const health = parseRecord(healthSchema, data);
-      const cause = health?.data.errors.flatMap((f) => OF_SYSTEM.exec(f.error)?.[1] ?? [])[0];
+      const cause = health?.data.errors
+        .filter((f) => accounts.includes(f.account))
+        .flatMap((f) => OF_SYSTEM.exec(f.error)?.[1] ?? [])[0];
       if (health !== undefined && cause !== undefined) return { broker: health.server.name, cause };
     }
   } catch {
