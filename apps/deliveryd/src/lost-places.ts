@@ -86,11 +86,11 @@ async function oldUpTo(
 ): Promise<Outcome<number>> {
   const young = await posts.firstSince(stream, atMs + YOUNGER_BY_MS_MIN);
   if (young.kind !== 'done') return young;
-  // That search passes over a file that cannot be read. The time of the last post lies in memory (ADR 102).
+  // That search passes over a file that cannot be read.
   if (young.value === undefined) {
-    const info = await posts.streamInfo(stream);
-    if (info.kind !== 'done') return info;
-    if (!isYounger({ time: info.value.state.last_ts }, atMs)) return done(Number.POSITIVE_INFINITY);
+    const hasAny = await hasYounger(posts, stream, atMs);
+    if (hasAny.kind !== 'done') return hasAny;
+    if (!hasAny.value) return done(Number.POSITIVE_INFINITY);
   }
   const post = await provedAtSeq(posts, stream, seq);
   if (post.kind !== 'done') return post;
@@ -98,6 +98,16 @@ async function oldUpTo(
   // A clock that was set back leaves younger posts before an old one.
   const isLost = post.value === undefined ? youngSeq <= seq : isYounger(post.value, atMs);
   return done(isLost ? 0 : Math.max(seq, youngSeq - 1));
+}
+
+/** By the time of the last post, which lies in memory: that post may be damaged (ADR 102). */
+async function hasYounger(
+  posts: JetStreamApi,
+  stream: string,
+  atMs: number,
+): Promise<Outcome<boolean>> {
+  const info = await posts.streamInfo(stream);
+  return info.kind === 'done' ? done(isYounger({ time: info.value.state.last_ts }, atMs)) : info;
 }
 
 const isYounger = (m: Pick<StoredMessage, 'time'>, atMs: number): boolean =>
@@ -159,10 +169,17 @@ export async function isCopyOfLostPost(
 ): Promise<Outcome<boolean>> {
   const entry = await provedAtSeq(vault, names.streams.inbox, copy.storeSeq);
   if (entry.kind !== 'done') return entry;
-  const post = await provedAtSeq(space, names.streams.chat, copy.seq);
+  const stored = entry.value;
+  if (stored === undefined) return done(false);
+  let post = await space.atSeq(names.streams.chat, copy.seq);
+  if (post.kind === 'done' && post.value === undefined) {
+    const mayBe = await hasYounger(space, names.streams.chat, Date.parse(stored.time));
+    if (mayBe.kind !== 'done' || !mayBe.value) return mayBe;
+    post = await provedAtSeq(space, names.streams.chat, copy.seq);
+  }
   if (post.kind !== 'done') return post;
-  const [stored, there] = [entry.value, post.value];
-  if (stored === undefined || there === undefined) return done(false);
+  const there = post.value;
+  if (there === undefined) return done(false);
   if (parseEntryId(storedEntryId((name) => stored.header(name)) ?? '')?.seq !== copy.seq)
     return done(false);
   const channel = parseChat(names.prefix, there.subject)?.channel ?? '';

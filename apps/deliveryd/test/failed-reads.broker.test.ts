@@ -1,11 +1,12 @@
 // What must not be concluded from a broker's "no such message" while its disk fails reads (ADR 101).
+import type { ScannedCopy } from '@plane3/fan-out';
 import { Bucket, JetStreamApi, lastStoredBy } from '@plane3/link';
-import { bucketStream, done } from '@plane3/protocol';
+import { bucketStream, done, inboxSubject } from '@plane3/protocol';
 import { NatsFrontier } from '@plane3/registry/nats';
 import { readLaterRows } from '@plane3/space/nats';
 import { failReads } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { placeJudge } from '../src/lost-places.ts';
+import { isCopyOfLostPost, placeJudge } from '../src/lost-places.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
@@ -79,7 +80,16 @@ test.each([
   await daemon.end();
   await world.damage('to be flipped', NAMES.streams.chat);
   const frontier = new NatsFrontier(await world.links.get('delivery'), NAMES.streams.chat);
-  if (!isFirst)
+  if (isFirst) {
+    // As a start asks of a copy that a killed daemon has left above its cursor.
+    const space = new JetStreamApi(await world.links.get('delivery'));
+    const vault = new JetStreamApi(await world.links.get('delivery-vault'));
+    const entry = must(
+      await vault.lastOf(NAMES.streams.inbox, inboxSubject(NAMES.prefix, bob.lifecycle)),
+    );
+    const copy = { seq: 2, storeSeq: entry?.seq } as ScannedCopy;
+    expect(await isCopyOfLostPost({ space, vault, names: NAMES }, copy, true)).toEqual(done(false));
+  } else
     expect(await frontier.lastLeftOf({ seq: 2, atMs: Date.now() })).toEqual(
       done({ seq: 2, isLost: false }),
     );
