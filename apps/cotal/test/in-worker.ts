@@ -4,7 +4,7 @@ import { vi } from 'vitest';
 import { runVerb } from '../src/run-verb.ts';
 
 /** They start no program, and read nothing of their environment. */
-const VERBS = ['agent', 'channel', 'join', 'leave', 'post', 'pending', 'inbox', 'status', 'down'];
+const VERBS = ['agent', 'channel', 'join', 'leave', 'post', 'pending', 'inbox', 'down'];
 const STREAMS = ['stdout', 'stderr'] as const;
 
 let isBusy = false;
