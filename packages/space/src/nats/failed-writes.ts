@@ -36,16 +36,24 @@ const healthSchema = z.object({
   data: z.object({ errors: z.array(faultSchema).default([]) }),
 });
 
+/** What the system has refused in one of those accounts. */
+const causeIn = (
+  fault: z.infer<typeof faultSchema>,
+  accounts: readonly string[],
+): string | undefined =>
+  accounts.includes(fault.account) ? OF_SYSTEM.exec(fault.error)?.[1] : undefined;
+
 /** Of those accounts, by the broker's answer; `undefined`: it is none. */
 export function failedWritesIn(
   answer: string,
   accounts: readonly string[],
 ): FailedWrite[] | undefined {
   const faults = parseRecord(healthSchema, Buffer.from(answer))?.data.errors;
-  return faults?.flatMap(({ type, account, stream, error }) => {
-    if (type === 'JETSTREAM') return [{ stream: undefined, cause: 'it has turned JetStream off' }];
-    const cause = OF_SYSTEM.exec(error)?.[1];
-    return cause !== undefined && accounts.includes(account) ? [{ stream, cause }] : [];
+  return faults?.flatMap((fault) => {
+    if (fault.type === 'JETSTREAM')
+      return [{ stream: undefined, cause: 'it has turned JetStream off' }];
+    const cause = causeIn(fault, accounts);
+    return cause === undefined ? [] : [{ stream: fault.stream, cause }];
   });
 }
 
@@ -87,9 +95,7 @@ export async function failedReplica(
     });
     for await (const { data } of answers) {
       const health = parseRecord(healthSchema, data);
-      const cause = health?.data.errors
-        .filter((f) => accounts.includes(f.account))
-        .flatMap((f) => OF_SYSTEM.exec(f.error)?.[1] ?? [])[0];
+      const cause = health?.data.errors.flatMap((f) => causeIn(f, accounts) ?? [])[0];
       if (health !== undefined && cause !== undefined) return { broker: health.server.name, cause };
     }
   } catch {
