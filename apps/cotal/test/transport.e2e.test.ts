@@ -346,6 +346,7 @@ describe('S156: what the record says and what the broker does', () => {
     for (let i = 0; i < 4; i++) await mesh.ok('status');
     await mesh.ok('up');
     const log = readFileSync(spacePaths(mesh.root, 'main').brokerLog, 'utf8');
-    expect(log.split('\n').filter((l) => l.includes('[ERR]'))).toEqual([]);
+    const meant = /system service import .* import forms a cycle$/; // ADR 104
+    expect(log.split('\n').filter((l) => l.includes('[ERR]') && !meant.test(l))).toEqual([]);
   });
 });

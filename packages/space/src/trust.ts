@@ -14,6 +14,7 @@ import {
   writeSecretFile,
 } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
+import { circleExports, circleImports } from './own-services.ts';
 import { outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
@@ -340,9 +341,9 @@ export class Trust {
     const imports = {
       space: spaceImports(spaceNames(this.space), system, this.privateHead),
       vault: vaultImports(system),
-      system: [],
+      system: circleImports(system),
     }[account];
-    const exports = account === 'system' ? systemExports() : [];
+    const exports = account === 'system' ? [...systemExports(), ...circleExports()] : [];
     const limits = accountLimits(account, this.#file.quota, agentsBytesMax);
     return {
       imports,

@@ -32,7 +32,5 @@ test('as the broker sees it the vault is joined to the broker alone, and calls c
   const { imports, exports = [] } = answer.json<{ data: Border }>().data;
   expect(exports).toEqual([]);
   expect(imports.filter((i) => i.account !== system)).toEqual([]);
-  // Every account has some of the broker's about itself.
-  const rest = imports.filter((i) => !i.subject.startsWith('$SYS.REQ.'));
-  expect(rest.map((i) => [i.subject, i.share === true])).toEqual([['$JS.API.>', false]]);
+  expect(imports.map((i) => [i.subject, i.share === true])).toEqual([['$JS.API.>', false]]);
 });
