@@ -18,6 +18,9 @@ import { PORTS_FLAG, unrecordedBrokers } from './unrecorded.ts';
  */
 const READY_TIMEOUT_MS = 60 * 60_000;
 const LOG_LINES_KEPT = 20;
+/** Errors that every start brings, as many as are kept (ADR 104). */
+const MEANT = /system service import .* import forms a cycle$/;
+const isTelling = (line: string): boolean => line.trim() !== '' && !MEANT.test(line);
 /** The broker moves its log aside there; `logfile_max_num` of its configuration bounds how many. */
 const LOG_BYTES_MAX = 16 << 20;
 const LOG_TAIL_BYTES = 16 << 10;
@@ -246,7 +249,7 @@ function spawnAttached(bin: string, args: string[], onLine: (line: string) => vo
   const kept: string[] = [];
   for (const stream of [child.stdout, child.stderr])
     createInterface({ input: stream }).on('line', (line) => {
-      kept.push(line);
+      if (isTelling(line)) kept.push(line);
       if (kept.length > LOG_LINES_KEPT) kept.shift();
       onLine(line);
     });
@@ -273,7 +276,7 @@ async function tailOf(file: string, fromByte: number): Promise<readonly string[]
       position: from,
     });
     const lines = buffer.toString('utf8', 0, bytesRead).split('\n');
-    return lines.filter((l) => l.trim() !== '').slice(-LOG_LINES_KEPT);
+    return lines.filter(isTelling).slice(-LOG_LINES_KEPT);
   } finally {
     await handle.close();
   }

@@ -154,6 +154,17 @@ describe('starting', () => {
     expect(e).toMatchObject({ code: 'broker-failed', context: { lines: ['a new line'] } });
   });
 
+  it.each(['detached', 'attached'] as const)(
+    '%s: the errors that are meant push no cause out of its last lines',
+    async (kind) => {
+      const meant = 'Error adding system service import for A: import forms a cycle';
+      const bin = script(temp.dir, `echo why; yes ${meant} | head -20; exit 1`, 'noisy');
+      const output = kind === 'detached' ? { kind, logFile: at('noisy.log') } : { kind };
+      const e = await startBroker(options({ bin, output })).catch((x: unknown) => x);
+      expect(e).toMatchObject({ context: { lines: ['why'] } });
+    },
+  );
+
   it('a program that cannot be started is a failure with its code', async () => {
     const e = await startBroker(options({ bin: at('nothing') })).catch((x: unknown) => x);
     expect(e).toMatchObject({ code: 'broker-failed', context: { spawnError: 'ENOENT' } });
