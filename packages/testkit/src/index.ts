@@ -9,6 +9,7 @@ export {
   type Exit,
   type Program,
   type ProgramOptions,
+  programEnv,
   runProgram,
   spawnDaemon,
 } from './program.ts';

@@ -39,9 +39,8 @@ export function runProgram(
   args: readonly string[] = [],
   o: ProgramOptions = {},
 ): Program {
-  const { PATH, HOME } = process.env;
   const child = spawn(process.execPath, [entry, ...args], {
-    env: { PATH, HOME, NO_COLOR: '1', PLANE3_RUN_DIR: runDir(), ...o.env },
+    env: programEnv(o.env),
     stdio: ['ignore', 'pipe', 'pipe'],
     ...(o.cwd === undefined ? {} : { cwd: o.cwd }),
   });
@@ -86,3 +85,9 @@ export const spawnDaemon = (
   entry: string,
   o: ProgramOptions & { readonly args?: readonly string[] } = {},
 ): Program => runProgram(entry, o.args, o);
+
+/** All of the environment that a program under test gets. */
+export function programEnv(own: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
+  const { PATH, HOME } = process.env;
+  return { PATH, HOME, NO_COLOR: '1', PLANE3_RUN_DIR: runDir(), ...own };
+}
