@@ -1,0 +1,22 @@
+// Tests of packing, pages and the care of processes. They run last, and give way where a landing's time is up (ADR 103).
+
+/** In the order in which they begin: the longest first, so that no worker idles at the end. */
+export const LAST_FILES = [
+  'scripts/packing/packed.e2e.test.mjs',
+  'apps/cotal/test/supervision.e2e.test.ts',
+  'apps/simulation/test/simulation.crash.test.ts',
+  'apps/cotal/test/foreground.e2e.test.ts',
+  'apps/cotal/test/other-root.e2e.test.ts',
+  'apps/cotal/test/made-before.e2e.test.ts',
+  'apps/cotal/test/several-daemons.e2e.test.ts',
+  'apps/deliveryd/test/doctor.e2e.test.ts',
+];
+
+export const OUT_OF_TIME = 'the time of a landing is up (ADR 103)';
+
+/** Its place among those; -1 for any other file. */
+export const placeOf = (file) => LAST_FILES.findIndex((last) => file.endsWith(`/${last}`));
+
+/** `untilS`: since the epoch. Without it nothing gives way. */
+export const givesWay = (file, untilS, nowMs) =>
+  Boolean(untilS) && placeOf(file) >= 0 && nowMs / 1_000 > Number(untilS);
