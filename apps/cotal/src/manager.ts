@@ -2,6 +2,7 @@ import { removePidRecord } from '@plane3/broker';
 import { createFileLogger } from '@plane3/deliveryd';
 import { pause, racing } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
+import { keepMoving } from './kept-moving.ts';
 import { keepRevoked } from './kept-revoked.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
@@ -19,6 +20,7 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
   const mesh = openMeshContext(ctx);
   const renewal = new Renewal(mesh, log);
   void keepRevoked(mesh, log, stop);
+  if (mesh.record.replicas > 1) void keepMoving(mesh, log, stop);
   const stopped = new Promise<number>((ok) => {
     stop.addEventListener('abort', () => ok(0), { once: true });
   });

@@ -99,6 +99,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.adopted': 'the daemon has them in force',
   'manager.revoked-again':
     'a broker elsewhere did not refuse so many revoked keys, and was told them',
+  'manager.durables-moved':
+    'a broker of the cluster follows that stream no more: so many of the `found` durables that it led were `moved` to another',
   'manager.reads-ended': 'so many reads of history that no rights cover were ended',
   'manager.read-stays':
     'a read of history that no rights bound cannot be ended; it says what to do',

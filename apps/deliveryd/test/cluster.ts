@@ -74,6 +74,10 @@ export class Cluster {
     return found;
   }
 
+  folderOf(broker: string): string {
+    return join(this.#root, broker);
+  }
+
   get stores(): NatsProc[] {
     return STORES.map((name) => this.node(name));
   }
@@ -137,7 +141,7 @@ export class Cluster {
   }
 
   async #add(name: string, routes: string): Promise<void> {
-    const folder = join(this.#root, name);
+    const folder = this.folderOf(name);
     const own = {
       ...spacePaths(this.#root, 'main'),
       jetStreamFolder: join(folder, 'store'),

@@ -5,10 +5,10 @@ export const API_HEAD = '$JS.API';
 const HEAD_TAG = 'api:';
 
 /**
- * Calls that destroy on a body that the broker itself may write: nothing at all, or hardly more than
+ * Calls that destroy, or depose, on a body that the broker itself may write: nothing at all, or hardly more than
  * a sequence.
  */
-const DESTROYS = /^(STREAM\.(PURGE|DELETE|MSG\.DELETE)|CONSUMER\.DELETE)\./;
+const DESTROYS = /^(STREAM\.(PURGE|DELETE|MSG\.DELETE)|CONSUMER\.(DELETE|LEADER\.STEPDOWN))\./;
 
 /**
  * The private head of a credential, the public one for a credential without. Whoever may publish

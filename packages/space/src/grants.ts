@@ -5,6 +5,7 @@ import type { GrantLine } from './grants/lines.ts';
 import {
   backupLines,
   deprovisionerLines,
+  durableMoverLines,
   endpointAuthorLines,
   managerLines,
   managerVaultLines,
@@ -37,6 +38,7 @@ export interface ProfileArguments {
   provisioner: object;
   'provisioner-vault': object;
   deprovisioner: object;
+  'durable-mover': object;
   backup: object;
   'backup-vault': object;
   restorer: object;
@@ -147,6 +149,13 @@ export const PROFILES: { readonly [P in ProfileName]: Profile<P> } = {
     summary: 'Takes away the durables and hand-overs of a retired member.',
     destroys: true,
     lines: (c) => deprovisionerLines(c.names, c.userKey),
+  },
+  'durable-mover': {
+    account: 'space',
+    lifetimeMs: ONE_SHOT_LIFETIME_MS,
+    summary: 'Moves durables off a broker that follows their stream no more.',
+    destroys: true,
+    lines: (c) => durableMoverLines(c.names, c.userKey),
   },
   backup: {
     account: 'space',

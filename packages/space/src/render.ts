@@ -21,6 +21,7 @@ const EXAMPLE_ARGUMENTS: ProfileArguments = {
   provisioner: {},
   'provisioner-vault': {},
   deprovisioner: {},
+  'durable-mover': {},
   backup: {},
   'backup-vault': {},
   restorer: {},

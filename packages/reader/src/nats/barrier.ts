@@ -1,10 +1,10 @@
 import {
+  followersOf,
   type HeaderList,
   type JetStreamApi,
   type Link,
   type LinkSubscription,
   type Publisher,
-  type StreamInfo,
   within,
 } from '@plane3/link';
 import {
@@ -29,7 +29,6 @@ const ABANDONED_AFTER_NS = 2_000_000_000;
 const SILENT_AFTER_NS = 2_000_000_000;
 /** …and after this the majority has deposed it: an election begins within nine seconds. */
 const DEPOSED_AFTER_NS = 10_000_000_000;
-const NS_PER_MS = 1_000_000;
 
 export interface BarrierOptions {
   readonly link: Link;
@@ -156,22 +155,4 @@ export class Barrier {
     else this.#sentinels.set(broker, sentinel);
     return made.kind === 'done' ? done(undefined) : inOurWords(made);
   }
-}
-
-/**
- * `active` is 0 of a follower that this leader has never heard. The one before may have, a moment before
- * the election: it is known to be silent only since then.
- */
-function followersOf({ cluster, ts }: StreamInfo): { name: string; silentNs: number }[] {
-  const since = cluster?.leader_since;
-  // A dead broker must not hold up leaves for good: not where the leader names no time, nor for as
-  // long as its clock was set back.
-  const ledNs =
-    since === undefined || ts === undefined
-      ? Number.POSITIVE_INFINITY
-      : Math.abs(Date.parse(ts) - Date.parse(since)) * NS_PER_MS;
-  return (cluster?.replicas ?? []).map(({ name, active }) => ({
-    name,
-    silentNs: active > 0 ? active : ledNs,
-  }));
 }

@@ -252,6 +252,27 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
   ];
 }
 
+/** Other consumers are made anew by whoever misses their messages. */
+export const streamsWithDurables = ({ streams: s }: SpaceNames): string[] => [
+  s.chat,
+  s.dlv,
+  s.dm,
+  s.task,
+  s.timerRequests,
+  s.timers,
+];
+
+export const durableMoverLines = (names: SpaceNames, userKey: string): GrantLine[] => [
+  ownInbox(userKey),
+  ...streamsWithDurables(names).flatMap((s) => [
+    streamInfo(s, 'sees which replica is silent'),
+    pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds the durables which that one leads'),
+    pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
+    consumerInfo(s, '*', 'finds the others then'),
+    pub(`$JS.API.CONSUMER.LEADER.STEPDOWN.${s}.*`, 'has another broker lead them'),
+  ]),
+];
+
 export function endpointAuthorLines(
   names: SpaceNames,
   endpoint: string,

@@ -13,6 +13,7 @@ export const ARGUMENTS: ProfileArguments = {
   provisioner: {},
   'provisioner-vault': {},
   deprovisioner: {},
+  'durable-mover': {},
   backup: {},
   'backup-vault': {},
   restorer: {},
