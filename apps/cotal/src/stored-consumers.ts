@@ -17,10 +17,21 @@ export const isConsumersFolder = (folder: Buffer): boolean =>
 
 /**
  * Before the broker starts. An agent that knows the vault's key can make a consumer of its bucket of channels,
- * which would wake then and write over any row. Our own followers are in memory.
+ * which would wake then and write over any row. Those of the agents' own buckets can call the API until it
+ * answers nobody (ADR 104). Our own followers are in memory.
  */
 export function removePlanted({ paths, names }: Context, trust: Trust): void {
-  const stream = bucketStream(names.buckets.channels);
-  const folder = consumersFolder(paths.jetStreamFolder, trust.accountKey('vault'), stream);
-  rmSync(folder, { recursive: true, force: true });
+  const { channels, presence } = names.buckets;
+  for (const [account, bucket] of [
+    ['vault', channels],
+    ['space', channels],
+    ['space', presence],
+  ] as const) {
+    const folder = consumersFolder(
+      paths.jetStreamFolder,
+      trust.accountKey(account),
+      bucketStream(bucket),
+    );
+    rmSync(folder, { recursive: true, force: true });
+  }
 }

@@ -1,5 +1,6 @@
 import { proveSystemPair } from '@plane3/deliveryd';
 import { mint, type Trust, TrustStore, writeSecretFile } from '@plane3/space';
+import { endStrays } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { proved } from './proved.ts';
 
@@ -12,6 +13,8 @@ export async function rotatePair(
   mesh: MeshContext,
 ): Promise<{ readonly observer: string; readonly evictor: string }> {
   const store = new TrustStore(mesh.root);
+  // A new token wakes consumers that aim at `$SYS` (ADR 104). Whatever this answers, a stolen key has to go.
+  await withAdmin(mesh, endStrays).catch(() => {});
   const both = store.beginRotation(mesh.space, 'system');
   await push(mesh, both, both);
   const next = both.rotated('system');

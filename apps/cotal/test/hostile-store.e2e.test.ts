@@ -94,3 +94,37 @@ test('what she has left in the vault, knowing its key, does not wake at the next
   await mesh.ok('join', 'team', '--as', 'bob');
   expect(existsSync(planted)).toBe(false);
 });
+
+test('consumers that an agent has aimed at the broker end with a new start, and before a new $SYS key wakes them', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  await mesh.ok('up');
+  await mesh.ok('agent', 'add', 'mallory');
+  const store = spacePaths(mesh.root, 'main').jetStreamFolder;
+  const account = new TrustStore(mesh.root).open('main').accountKey('space');
+  const open = [buckets.channels, buckets.presence];
+  const planted = () =>
+    open.filter((b) =>
+      existsSync(path.join(consumersFolder(store, account, bucketStream(b)), 'aimed')),
+    );
+  for (const remedy of [['down', 'up'], ['creds rotate-sys']]) {
+    const { link } = await peer(mesh, 'mallory');
+    for (const bucket of open) {
+      const [stream, filter] = [bucketStream(bucket), bucketSubject(bucket, '>')];
+      const config = {
+        durable_name: 'aimed',
+        filter_subject: filter,
+        deliver_subject: '$SYS.REQ.USER.INFO',
+      };
+      await link.nc.request(
+        `$JS.API.CONSUMER.CREATE.${stream}.aimed.${filter}`,
+        JSON.stringify({ stream_name: stream, config }),
+        { timeout: 30_000 },
+      );
+    }
+    await link.close();
+    expect(planted()).toEqual(open);
+    for (const line of remedy) await mesh.ok(...line.split(' '));
+    await expect.poll(planted).toEqual([]);
+  }
+});

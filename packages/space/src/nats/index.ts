@@ -1,5 +1,5 @@
 export type { Agent, IssuedKey } from '../lives.ts';
-export { type DurablesWish, makeMissingDurables } from './agent-durables.ts';
+export { type DurablesWish, endStrays, makeMissingDurables } from './agent-durables.ts';
 export {
   type AgentRefusal,
   type AgentSettings,
