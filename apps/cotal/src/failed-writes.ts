@@ -28,7 +28,7 @@ export async function failedWriteOf(
 export async function failedWriteText(links: AdminLinks): Promise<string | undefined> {
   const failed = await failedReplica(links).catch(unasked);
   if (failed === undefined) return (await failedWriteBy(links))?.text;
-  return `a write of broker ${failed.broker} has failed (${failed.cause}), and the consumers that it leads may stand still`;
+  return `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`;
 }
 
 /** Health is told only to a root with the keys. */

@@ -12,7 +12,7 @@ export async function keepMoving(mesh: MeshContext, log: Logger, stop: AbortSign
     for (const stranded of await withAdmin(mesh, moveStranded).catch(() => []))
       log.warn(
         { event: 'manager.durables-moved', component: 'manager', ...stranded },
-        'a broker follows a stream no more: cotal doctor',
+        'a broker follows a stream no more: stop it, before any other is restarted',
       );
   }
 }

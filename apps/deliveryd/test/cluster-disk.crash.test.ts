@@ -28,7 +28,7 @@ async function haveItLead(stream: string, durable: string): Promise<void> {
   }, ELECTED);
 }
 
-test('durables that it leads are moved: posts come, and a leave is answered', async () => {
+test('durables that it leads are moved: posts come, and a leave is answered once it is stopped', async () => {
   await cluster.node(BAD).kill('SIGTERM');
   await cluster.node(BAD).restart();
   for (const stream of [chat, dlv]) failReads(cluster.folderOf(BAD), stream);
@@ -57,5 +57,8 @@ test('durables that it leads are moved: posts come, and a leave is answered', as
   }, ELECTED);
   expect([...got]).toEqual(['one', 'two']);
   expect(moves).toContainEqual(expect.objectContaining({ stream: dlv, brokers: [BAD] }));
+  // Elected again, it would give out what the leave takes back.
+  expect((await caller.call('leave', { channel: 'team' }, { deadlineMs: 5_000 })).ok).toBe(false);
+  await cluster.node(BAD).kill();
   await call('leave');
 }, 300_000);

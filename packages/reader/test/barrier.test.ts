@@ -5,8 +5,15 @@ import { Barrier, type BarrierOptions } from '../src/nats/barrier.ts';
 const NOW_MS = Date.UTC(2026, 0, 1);
 const NEVER = 0;
 
-/** Of a durable that nobody says who leads, in a cluster where only the first follower applies barriers. */
-async function verdictOf(ledS: number, heardS: readonly number[]): Promise<string> {
+/**
+ * In a cluster where only the first follower applies barriers. `durableHeardS`: that one leads the durable, and has
+ * heard the second so long ago; without it nobody says who leads.
+ */
+async function verdictOf(
+  ledS: number,
+  heardS: readonly number[],
+  durableHeardS?: number,
+): Promise<string> {
   const cluster = {
     leader: 'leader',
     leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
@@ -28,7 +35,15 @@ async function verdictOf(ledS: number, heardS: readonly number[]): Promise<strin
     publisher: { publish },
     remove: () => {},
     api: {
-      consumerInfo: async () => unknown('timeout'),
+      consumerInfo: async () =>
+        durableHeardS === undefined
+          ? unknown('timeout')
+          : done({
+              cluster: {
+                leader: 'follower0',
+                replicas: [{ name: 'follower1', active: durableHeardS * 1e9 }],
+              },
+            }),
       consumerCreate: async () => done({ cluster: { leader: 'follower0' } }),
       streamInfo: async () => done({ ts: new Date(NOW_MS).toISOString(), cluster }),
     },
@@ -65,3 +80,15 @@ test.each([
 test('a stream with one replica has nobody to wait for', async () => {
   expect(await verdictOf(0, [])).toBe('passed over');
 });
+
+test.each([
+  { heardS: 1, durableHeardS: 1, verdict: 'passed over' },
+  { heardS: 60, durableHeardS: 60, verdict: 'passed over' },
+  { heardS: 60, durableHeardS: 1, verdict: 'sent a barrier' },
+  { heardS: NEVER, durableHeardS: 1, verdict: 'sent a barrier' },
+])(
+  'a follower heard $heardS s ago for the stream and $durableHeardS s ago for the durable is $verdict',
+  async ({ heardS, durableHeardS, verdict }) => {
+    expect(await verdictOf(1, [0.1, heardS], durableHeardS)).toBe(verdict);
+  },
+);

@@ -5,6 +5,7 @@ import {
   type Link,
   type LinkSubscription,
   type Publisher,
+  type StreamInfo,
   within,
 } from '@plane3/link';
 import {
@@ -69,27 +70,41 @@ export class Barrier {
     this.#sentinels.clear();
   }
 
-  /** At the broker that leads the durable. `headers`: of the barrier. */
+  /** At the broker that leads the durable, and at any that is stuck and could. `headers`: of the barrier. */
   async passedFor(durable: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
     const { api, names } = this.#o;
     const o = await api.consumerInfo(names.streams.dlv, durable);
     if (o.kind === 'refused') return o.reason === 'not-found' ? done(undefined) : inOurWords(o);
-    const leader = o.kind === 'done' ? o.value.cluster?.leader : undefined;
-    return leader ? this.#passedAt(leader, headers) : this.#passedAtAllThatLive(headers);
+    const info = await api.streamInfo(names.streams.dlv);
+    if (info.kind !== 'done') return inOurWords(info);
+    if (o.kind !== 'done' || !o.value.cluster?.leader)
+      return this.#passedAtAllThatLive(info.value, headers);
+    return this.#passedAtEach([o.value.cluster.leader, ...stuckOf(info.value, o.value)], headers);
   }
 
   /** For a durable that has no leader, which may last for as long as a broker is gone. */
-  async #passedAtAllThatLive(headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
-    const info = await this.#o.api.streamInfo(this.#o.names.streams.dlv);
-    if (info.kind !== 'done') return inOurWords(info);
+  async #passedAtAllThatLive(
+    stream: StreamInfo,
+    headers: HeaderList,
+  ): Promise<Outcome<void, StoreRefusal>> {
     // The leader itself has applied what it answered.
-    const all = followersOf(info.value);
+    const all = followersOf(stream);
     const followers = all.filter((f) => f.silentNs < DEPOSED_AFTER_NS);
     // A leader that is cut off goes on answering for a while, and those that it misses serve the pulls.
     if (2 * followers.length < all.length) return unknown('the leader hears no majority');
     const silent = followers.find((f) => f.silentNs > SILENT_AFTER_NS);
     if (silent !== undefined) return unknown(`the broker ${silent.name} is silent`);
-    const answers = await Promise.all(followers.map(({ name }) => this.#passedAt(name, headers)));
+    return this.#passedAtEach(
+      followers.map((f) => f.name),
+      headers,
+    );
+  }
+
+  async #passedAtEach(
+    brokers: readonly string[],
+    headers: HeaderList,
+  ): Promise<Outcome<void, StoreRefusal>> {
+    const answers = await Promise.all(brokers.map((name) => this.#passedAt(name, headers)));
     return answers.find((o) => o.kind !== 'done') ?? done(undefined);
   }
 
@@ -155,4 +170,18 @@ export class Barrier {
     else this.#sentinels.set(broker, sentinel);
     return made.kind === 'done' ? done(undefined) : inOurWords(made);
   }
+}
+
+/**
+ * Brokers that follow the durable and not its stream, as after a failed write. Such a one keeps all that was taken
+ * back, and can be elected at any time (ADR 105).
+ */
+function stuckOf(stream: StreamInfo, durable: Pick<StreamInfo, 'cluster' | 'ts'>): string[] {
+  const isUnheard = (name: string) =>
+    stream.cluster?.replicas?.some(
+      (p) => p.name === name && (p.active === 0 || p.active > SILENT_AFTER_NS),
+    );
+  return followersOf(durable)
+    .filter((f) => f.silentNs <= SILENT_AFTER_NS && isUnheard(f.name))
+    .map((f) => f.name);
 }
