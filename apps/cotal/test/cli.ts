@@ -77,21 +77,16 @@ export class Mesh {
   }
 
   async runIn(cwd: string, ...args: string[]): Promise<Answer> {
-    const program = this.startIn(cwd, ...(await this.#placed(args)));
+    const isFirstUp = args[0] === 'up' && !existsSync(path.join(this.root, '.cotal'));
+    const isPlaced = args.includes('--port') || args.includes('--server');
+    const port = isFirstUp && !isPlaced ? ['--port', await lastingPort()] : [];
+    const program = this.startIn(cwd, ...args, ...port);
     const { code } = await program.exit();
     return answerOf(args, { code, stdout: program.stdout, stderr: program.stderr });
   }
 
-  async #placed(args: string[]): Promise<string[]> {
-    const isFirstUp = args[0] === 'up' && !existsSync(path.join(this.root, '.cotal'));
-    const isPlaced = args.includes('--port') || args.includes('--server');
-    return isFirstUp && !isPlaced ? [...args, '--port', await lastingPort()] : args;
-  }
-
   async #quickly(...args: string[]): Promise<Answer> {
-    if (this.#isAlwaysBuilt) return this.run(...args);
-    const start = { main: MAIN, env: this.#env, cwd: this.root };
-    const ran = await inWorker([...(await this.#placed(args)), '--root', this.root], start);
+    const ran = this.#isAlwaysBuilt ? undefined : await inWorker([...args, '--root', this.root]);
     return ran === undefined ? this.run(...args) : answerOf(args, ran);
   }
 

@@ -9,7 +9,6 @@ export {
   type Exit,
   type Program,
   type ProgramOptions,
-  programEnv,
   runProgram,
   spawnDaemon,
 } from './program.ts';

@@ -39,8 +39,9 @@ export function runProgram(
   args: readonly string[] = [],
   o: ProgramOptions = {},
 ): Program {
+  const { PATH, HOME } = process.env;
   const child = spawn(process.execPath, [entry, ...args], {
-    env: programEnv(o.env),
+    env: { PATH, HOME, NO_COLOR: '1', PLANE3_RUN_DIR: runDir(), ...o.env },
     stdio: ['ignore', 'pipe', 'pipe'],
     ...(o.cwd === undefined ? {} : { cwd: o.cwd }),
   });
@@ -85,9 +86,3 @@ export const spawnDaemon = (
   entry: string,
   o: ProgramOptions & { readonly args?: readonly string[] } = {},
 ): Program => runProgram(entry, o.args, o);
-
-/** All of the environment that a program under test gets. */
-export function programEnv(own: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const { PATH, HOME } = process.env;
-  return { PATH, HOME, NO_COLOR: '1', PLANE3_RUN_DIR: runDir(), ...own };
-}
