@@ -40,6 +40,8 @@ const RIGHTS = { allowSubscribe: ['team'], allowPublish: ['team'], role: 'review
 const SETTINGS = { ackWaitMs: 60_000, detachGraceMs: 60_000 };
 const NS_PER_MS = 1_000_000;
 const TRICKS_MAX = 3;
+/** Messages of 100 kB that pass a consumer's rate limit before it holds one back. */
+const PUSHED_AT_ONCE = 10;
 const bytes = (value: unknown): Uint8Array =>
   new TextEncoder().encode(typeof value === 'string' ? value : JSON.stringify(value));
 
@@ -274,9 +276,12 @@ test.each(['pull', 'push'] as const)(
   },
 );
 
+let heldBack: { unsubscribe(): void } | undefined;
+
 /**
  * The broker takes no acknowledgement's subject as a reply, and wakes no consumer that would push there. But
  * one that is pushing already may be moved there, and asks for flow control after a megabyte: an empty message.
+ * Each message has a listener: one that finds none may put the consumer to sleep half-way.
  */
 async function confirmInPlaceOf(subject: string): Promise<void> {
   const api = new JetStreamApi(evil);
@@ -293,9 +298,11 @@ async function confirmInPlaceOf(subject: string): Promise<void> {
     rate_limit_bps: 100_000, // behind the first megabyte: some seconds
   };
   const large = bytes('x'.repeat(100_000));
-  for (let i = 0; i < 12; i++) evil.publish(`${P}.chat.local.mallory.team`, large);
+  for (let i = 0; i <= PUSHED_AT_ONCE; i++) evil.publish(`${P}.chat.local.mallory.team`, large);
   evil.publish(`${P}.chat.local.mallory.team`, bytes('+ACK'));
-  const pushed = new Promise((ok) => evil.nc.subscribe(own, { max: 1, callback: ok }));
+  const listen = (max: number) => evil.nc.subscribe(own, { max, callback: () => {} });
+  heldBack?.unsubscribe(); // of a try that came too late
+  const pushed = listen(PUSHED_AT_ONCE).closed; // it is moved only while nobody listens
   must(await evil.flush(60_000));
   await api.consumerDelete(streams.chat, config.name); // of an earlier try, unless it has expired
   must(await api.consumerCreate(streams.chat, config as never));
@@ -304,6 +311,7 @@ async function confirmInPlaceOf(subject: string): Promise<void> {
   const moved = { ...config, deliver_subject: subject };
   const create = `CONSUMER.CREATE.${streams.chat}.${config.name}.${config.filter_subject}`;
   must(await api.call(create, { stream_name: streams.chat, config: moved, action: 'update' }));
+  heldBack = listen(1); // what was held back still goes there
 }
 
 test('a copy that it has the broker confirm in another’s place comes again', async () => {
@@ -443,10 +451,12 @@ test('a copy that it has the broker confirm while no daemon listens comes again,
   }
   expect(await floor()).toBeGreaterThanOrEqual(copySeq);
   // What mallory wrote itself is kept, too, but under its own subject.
-  const last = async (subject: string) =>
-    must(await api.lastOf(streams.acks, subject))?.body.toString();
-  await expect.poll(() => last(`${P}.chat.local.mallory.team`)).toBe('+ACK');
-  expect(await last(guess)).toBe('');
+  const last = async (subject: string) => must(await api.lastOf(streams.acks, subject));
+  await eventually(async () => {
+    const [own, forged] = [await last(`${P}.chat.local.mallory.team`), await last(guess)];
+    return own?.body.toString() === '+ACK' && forged !== undefined && own.seq > forged.seq;
+  });
+  expect((await last(guess))?.body.toString()).toBe('');
   daemon = await world.daemon(SETTINGS);
   const [frame] = await victim.take(1);
   expect([frame?.text, frame?.handOver]).toEqual(['private words', 2]);
