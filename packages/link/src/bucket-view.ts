@@ -13,7 +13,7 @@ export interface ViewOptions<T> {
   readonly parse: (bytes: Uint8Array, key: string) => T | undefined;
   /** Keys to follow, with wildcards as in subjects. Default all. */
   readonly keyFilter?: string;
-  /** Default 2 s, with a filter 1 s; or 0.4 of the freshness if that is less. */
+  /** Default 2 s, or 0.4 of the freshness if that is less. */
   readonly checkEveryMs?: number;
   /** Default 5 s. */
   readonly freshnessMs?: number;
@@ -53,8 +53,6 @@ export interface ViewFacts {
 
 /** Twice in the freshness, with room for a question that nobody answers. */
 const CHECK_EVERY_MS = 2_000;
-/** With a filter a check may prove no more than the one before it asked for. */
-const CHECK_FILTERED_EVERY_MS = 1_000;
 const CHECK_SHARE_MAX = 0.4;
 const FRESHNESS_MS = 5_000;
 /** A check that proved nothing is repeated after this: longer than messages may be on their way. */
@@ -63,7 +61,7 @@ const CHECK_AGAIN_MS = 600;
 const HURRY_EVERY_MS = 50;
 /** A load that lasted this long starts the back-off over. */
 const STEADY_AFTER_MS = 5_000;
-/** With one of three brokers dead about every third try fails, and a daemon's start needs several views. */
+/** With one of three brokers dead or stuck about every third try fails, and a daemon's start needs several views. */
 const FIRST_LOADS_MAX = 6;
 /** While disconnected it is looked this often, should the news of a connection get lost. */
 const CONNECTION_LOOK_EVERY_MS = 5_000;
@@ -133,13 +131,13 @@ export class BucketView<T> {
       rows: this.#rows,
       standing: this.#standing,
       stream: this.#stream,
+      subjects: this.#subjects,
       whole: this.#whole,
       isOver: () => this.#stopped || this.#lost !== undefined,
       lose: (why) => this.#lose(why),
       reached: () => this.#notifyWaiters(),
     });
-    const everyMs = this.#whole ? CHECK_EVERY_MS : CHECK_FILTERED_EVERY_MS;
-    this.#checkEveryMs = o.checkEveryMs ?? Math.min(everyMs, freshnessMs * CHECK_SHARE_MAX);
+    this.#checkEveryMs = o.checkEveryMs ?? Math.min(CHECK_EVERY_MS, freshnessMs * CHECK_SHARE_MAX);
     this.#backOff = new BackOff(o.backOffMaxMs === undefined ? {} : { maxMs: o.backOffMaxMs });
   }
 
@@ -357,8 +355,9 @@ export class BucketView<T> {
   async #loadFirst(): Promise<Loaded | LoadFailure> {
     for (let tries = 1; ; tries++) {
       const loaded = await this.#load();
-      if (tries === FIRST_LOADS_MAX || this.#stopped || !this.#feed.leaveUnanswered())
-        return loaded;
+      if (!('answer' in loaded) || tries === FIRST_LOADS_MAX || this.#stopped) return loaded;
+      const mayBeReplica = loaded.reason === 'incomplete' && this.#link.isClustered;
+      if (!mayBeReplica && !this.#feed.leaveUnanswered()) return loaded;
     }
   }
 

@@ -1,16 +1,18 @@
 import type { StreamInfo } from '@nats-io/jetstream';
 
 const NS_PER_MS = 1_000_000;
+/** A follower answers a heartbeat each second: this one has missed two. */
+const SILENT_AFTER_NS = 2_000_000_000;
+
+/** The info of a stream or of a consumer. */
+type Led = Pick<StreamInfo, 'cluster' | 'ts'>;
 
 /**
  * For how long the leader of a stream or a consumer has not heard each follower.
  * `active` is 0 of a follower that this leader has never heard. The one before may have, a moment before
  * the election: it is known to be silent only since then.
  */
-export function followersOf({
-  cluster,
-  ts,
-}: Pick<StreamInfo, 'cluster' | 'ts'>): { name: string; silentNs: number }[] {
+export function followersOf({ cluster, ts }: Led): { name: string; silentNs: number }[] {
   const since = cluster?.leader_since;
   // A dead broker must not hold up leaves for good: not where the leader names no time, nor for as
   // long as its clock was set back.
@@ -23,3 +25,13 @@ export function followersOf({
     silentNs: active > 0 ? active : ledNs,
   }));
 }
+
+/** Its leader, and the followers that this one hears. None where nobody leads. */
+export function heardOf(info: Led): string[] {
+  const followers = followersOf(info).filter((f) => f.silentNs <= SILENT_AFTER_NS);
+  return info.cluster?.leader ? [info.cluster.leader, ...followers.map((f) => f.name)] : [];
+}
+
+/** A consumer on `broker` reads a replica that no longer grows, as after a failed write (ADR 105). */
+export const isStrandedAt = (stream: Led, broker: string | undefined): boolean =>
+  followersOf(stream).some((f) => f.name === broker && f.silentNs > SILENT_AFTER_NS);

@@ -29,7 +29,7 @@ export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
 export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
-export { followersOf } from './followers.ts';
+export { followersOf, heardOf, isStrandedAt } from './followers.ts';
 export {
   batchFromOf,
   type GroupCommit,

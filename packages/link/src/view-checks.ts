@@ -15,8 +15,6 @@ const VANISHED_SPACING_MS = 1_000;
 const ON_THE_WAY_MAX_MS = 500;
 /** A consumer that does not answer so often in a row is made anew: the stream's leader did answer. */
 const FEED_UNANSWERED_MAX = 3;
-/** With a filter a consumer that says "nothing for you" is asked again after this time. */
-const QUIET_AGAIN_MS = 40;
 
 /** What the leader said: the contents are as of `atMs` once they reach `lastSeq`. */
 interface Claim {
@@ -32,6 +30,8 @@ export interface ChecksPorts {
   readonly rows: Pick<ViewRows<unknown>, 'revision' | 'highest' | 'known' | 'reach'>;
   readonly standing: ViewStanding;
   readonly stream: string;
+  /** Of the rows that are followed. */
+  readonly subjects: string;
   /** All rows are followed, not only those of a filter. */
   readonly whole: boolean;
   /** The view was stopped or has to load anew: an answer that comes now proves nothing. */
@@ -49,10 +49,6 @@ export class ViewChecks {
   #claim: Claim | undefined;
   /** Since when nothing has come although the consumer has delivered more. */
   #behind: { readonly received: number; readonly sinceMs: number } | undefined;
-  /** With a filter: the claim for which the consumer first said that it has nothing. */
-  #quiet:
-    | { readonly claim: Claim; readonly received: number; readonly sinceMs: number }
-    | undefined;
   #feedUnanswered = 0;
   #feedAskedMs = Number.NEGATIVE_INFINITY;
   #vanishedMs = Number.NEGATIVE_INFINITY;
@@ -77,7 +73,6 @@ export class ViewChecks {
   end(): void {
     this.#claim = undefined;
     this.#behind = undefined;
-    this.#quiet = undefined;
   }
 
   /** Asks the leader how far the stream goes, and finds out why the contents are not there. */
@@ -135,10 +130,15 @@ export class ViewChecks {
     if (rows.revision >= claim.lastSeq) return this.settle();
     const { received } = feed;
     const { pending, delivered, lookedUpTo } = progress.value;
-    if (pending === 0 && delivered === received) {
-      const nothing = lookedUpTo >= claim.lastSeq ? claim : this.#nothingFor(claim);
-      if (nothing !== undefined) return this.#passed(nothing);
-      if (!this.#p.whole) return; // asked again at the next check
+    // What does not match a filter moves the consumer nowhere.
+    const isThrough = lookedUpTo >= claim.lastSeq || !this.#p.whole;
+    if (pending === 0 && delivered === received && isThrough) {
+      // No proof yet: its replica may lack the row, or have passed it over (ADR 106).
+      const { api, stream, subjects } = this.#p;
+      const unread = await api.hasUnread(stream, subjects, rows.revision, Infinity);
+      if (this.#p.isOver() || rows.revision >= claim.lastSeq) return;
+      if (unread.kind !== 'done') return standing.note(reasonOf(unread));
+      if (!unread.value) return this.#passed(claim);
     }
     standing.note('behind');
     if (this.#behind?.received !== received) this.#behind = { received, sinceMs: claim.atMs };
@@ -149,24 +149,8 @@ export class ViewChecks {
   /** Nothing up to there is for us. */
   #passed(claim: Claim): void {
     this.#p.rows.reach(claim.lastSeq);
-    this.#claim = claim;
     this.settle();
     this.#p.reached();
-  }
-
-  /**
-   * The consumer hears of a stored message a moment later, so "nothing pending" is no proof of
-   * nothing stored. Without a filter it has looked at it or not; with one, what does not match
-   * moves it nowhere, so it must have had nothing for a while. Answers the claim that holds now.
-   */
-  #nothingFor(claim: Claim): Claim | undefined {
-    if (this.#p.whole) return undefined;
-    const { received } = this.#p.feed;
-    const quiet = this.#quiet;
-    const same = quiet !== undefined && quiet.received === received;
-    if (same && claim.atMs - quiet.sinceMs < QUIET_AGAIN_MS) return undefined;
-    this.#quiet = { claim, received, sinceMs: performance.now() };
-    return same ? quiet.claim : undefined;
   }
 
   #vanished(atMs: number): void {

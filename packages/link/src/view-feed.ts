@@ -67,6 +67,7 @@ export class ViewFeed {
   readonly #flowControl: boolean;
   #subscription: LinkSubscription | undefined;
   #opened = 0;
+  #broker: string | undefined;
   #received = 0;
   #lastEventMs = Number.NEGATIVE_INFINITY;
   #lastEventAt: number | undefined;
@@ -86,6 +87,11 @@ export class ViewFeed {
 
   get name(): string {
     return this.#name;
+  }
+
+  /** Which one of a cluster led the consumer when it was made. */
+  get broker(): string | undefined {
+    return this.#broker;
   }
 
   /** Messages of this consumer seen so far: its own sequence, without a gap. */
@@ -134,10 +140,10 @@ export class ViewFeed {
       ...(this.#flowControl && FLOW_CONTROL),
     });
     this.#isCreationUnanswered = created.kind === 'unknown' && created.cause === 'timeout';
+    if (created.kind !== 'done') return created;
+    this.#broker = created.value.cluster?.leader;
     // Some may have been delivered before the answer; together they are the first part.
-    return created.kind === 'done'
-      ? done(created.value.num_pending + created.value.delivered.consumer_seq)
-      : created;
+    return done(created.value.num_pending + created.value.delivered.consumer_seq);
   }
 
   /**

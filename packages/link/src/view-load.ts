@@ -1,6 +1,7 @@
 import type { StreamInfo } from '@nats-io/jetstream';
 import { done, type NotDone, type Outcome, unknown } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
+import { isStrandedAt } from './followers.ts';
 import type { Delivery, ViewFeed } from './view-feed.ts';
 import type { Filling } from './view-rows.ts';
 import type { ViewReason } from './view-standing.ts';
@@ -34,7 +35,7 @@ export interface LoadFailure {
 
 export interface LoadPorts {
   readonly api: Pick<JetStreamApi, 'streamInfo' | 'hasUnread'>;
-  readonly feed: Pick<ViewFeed, 'open' | 'progress' | 'received' | 'lastEventMs'>;
+  readonly feed: Pick<ViewFeed, 'open' | 'broker' | 'progress' | 'received' | 'lastEventMs'>;
   readonly stream: string;
   /** Of the rows that are followed. */
   readonly subjects: string;
@@ -79,6 +80,7 @@ export async function loadAll(p: LoadPorts, filling: Filling): Promise<Loaded | 
     p.onGap,
   );
   if (opened.kind !== 'done') return failed(opened);
+  if (isStrandedAt(before.value, p.feed.broker)) return failure('incomplete');
   at.end ||= opened.value === 0;
   const filled = await untilReached(p, filling, at, lastSeq);
   if (filled !== undefined) return filled;

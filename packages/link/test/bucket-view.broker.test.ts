@@ -1,7 +1,8 @@
 import { BucketView, JetStreamApi, type ViewState } from '@plane3/link';
-import { unknown } from '@plane3/protocol';
+import { done, unknown } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { expect, test, vi } from 'vitest';
+import { ViewFeed } from '../src/view-feed.ts';
 import { apiCall, createBucket, link, mesh, utf8 } from './support/links.ts';
 import { deleteConsumers, parse, put, viewWorld } from './support/view-world.ts';
 
@@ -278,3 +279,24 @@ test.each([
     expect([w.view.loads, w.view.size]).toEqual([c.loads, c.kind === 'done' ? 1 : 0]);
   },
 );
+
+test.each([
+  ['has not got to it', 0, { keyFilter: 'k.>' }],
+  ['has passed it over', 1, { keyFilter: 'k.>' }],
+  ['has passed it over', 1, {}],
+])('a row is missed although its consumer wants nothing more, and %s: %d %o', async (_, by, o) => {
+  const w = await viewWorld({ view: { ...LONG_FRESH.view, ...o } });
+  await put(w.b, 'k.1', 'old');
+  using opened = vi.spyOn(ViewFeed.prototype, 'open');
+  await w.view.start();
+  // As on a replica whose write has failed, until the consumer is made anew.
+  const feed = opened.mock.contexts[0] as ViewFeed;
+  const progress = feed.progress.bind(feed);
+  feed.silence();
+  feed.progress = async () =>
+    w.view.loads > 1
+      ? progress()
+      : done({ pending: 0, delivered: 1, lookedUpTo: 1 + by, bound: true });
+  expect(await w.view.waitFor(await put(w.b, 'k.1', 'new'), 30_000)).toBe(true);
+  expect(w.view.get('k.1')?.value).toBe('new');
+});

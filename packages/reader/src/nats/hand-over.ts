@@ -47,7 +47,10 @@ import { LastingPurges } from './lasting-purges.ts';
 import { PostHeaders, type SignFrame } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
-import { Tap } from './tap.ts';
+import { STRANDED, Tap } from './tap.ts';
+
+/** Every third is drawn for a stuck broker, where one of three is. */
+const LISTS_MAX = 8;
 
 /** How often one copy is sent again at once under a renewed fence. */
 const RENEWALS_MAX = 8;
@@ -183,12 +186,15 @@ export class NatsHandOver implements HandOver {
   }
 
   async list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
-    const copies: StoredCopy[] = [];
-    const opened = await this.#tap.open((m, at) => {
-      const copy = copyOfHeaders(this.#o.names.prefix, m, at);
-      if (copy !== undefined) copies.push(copy);
-    });
-    return opened.kind === 'done' ? done(copies) : opened;
+    for (let tries = 1; ; tries++) {
+      const copies: StoredCopy[] = [];
+      const opened = await this.#tap.open((m, at) => {
+        const copy = copyOfHeaders(this.#o.names.prefix, m, at);
+        if (copy !== undefined) copies.push(copy);
+      });
+      if (opened.kind === 'done') return done(copies);
+      if (opened !== STRANDED || tries === LISTS_MAX || this.#closed) return opened;
+    }
   }
 
   async close(): Promise<void> {

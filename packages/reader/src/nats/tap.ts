@@ -1,4 +1,4 @@
-import type { JetStreamApi, Link, Msg } from '@plane3/link';
+import { isStrandedAt, type JetStreamApi, type Link, type Msg } from '@plane3/link';
 import {
   type AckSubject,
   done,
@@ -18,6 +18,9 @@ const NS_PER_S = 1_000_000_000;
 const ABANDONED_AFTER_S = 2;
 /** A first pass whose last copies vanish before their turn ends so much later. */
 const HEARTBEAT_S = 1;
+
+/** The brokers draw a replica for each consumer: the next may get a better one. */
+export const STRANDED = unknown('its replica follows the stream no more');
 
 /**
  * Follows the headers of all copies in the hand-over stream with one consumer: what lies there at
@@ -133,6 +136,7 @@ export class Tap {
       end();
       return inOurWords(made);
     }
+    if (isStrandedAt(info.value, made.value.cluster?.leader)) loaded(STRANDED);
     const nothing = made.value.num_pending === 0 && made.value.delivered.consumer_seq === 0;
     if (nothing) void atRest(true);
     const timer = setTimeout(() => loaded(unknown('the first pass took too long')), LOAD_MS_MAX);
