@@ -1,55 +1,62 @@
-import { done, refused, spaceNames, unknown } from '@plane3/protocol';
-import { expect, test } from 'vitest';
+import { done, spaceNames, unknown } from '@plane3/protocol';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Barrier, type BarrierOptions } from '../src/nats/barrier.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 1);
 const NEVER = 0;
+const names = spaceNames('main');
 
-/**
- * In a cluster where only the first follower applies barriers. `durableHeardS`: that one leads the durable, and has
- * heard the second so long ago; without it nobody says who leads.
- */
-async function verdictOf(
-  ledS: number,
-  heardS: readonly number[],
-  durableHeardS?: number,
-): Promise<string> {
-  const cluster = {
-    leader: 'leader',
-    leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
-    replicas: heardS.map((s, i) => ({ name: `follower${i}`, active: s * 1e9 })),
-  };
-  let sentinel: ((m: { string(): string }) => void) | undefined;
-  const subscribe = async (_: string, onMessage: typeof sentinel) => {
-    if (sentinel !== undefined) return refused('permission-denied'); // shows that a second was wanted
-    sentinel = onMessage;
-    return done({ active: true });
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** What `leader` says, who has led for `ledS`: so many seconds ago it has heard each of the others. */
+const group = (leader: string, heardS: Record<string, number>, ledS = 60) =>
+  done({
+    ts: new Date(NOW_MS).toISOString(),
+    cluster: {
+      leader,
+      leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
+      replicas: Object.entries(heardS).map(([name, s]) => ({ name, active: s * 1e9 })),
+    },
+  });
+
+/** Of each that is left out nobody says who leads. */
+type Groups = Partial<Record<'stream' | 'durable' | 'witness', ReturnType<typeof group>>>;
+
+/** Whether the barrier passes where the brokers `a` to `c` apply it, but for `lagging`. */
+async function passes(groups: Groups, lagging?: string): Promise<boolean> {
+  const sentinels: ((m: { string(): string }) => void)[] = [];
+  const brokerOf = (sentinel: number) => 'abc'[sentinel % 3];
+  const subscribe = async (_: string, onMessage: (typeof sentinels)[number]) => {
+    sentinels.push(onMessage);
+    return done({ active: true, unsubscribe: () => {} });
   };
   const publish = async (_: string, body: Buffer) => {
-    sentinel?.({ string: () => body.toString() });
+    for (const [i, hear] of sentinels.entries())
+      if (brokerOf(i) !== lagging) hear({ string: () => body.toString() });
     return done({ seq: 1 });
   };
   const barrier = new Barrier({
-    names: spaceNames('main'),
+    names,
     link: { subscribe },
     publisher: { publish },
     remove: () => {},
     api: {
-      consumerInfo: async () =>
-        durableHeardS === undefined
-          ? unknown('timeout')
-          : done({
-              cluster: {
-                leader: 'follower0',
-                replicas: [{ name: 'follower1', active: durableHeardS * 1e9 }],
-              },
-            }),
-      consumerCreate: async () => done({ cluster: { leader: 'follower0' } }),
-      streamInfo: async () => done({ ts: new Date(NOW_MS).toISOString(), cluster }),
+      consumerInfo: async () => groups.durable ?? unknown('timeout'),
+      consumerCreate: async () => done({ cluster: { leader: brokerOf(sentinels.length - 1) } }),
+      streamInfo: async (name: string) =>
+        groups[name === names.streams.dlv ? 'stream' : 'witness'] ?? unknown('timeout'),
     },
   } as unknown as BarrierOptions);
-  const { kind } = await barrier.passedFor('durable', []);
-  return { done: 'passed over', unknown: 'waited for', refused: 'sent a barrier' }[kind];
+  const passed = barrier.passedFor('durable', []);
+  await vi.runAllTimersAsync();
+  return (await passed).kind === 'done';
+}
+
+/** About the broker `c`. */
+async function verdictOf(groups: Groups): Promise<string> {
+  if (await passes(groups, 'c')) return 'passed over';
+  return (await passes(groups)) ? 'sent a barrier' : 'waited for';
 }
 
 test.each([
@@ -63,32 +70,46 @@ test.each([
   { ledS: 11, heardS: NEVER, verdict: 'passed over' },
   { ledS: -3_600, heardS: NEVER, verdict: 'passed over' }, // its clock was set back
 ])(
-  'a follower heard $heardS s ago by a leader of $ledS s is $verdict',
+  'nobody leads the durable: a follower heard $heardS s ago by a leader of $ledS s is $verdict',
   async ({ ledS, heardS, verdict }) => {
-    expect(await verdictOf(ledS, [0.1, heardS])).toBe(verdict);
+    const stream = group('a', { b: 0.1, c: heardS }, ledS);
+    expect(await verdictOf({ stream, witness: stream })).toBe(verdict);
   },
 );
 
 test.each([
-  [11, 11],
-  [NEVER, 11],
-  [1, 11, 11, 11],
-])('a leader that hears no majority may be the one that is cut off: %d, %d', async (...heardS) => {
-  expect(await verdictOf(60, heardS)).toBe('waited for');
+  ['follows another', { witness: group('a', { b: 1, c: 1 }) }, 'sent a barrier'],
+  ['leads another', { witness: group('c', { a: 1, b: 1 }) }, 'sent a barrier'],
+  ['may follow another', {}, 'waited for'],
+])('nobody leads the durable: one that has left its stream and %s', async (_, more, verdict) => {
+  expect(await verdictOf({ stream: group('a', { b: 1, c: 60 }), ...more })).toBe(verdict);
+});
+
+test.each<Record<string, number>>([
+  { b: 11, c: 11 },
+  { b: NEVER, c: 11 },
+  { b: 1, c: 11, d: 11, e: 11 },
+])('a leader that hears no majority may be the one that is cut off: %o', async (heardS) => {
+  const stream = group('a', heardS);
+  expect(await verdictOf({ stream, witness: stream })).toBe('waited for');
 });
 
 test('a stream with one replica has nobody to wait for', async () => {
-  expect(await verdictOf(0, [])).toBe('passed over');
+  expect(await passes({ stream: group('a', {}) }, 'a')).toBe(true);
 });
 
 test.each([
-  { heardS: 1, durableHeardS: 1, verdict: 'passed over' },
-  { heardS: 60, durableHeardS: 60, verdict: 'passed over' },
+  { heardS: 1, durableHeardS: 1, verdict: 'sent a barrier' }, // its disk may have failed just now
+  { heardS: 1, durableHeardS: 60, verdict: 'sent a barrier' }, // it is starting
   { heardS: 60, durableHeardS: 1, verdict: 'sent a barrier' },
   { heardS: NEVER, durableHeardS: 1, verdict: 'sent a barrier' },
+  { heardS: 3, durableHeardS: 3, verdict: 'passed over' },
 ])(
   'a follower heard $heardS s ago for the stream and $durableHeardS s ago for the durable is $verdict',
   async ({ heardS, durableHeardS, verdict }) => {
-    expect(await verdictOf(1, [0.1, heardS], durableHeardS)).toBe(verdict);
+    const stream = group('a', { b: 0.1, c: heardS });
+    const durable = group('b', { a: 0.1, c: durableHeardS });
+    expect(await verdictOf({ stream, durable })).toBe(verdict);
+    expect(await passes({ stream, durable }, 'b')).toBe(false);
   },
 );

@@ -1,6 +1,7 @@
 import {
   followersOf,
   type HeaderList,
+  heardOf,
   type JetStreamApi,
   type Link,
   type LinkSubscription,
@@ -26,9 +27,7 @@ const PLACEMENTS_MAX = 16;
 const PLACEMENT_WAIT_MS = 250;
 /** Whoever unsubscribes is rid of the consumer so much later; the daemon may delete none here. */
 const ABANDONED_AFTER_NS = 2_000_000_000;
-/** A follower answers a heartbeat each second. One that has missed two is not worth a barrier now… */
-const SILENT_AFTER_NS = 2_000_000_000;
-/** …and after this the majority has deposed it: an election begins within nine seconds. */
+/** The majority has deposed a broker that is silent for so long: an election begins within nine seconds. */
 const DEPOSED_AFTER_NS = 10_000_000_000;
 
 export interface BarrierOptions {
@@ -41,7 +40,7 @@ export interface BarrierOptions {
 }
 
 /**
- * Proves that one broker of a cluster has applied all that the hand-over stream's leader answered so
+ * Proves that brokers of a cluster have applied all that the hand-over stream's leader answered so
  * far (ADR 52). A replica applies in order, so a *barrier* is stored behind all that, and a *sentinel*,
  * a consumer that lives on that broker alone, tells when it is there. At most one sentinel a broker is kept.
  */
@@ -70,50 +69,49 @@ export class Barrier {
     this.#sentinels.clear();
   }
 
-  /** At the broker that leads the durable, and at any that is stuck and could. `headers`: of the barrier. */
+  /** At every broker that runs: each can be elected to serve the durable (ADR 106). `headers`: of the barrier. */
   async passedFor(durable: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
     const { api, names } = this.#o;
     const o = await api.consumerInfo(names.streams.dlv, durable);
     if (o.kind === 'refused') return o.reason === 'not-found' ? done(undefined) : inOurWords(o);
     const info = await api.streamInfo(names.streams.dlv);
     if (info.kind !== 'done') return inOurWords(info);
-    if (o.kind !== 'done' || !o.value.cluster?.leader)
-      return this.#passedAtAllThatLive(info.value, headers);
-    return this.#passedAtEach([o.value.cluster.leader, ...stuckOf(info.value, o.value)], headers);
+    if (followersOf(info.value).length === 0) return done(undefined);
+    const electable = o.kind === 'done' ? heardOf(o.value) : [];
+    const running = electable.length > 0 ? done(electable) : await this.#runningUnheard(info.value);
+    if (running.kind !== 'done') return running;
+    const brokers = new Set([...heardOf(info.value), ...running.value]);
+    return this.#passedAt(brokers, headers);
   }
 
   /** For a durable that has no leader, which may last for as long as a broker is gone. */
-  async #passedAtAllThatLive(
-    stream: StreamInfo,
-    headers: HeaderList,
-  ): Promise<Outcome<void, StoreRefusal>> {
-    // The leader itself has applied what it answered.
-    const all = followersOf(stream);
-    const followers = all.filter((f) => f.silentNs < DEPOSED_AFTER_NS);
+  async #runningUnheard(stream: StreamInfo): Promise<Outcome<string[], StoreRefusal>> {
+    const [all, heard] = [followersOf(stream), heardOf(stream)];
+    const unheard = all.filter((f) => !heard.includes(f.name));
+    if (unheard.length === 0) return done([]);
     // A leader that is cut off goes on answering for a while, and those that it misses serve the pulls.
-    if (2 * followers.length < all.length) return unknown('the leader hears no majority');
-    const silent = followers.find((f) => f.silentNs > SILENT_AFTER_NS);
+    if (2 * unheard.length > all.length) return unknown('the leader hears no majority');
+    const silent = unheard.find((f) => f.silentNs < DEPOSED_AFTER_NS);
     if (silent !== undefined) return unknown(`the broker ${silent.name} is silent`);
-    return this.#passedAtEach(
-      followers.map((f) => f.name),
-      headers,
-    );
+    // Gone, or stuck? A bad disk takes no broker out of a stream that is hardly ever written.
+    const quiet = await this.#o.api.streamInfo(this.#o.names.streams.contracts);
+    if (quiet.kind !== 'done') return inOurWords(quiet);
+    return done(heardOf(quiet.value).filter((name) => unheard.some((f) => f.name === name)));
   }
 
-  async #passedAtEach(
-    brokers: readonly string[],
+  async #passedAt(
+    brokers: ReadonlySet<string>,
     headers: HeaderList,
   ): Promise<Outcome<void, StoreRefusal>> {
-    const answers = await Promise.all(brokers.map((name) => this.#passedAt(name, headers)));
-    return answers.find((o) => o.kind !== 'done') ?? done(undefined);
-  }
-
-  async #passedAt(broker: string, headers: HeaderList): Promise<Outcome<void, StoreRefusal>> {
-    const sentinel = await this.#sentinelAt(broker);
-    if (sentinel.kind !== 'done') return sentinel;
+    const awaited = new Map<LinkSubscription, string>();
+    for (const broker of brokers) {
+      const sentinel = await this.#sentinelAt(broker);
+      if (sentinel.kind !== 'done') return sentinel;
+      awaited.set(sentinel.value, broker);
+    }
     const text = crypto.randomUUID();
     const seen = new Promise<true>((ok) => {
-      this.#waits.set(text, (by) => by === sentinel.value && ok(true));
+      this.#waits.set(text, (by) => awaited.delete(by) && awaited.size === 0 && ok(true));
     });
     try {
       const stored = await this.#o.publisher.publish(this.#subject, Buffer.from(text), headers);
@@ -121,8 +119,8 @@ export class Barrier {
       const isPassed = await within(APPLIED_WAIT_MS, seen);
       this.#o.remove(stored.value.seq);
       if (isPassed) return done(undefined);
-      sentinel.value.unsubscribe();
-      return unknown(`the broker ${broker} lags`);
+      for (const sentinel of awaited.keys()) sentinel.unsubscribe();
+      return unknown(`the broker ${[...awaited.values()].join(', ')} lags`);
     } finally {
       this.#waits.delete(text);
     }
@@ -170,18 +168,4 @@ export class Barrier {
     else this.#sentinels.set(broker, sentinel);
     return made.kind === 'done' ? done(undefined) : inOurWords(made);
   }
-}
-
-/**
- * Brokers that follow the durable and not its stream, as after a failed write. Such a one keeps all that was taken
- * back, and can be elected at any time (ADR 105).
- */
-function stuckOf(stream: StreamInfo, durable: Pick<StreamInfo, 'cluster' | 'ts'>): string[] {
-  const isUnheard = (name: string) =>
-    stream.cluster?.replicas?.some(
-      (p) => p.name === name && (p.active === 0 || p.active > SILENT_AFTER_NS),
-    );
-  return followersOf(durable)
-    .filter((f) => f.silentNs <= SILENT_AFTER_NS && isUnheard(f.name))
-    .map((f) => f.name);
 }
