@@ -12,7 +12,15 @@ import {
   type Principal,
 } from '@plane3/protocol';
 import { type Minted, spacePaths, TrustStore, userKeyOf } from '@plane3/space';
-import { AdminLinks, type Agent, Agents, listChannels, setChannel } from '@plane3/space/nats';
+import {
+  AdminLinks,
+  type Agent,
+  Agents,
+  endStrays,
+  listChannels,
+  setChannel,
+} from '@plane3/space/nats';
+import { eventually } from '@plane3/testkit';
 import {
   afterAll,
   afterEach,
@@ -280,46 +288,54 @@ test('no history consumer outlives the credential that made it, however that end
   expect(await admin.consumerInfo(streams.chat, name)).toMatchObject({ reason: 'not-found' });
 });
 
-test('no follower of a bucket outlives the agent that made it; those of others go on', async () => {
-  const { prefix, buckets } = broker.names;
-  const eva = await broker.connect(value(await agents.add(ask('eva'))).minted);
-  const ben = await broker.connect(value(await agents.add(ask('ben'))).minted);
-  const follow = async (link: Link, name: string, bucket: string, to?: string): Promise<void> => {
-    const filter_subject = bucketSubject(bucket, '>');
-    const config = {
-      durable_name: name,
-      filter_subject,
-      deliver_subject: to,
-      ack_policy: 'explicit',
+test.each(['retire', 'revoke'] as const)(
+  '%s: no follower of a bucket outlives the agent that made it; those of others go on',
+  async (end) => {
+    const { prefix, buckets } = broker.names;
+    const eva = await broker.connect(value(await agents.add(ask(`eva_${end}`))).minted);
+    const ben = await broker.connect(value(await agents.add(ask(`ben_${end}`))).minted);
+    const follow = async (link: Link, name: string, bucket: string, to?: string): Promise<void> => {
+      const filter_subject = bucketSubject(bucket, '>');
+      const config = {
+        durable_name: name,
+        filter_subject,
+        deliver_subject: to,
+        ack_policy: 'explicit',
+      };
+      value(await new JetStreamApi(link).consumerCreate(bucketStream(bucket), config as never));
     };
-    value(await new JetStreamApi(link).consumerCreate(bucketStream(bucket), config as never));
-  };
-  const left = async (bucket: string): Promise<string[]> => {
-    const admin = new JetStreamApi(await links.get('deprovisioner'));
-    const call = `CONSUMER.LIST.${bucketStream(bucket)}`;
-    return value(await admin.call<{ consumers: { name: string }[] }>(call)).consumers.map(
-      (c) => c.name,
-    );
-  };
-  const heard = value(await ben.subscribe(`${ben.inboxPrefix}.his`, () => undefined));
-  const followed = [buckets.presence, buckets.channels];
-  for (const bucket of followed) {
-    await follow(ben, 'his', bucket, heard.subject);
-    await follow(eva, 'pulled', bucket);
-    await follow(eva, 'to_herself', bucket, `${eva.inboxPrefix}.x`);
-    await follow(eva, 'to_a_stream', bucket, `${prefix}.chat.local.ben.team`);
-    // Somebody listens there: the subject shows in what he posts.
-    for (let i = 0; i < 120; i++) await follow(eva, `to_another_${i}`, bucket, heard.subject);
-  }
-  // No change of rights waits for them to be ended: somebody may go on making them.
-  value(await agents.set(local('eva'), { read: ['team'] }));
-  for (const bucket of followed) expect(await left(bucket)).toHaveLength(124);
-  value(await agents.retire(local('eva')));
-  for (const bucket of followed) {
-    expect(await left(bucket)).toHaveLength(100);
-    expect(await left(bucket)).toContain('his');
-  }
-});
+    const left = async (bucket: string): Promise<string[]> => {
+      const admin = new JetStreamApi(await links.get('deprovisioner'));
+      const call = `CONSUMER.LIST.${bucketStream(bucket)}`;
+      return value(await admin.call<{ consumers: { name: string }[] }>(call)).consumers.map(
+        (c) => c.name,
+      );
+    };
+    const heard = value(await ben.subscribe(`${ben.inboxPrefix}.his`, () => undefined));
+    const followed = [buckets.presence, buckets.channels];
+    for (const bucket of followed) {
+      await follow(ben, 'his', bucket, heard.subject);
+      await follow(eva, 'pulled', bucket);
+      await follow(eva, 'to_herself', bucket, `${eva.inboxPrefix}.x`);
+      await follow(eva, 'to_a_stream', bucket, `${prefix}.chat.local.ben.team`);
+      // Somebody listens there: the subject shows in what he posts.
+      for (let i = 0; i < 120; i++) await follow(eva, `to_another_${i}`, bucket, heard.subject);
+    }
+    // No change of rights waits for them to be ended: somebody may go on making them.
+    value(await agents.set(local(`eva_${end}`), { read: ['team'] }));
+    for (const bucket of followed) expect(await left(bucket)).toHaveLength(124);
+    expect(await agents[end](local(`eva_${end}`))).toMatchObject({ kind: 'done' });
+    for (const bucket of followed) {
+      expect(await left(bucket)).toHaveLength(100);
+      expect(await left(bucket)).toContain('his');
+    }
+    value(await agents.retire(local(`ben_${end}`)));
+    await eventually(async () => {
+      value(await endStrays(links));
+      return (await Promise.all(followed.map(left))).flat().length === 0;
+    });
+  },
+);
 
 test.each([
   ['set', 'provisioner', (who: Principal) => agents.set(who, { read: ['team'] })],

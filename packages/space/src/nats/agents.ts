@@ -210,6 +210,7 @@ export class Agents {
     if (meant.length === 0) return refused('unknown-agent', principalId(who));
     const keys = keysOf(meant);
     const cut = await this.#cutOff(meant, keys, { sparesOthers: false });
+    await endStrays(this.#links); // as far as it goes, and also where they have drowned the answer of `$SYS`
     if (cut.kind !== 'done') return cut;
     // No row is written that a renewal would meet. One that has not seen the revocation is in the rows by now.
     const since = await this.#living(who);
