@@ -1,7 +1,7 @@
 // A broker that stores no more since its disk has refused a write: only a new start mends that (ADR 98).
 import { existsSync } from 'node:fs';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { type AdminLinks, failedReplica, failedWrites } from '@plane3/space/nats';
+import { type AdminLinks, failedReplica, failedWrites, stuckReplica } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { requireFitDisk } from './store-room.ts';
 import { stopOwnBroker } from './unsynced.ts';
@@ -26,9 +26,19 @@ export async function failedWriteOf(
 
 /** For those who only tell: also of a cluster, where other brokers take streams over, but no consumers (ADR 102). */
 export async function failedWriteText(links: AdminLinks): Promise<string | undefined> {
-  const failed = await failedReplica(links).catch(unasked);
-  if (failed === undefined) return (await failedWriteBy(links))?.text;
-  return `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`;
+  const link = await links.get('health-reader').catch(unasked);
+  if (link === undefined) return undefined;
+  if (!link.isClustered) return (await failedWriteBy(links))?.text;
+  const [failed, stuck] = await Promise.all([
+    failedReplica(links).catch(unasked),
+    stuckReplica(links).catch(unasked),
+  ]);
+  if (failed !== undefined)
+    return `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`;
+  return (
+    stuck &&
+    `broker ${stuck.broker} runs and does not follow ${stuck.stream}, as after a failed write: unless it is just starting, stop it before any other`
+  );
 }
 
 /** Health is told only to a root with the keys. */

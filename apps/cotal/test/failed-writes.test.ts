@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { Plane3Error, spaceNames } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type MeshContext, openContext } from '../src/context.ts';
 import { failedWriteText, SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
@@ -31,8 +32,12 @@ test.each([
   const data = Buffer.from(JSON.stringify({ server: { name: 'node-2' }, data: { errors } }));
   const nc = { requestMany: async () => [{ data }] };
   const links = {
+    names: spaceNames('main'),
     trust: { accountKey: () => 'OURS' },
-    get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }),
+    get: async (profile: string) => {
+      if (profile !== 'health-reader') throw new Plane3Error('broker-unreachable');
+      return { nc, isClustered: true, serverVersion: '2.15.1' };
+    },
   };
   expect(await failedWriteText(links as never)).toEqual(
     is ? expect.stringContaining('node-2') : undefined,

@@ -1,8 +1,9 @@
 // One broker of three cannot open the files of its streams, and keeps its consumers (ADR 105).
 import { Caller } from '@plane3/endpoint/nats';
-import { JetStreamApi } from '@plane3/link';
-import { handOverDurable } from '@plane3/protocol';
-import { moveStranded } from '@plane3/space/nats';
+import { JetStreamApi, Publisher, readBucket } from '@plane3/link';
+import { bucketStream, handOverBarrierSubject, handOverDurable } from '@plane3/protocol';
+import { NatsHandOver } from '@plane3/reader/nats';
+import { moveStranded, stuckReplica } from '@plane3/space/nats';
 import { eventually, failReads } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createLogger, startDelivery } from '../src/index.ts';
@@ -12,6 +13,7 @@ import { must, NAMES } from './world.ts';
 const ELECTED = { timeoutMs: 100_000 };
 const BAD = 'n0';
 const { chat, dlv } = NAMES.streams;
+const { members } = NAMES.buckets;
 const cluster = new Cluster(120_000);
 
 beforeAll(() => cluster.start(), 180_000);
@@ -28,10 +30,28 @@ async function haveItLead(stream: string, durable: string): Promise<void> {
   }, ELECTED);
 }
 
+/** Every third consumer is drawn for the bad broker, and now and then all of one load are. */
+async function loadsBesideIt(): Promise<void> {
+  const [link, vault] = [
+    await cluster.daemonLinkAt('hub'),
+    await cluster.links.get('delivery-vault'),
+  ];
+  const lasting = { sign: () => '', ackWaitMs: 60_000, copyTtlMs: 60_000 };
+  const publisher = new Publisher(link);
+  const handOver = new NatsHandOver({ link, publisher, names: NAMES, ...lasting });
+  onTestFinished(() => handOver.close());
+  must(await publisher.publish(handOverBarrierSubject(NAMES.prefix), Buffer.from(''), undefined)); // that one lacks it
+  for (const load of [() => handOver.list(), () => readBucket(vault, members, { parse: String })]) {
+    let failed = 0;
+    for (let i = 0; i < 20; i++) if ((await load()).kind !== 'done') failed++;
+    expect(failed).toBeLessThan(3);
+  }
+}
+
 test('durables that it leads are moved: posts come, and a leave is answered once it is stopped', async () => {
   await cluster.node(BAD).kill('SIGTERM');
   await cluster.node(BAD).restart();
-  for (const stream of [chat, dlv]) failReads(cluster.folderOf(BAD), stream);
+  for (const stream of [chat, dlv, bucketStream(members)]) failReads(cluster.folderOf(BAD), stream);
   const log = createLogger({ space: 'main', level: 'fatal' });
   const settings = await cluster.settings({ broker: 'hub' });
   const mia = await cluster.present('mia', { broker: 'hub' });
@@ -59,6 +79,8 @@ test('durables that it leads are moved: posts come, and a leave is answered once
   expect(moves).toContainEqual(expect.objectContaining({ stream: dlv, brokers: [BAD] }));
   // Elected again, it would give out what the leave takes back.
   expect((await caller.call('leave', { channel: 'team' }, { deadlineMs: 5_000 })).ok).toBe(false);
+  await expect.poll(() => stuckReplica(cluster.links)).toMatchObject({ broker: BAD });
+  await loadsBesideIt();
   await cluster.node(BAD).kill();
   await call('leave');
 }, 300_000);

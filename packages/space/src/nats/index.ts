@@ -22,6 +22,6 @@ export {
   writeDefaults,
 } from './provision.ts';
 export { copyIn, copyOut, type SnapshotHead } from './snapshots.ts';
-export { moveStranded, type Stranded } from './stranded.ts';
+export { moveStranded, type Stranded, type StuckReplica, stuckReplica } from './stranded.ts';
 export { StreamApi, type StreamState } from './stream-api.ts';
 export { expireTombstones } from './tombstones.ts';

@@ -8,11 +8,15 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { streamsWithDurables } from '../grants/operator.ts';
+import { streamSpecs } from '../streams.ts';
+import { isHeard } from './followers.ts';
 import type { AdminLinks } from './links.ts';
 
 /** A follower answers each second. */
 const SILENT_AFTER_NS = 5e9;
 const MOVES_AT_ONCE = 32;
+/** A stream without a leader answers nothing, and somebody waits for a status. */
+const LOOK = { timeoutMs: 1_000 };
 
 export interface Stranded {
   readonly stream: string;
@@ -54,6 +58,39 @@ async function moveOf(link: Link, stream: string): Promise<Stranded | undefined>
     moved += answers.filter((o) => o.kind === 'done').length;
   }
   return names.length === 0 ? undefined : { stream, brokers, found: names.length, moved };
+}
+
+export interface StuckReplica {
+  readonly broker: string;
+  /** One that it has left. */
+  readonly stream: string;
+}
+
+/**
+ * A broker of a cluster that follows some streams of the space and not another, whatever its health says. One that is
+ * starting may look so for a moment. Throws only what `links.get` throws.
+ */
+export async function stuckReplica(links: AdminLinks): Promise<StuckReplica | undefined> {
+  const infos = await Promise.all(
+    streamSpecs(links.names).map(async ({ account, config }) => {
+      const link = await links.get(account === 'vault' ? 'provisioner-vault' : 'provisioner');
+      return new JetStreamApi(link, LOOK).streamInfo(config.name);
+    }),
+  );
+  return stuckAmong(infos.flatMap((o) => (o.kind === 'done' ? [o.value] : [])));
+}
+
+export function stuckAmong(streams: readonly StreamInfo[]): StuckReplica | undefined {
+  // Not `heardOf`: a new leader counts a dead follower among those.
+  const runs = (broker: string) =>
+    streams.some(
+      (s) =>
+        s.cluster?.leader === broker ||
+        s.cluster?.replicas?.some((p) => p.name === broker && isHeard(p)),
+    );
+  return streams
+    .flatMap((s) => silentReplicas(s).map((broker) => ({ broker, stream: s.config.name })))
+    .find(({ broker }) => runs(broker));
 }
 
 /** None where the leader hears no majority: then it is the one that is cut off. One that is known to be down leads nothing. */
