@@ -63,6 +63,7 @@ const HURRY_EVERY_MS = 50;
 const STEADY_AFTER_MS = 5_000;
 /** With one of three brokers dead or stuck about every third try fails, and a daemon's start needs several views. */
 const FIRST_LOADS_MAX = 6;
+const OF_REPLICA: readonly ViewReason[] = ['incomplete', 'messages-missing'];
 /** While disconnected it is looked this often, should the news of a connection get lost. */
 const CONNECTION_LOOK_EVERY_MS = 5_000;
 
@@ -356,7 +357,7 @@ export class BucketView<T> {
     for (let tries = 1; ; tries++) {
       const loaded = await this.#load();
       if (!('answer' in loaded) || tries === FIRST_LOADS_MAX || this.#stopped) return loaded;
-      const mayBeReplica = loaded.reason === 'incomplete' && this.#link.isClustered;
+      const mayBeReplica = OF_REPLICA.includes(loaded.reason) && this.#link.isClustered;
       if (!mayBeReplica && !this.#feed.leaveUnanswered()) return loaded;
     }
   }

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { ConsumerInfo } from '@nats-io/jetstream';
 import { type Msg, nanos } from '@nats-io/nats-core';
 import { done, HEADER, type Outcome, parseAck, refused } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
@@ -6,6 +7,7 @@ import { isBrokerMade, isMarker } from './bucket.ts';
 import { headerOf } from './header-of.ts';
 import type { Link } from './link.ts';
 import type { LinkSubscription } from './link-types.ts';
+import { ViewJumps } from './view-jumps.ts';
 
 /** The broker removes the consumer of a view that is gone after this time. */
 const ABANDONED_AFTER_MS = 30_000;
@@ -66,7 +68,9 @@ export class ViewFeed {
   readonly #keyAt: number;
   readonly #flowControl: boolean;
   #subscription: LinkSubscription | undefined;
+  #jumps: ViewJumps<Delivery> | undefined;
   #opened = 0;
+  #arrived = 0;
   #broker: string | undefined;
   #received = 0;
   #lastEventMs = Number.NEGATIVE_INFINITY;
@@ -94,7 +98,7 @@ export class ViewFeed {
     return this.#broker;
   }
 
-  /** Messages of this consumer seen so far: its own sequence, without a gap. */
+  /** Messages of this consumer passed on so far: its own sequence, without a gap. */
   get received(): number {
     return this.#received;
   }
@@ -120,15 +124,27 @@ export class ViewFeed {
   ): Promise<Outcome<number, ApiRefusal>> {
     const closed = await this.close();
     if (closed.kind !== 'done') return closed;
+    this.#arrived = 0;
     this.#received = 0;
+    let creating: Promise<Outcome<ConsumerInfo, ApiRefusal>> | undefined;
+    const release = (d: Delivery): void => {
+      this.#received++;
+      onDelivery(d);
+    };
+    const giveUp = (): void => {
+      this.silence();
+      onGap();
+    };
+    const isFirstTerm = async () => this.#isInTermOf(await creating);
+    if (replicas > 1) this.#jumps = new ViewJumps({ isFirstTerm, release, onGap: giveUp });
     const subject = `${this.#link.inboxPrefix}.${this.name}.${++this.#opened}`;
     const subscribed = await this.#link.subscribe(subject, (m) =>
-      this.#onMessage(m, onDelivery, onGap),
+      this.#onMessage(m, release, giveUp),
     );
     if (subscribed.kind === 'refused') return refused('permission-denied', subject);
     if (subscribed.kind === 'unknown') return subscribed;
     this.#subscription = subscribed.value;
-    const created = await this.#api.consumerCreate(this.#stream, {
+    creating = this.#api.consumerCreate(this.#stream, {
       name: this.name,
       deliver_subject: subject,
       deliver_policy: 'last_per_subject',
@@ -139,6 +155,7 @@ export class ViewFeed {
       inactive_threshold: nanos(ABANDONED_AFTER_MS),
       ...(this.#flowControl && FLOW_CONTROL),
     });
+    const created = await creating;
     this.#isCreationUnanswered = created.kind === 'unknown' && created.cause === 'timeout';
     if (created.kind !== 'done') return created;
     this.#broker = created.value.cluster?.leader;
@@ -174,6 +191,8 @@ export class ViewFeed {
   silence(): void {
     this.#subscription?.unsubscribe();
     this.#subscription = undefined;
+    this.#jumps?.end();
+    this.#jumps = undefined;
   }
 
   /** Silent at once; `done` when the consumer is proved to be gone. */
@@ -190,19 +209,26 @@ export class ViewFeed {
     return done(undefined);
   }
 
-  #onMessage(m: Msg, onDelivery: (d: Delivery) => void, onGap: () => void): void {
+  async #isInTermOf(made: Outcome<ConsumerInfo, ApiRefusal> | undefined): Promise<boolean> {
+    if (made?.kind !== 'done') return false;
+    const now = await this.#api.consumerInfo(this.#stream, made.value.name);
+    const termOf = ({ cluster }: ConsumerInfo) => `${cluster?.leader} ${cluster?.leader_since}`;
+    return now.kind === 'done' && termOf(now.value) === termOf(made.value);
+  }
+
+  #onMessage(m: Msg, release: (d: Delivery) => void, onGap: () => void): void {
     if (this.#flowControl && m.reply?.startsWith('$JS.FC.')) m.respond();
     const at = parseAck(m.reply ?? '');
     if (at === undefined) return; // not of the consumer: nothing else may count here
-    if (at.consumerSeq !== this.#received + 1) {
-      this.#subscription?.unsubscribe();
+    if (at.consumerSeq !== ++this.#arrived) {
       onGap();
       return;
     }
-    this.#received++;
     this.#lastEventMs = performance.now();
     this.#lastEventAt = Date.now();
-    onDelivery({ row: this.#rowOf(m, at.seq), pending: at.waiting });
+    const delivery = { row: this.#rowOf(m, at.seq), pending: at.waiting };
+    if (this.#jumps === undefined) release(delivery);
+    else this.#jumps.take(delivery, at.seq, m.subject.length + m.data.length);
   }
 
   #rowOf(m: Msg, revision: number): Row {
