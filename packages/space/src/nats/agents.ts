@@ -208,9 +208,14 @@ export class Agents {
       who.uid === undefined ? a.row.retiredAt === undefined : a.lifecycle.uid === who.uid,
     );
     if (meant.length === 0) return refused('unknown-agent', principalId(who));
+    const keys = await this.#revokeAll(who, meant);
+    await endStrays(this.#links); // as far as it goes, and also where they have drowned the answer of `$SYS`
+    return keys;
+  }
+
+  async #revokeAll(who: Principal, meant: Agent[]): Promise<Outcome<string[], AgentRefusal>> {
     const keys = keysOf(meant);
     const cut = await this.#cutOff(meant, keys, { sparesOthers: false });
-    await endStrays(this.#links); // as far as it goes, and also where they have drowned the answer of `$SYS`
     if (cut.kind !== 'done') return cut;
     // No row is written that a renewal would meet. One that has not seen the revocation is in the rows by now.
     const since = await this.#living(who);

@@ -1,5 +1,6 @@
 // A broker whose disk fails for a stream stops following it, and goes on leading its consumers: they give out
 // nothing new, and no election comes (ADR 105).
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   CONSUMER_LIST_TIMEOUT_MS,
   followersOf,
@@ -17,6 +18,8 @@ const SILENT_AFTER_NS = 5e9;
 const MOVES_AT_ONCE = 32;
 /** A stream without a leader answers nothing, and somebody waits for a status. */
 const LOOK = { timeoutMs: 1_000 };
+/** A broker that starts joins one stream after the other. */
+const LOOK_AGAIN_MS = 3_000;
 
 export interface Stranded {
   readonly stream: string;
@@ -67,10 +70,16 @@ export interface StuckReplica {
 }
 
 /**
- * A broker of a cluster that follows some streams of the space and not another, whatever its health says. One that is
- * starting may look so for a moment. Throws only what `links.get` throws.
+ * A broker of a cluster that follows some streams of the space and not another, whatever its health says. One that
+ * starts slowly may look so too. Throws only what `links.get` throws.
  */
 export async function stuckReplica(links: AdminLinks): Promise<StuckReplica | undefined> {
+  if ((await lookForStuck(links)) === undefined) return undefined;
+  await sleep(LOOK_AGAIN_MS);
+  return lookForStuck(links);
+}
+
+async function lookForStuck(links: AdminLinks): Promise<StuckReplica | undefined> {
   const infos = await Promise.all(
     streamSpecs(links.names).map(async ({ account, config }) => {
       const link = await links.get(account === 'vault' ? 'provisioner-vault' : 'provisioner');
