@@ -1,7 +1,7 @@
 import type { JetStreamApi, Link, Msg } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { done, spaceNames } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { NatsPostRun } from '../src/nats/post-run.ts';
+import { NatsPostSource } from '../src/nats/post-source.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -9,10 +9,13 @@ afterEach(() => void vi.useRealTimers());
 const CHECK_MS = 2_000;
 
 /** The leader of the stream is always one post ahead of what a consumer without pending ones has handed out. */
-async function runOf({ movedBy }: { readonly movedBy: number }) {
+async function runOf({ movedBy, runs = 1 }: { readonly movedBy: number; readonly runs?: number }) {
+  const cluster = { leader: 'n0', leader_since: 'then' };
   let handedOut = 0;
   let hear: (m: Msg) => void = () => {};
+  let consumer = '';
   const link = {
+    guard: (_: string, fn: () => void) => fn(),
     onLost: () => () => {},
     onDenied: () => () => {},
     subscribe: async (_: string, heard: typeof hear) => {
@@ -21,18 +24,26 @@ async function runOf({ movedBy }: { readonly movedBy: number }) {
     },
   } as unknown as Link;
   const api = {
+    consumerDelete: async () => done(true),
+    consumerCreate: async (_: string, config: { durable_name: string }) => {
+      consumer = config.durable_name;
+      return done({ created: 'then', config, cluster: { ...cluster } });
+    },
     consumerInfo: async () => {
       const delivered = { consumer_seq: handedOut, stream_seq: handedOut + movedBy };
-      return done({ created: 'then', config: {}, delivered, num_pending: 0 });
+      return done({ created: 'then', config: {}, cluster, delivered, num_pending: 0 });
     },
     streamInfo: async () => done({ state: { last_seq: handedOut + 1 } }),
     nextOf: async (_: string, __: string, seq: number) => done({ seq }),
   } as unknown as JetStreamApi;
   const sink = { post: vi.fn(), broken: vi.fn(), passedOver: vi.fn() };
-  const names = { stream: 'CHAT', consumer: 'fanout', created: 'then' };
-  await NatsPostRun.open({ link, api, sink, fromSeq: 1, isPublic: true, ...names });
+  const source = new NatsPostSource({ link, api, names: spaceNames('main') });
+  for (let n = 1; n <= runs; n++) {
+    const run = await source.open(1, sink);
+    if (n < runs && run.kind === 'done') run.value.close();
+  }
   const handOut = (): void => {
-    const reply = `$JS.ACK.CHAT.fanout.1.${++handedOut}.${handedOut}.1000000000.0`;
+    const reply = `$JS.ACK.CHAT_main.${consumer}.1.${++handedOut + movedBy}.${handedOut}.1000000000.0`;
     hear({
       subject: 'a.post',
       reply,
@@ -40,7 +51,7 @@ async function runOf({ movedBy }: { readonly movedBy: number }) {
       _msg: { hdr: -1 },
     } as unknown as Msg);
   };
-  return { api, sink, handOut };
+  return { api, sink, handOut, cluster };
 }
 
 test('a consumer on a broker that gets each post later than the leader has leapt over none', async () => {
@@ -68,11 +79,26 @@ test('nor over one that comes while the consumer is asked for the second time', 
 });
 
 test.each([
-  ['has leapt over post 1', 1, CHECK_MS],
-  ['does not get to post 1', 0, 2 * CHECK_MS],
-])('the run ends where the consumer %s', async (told, movedBy, withinMs) => {
-  const { sink } = await runOf({ movedBy });
+  ['has leapt over post 1', 1, 1, CHECK_MS],
+  ['has leapt over post 1', 2, 1, CHECK_MS],
+  ['does not get to post 1', 1, 0, 2 * CHECK_MS],
+  ['does not get to post 1', 2, 0, 2 * CHECK_MS],
+])('where the consumer %s, run %d ends', async (told, runs, movedBy, withinMs) => {
+  const { sink } = await runOf({ movedBy, runs });
   await vi.advanceTimersByTimeAsync(withinMs);
   expect(sink.broken.mock.calls).toEqual([[`the consumer ${told}`]]);
   expect(sink.passedOver).not.toHaveBeenCalled();
+});
+
+test.each([
+  [{}, 1],
+  [{ leader: 'n1' }, 0],
+  [{ leader_since: 'later' }, 0],
+])('what a later run leaps over is gone only under its first leader: %o', async (now, posts) => {
+  const { sink, handOut, cluster } = await runOf({ movedBy: 3, runs: 2 });
+  Object.assign(cluster, now);
+  handOut();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(sink.post).toHaveBeenCalledTimes(posts);
+  expect(sink.broken).toHaveBeenCalledTimes(1 - posts);
 });

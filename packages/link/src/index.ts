@@ -47,6 +47,7 @@ export {
 } from './incarnation.ts';
 export { type Lane, OpenWindow, type StoredSink } from './lane.ts';
 export { lastStoredBy } from './last-stored-by.ts';
+export { hasFirstLeader, Leaps, type LeapsPorts } from './leaps.ts';
 export { Link, openLink } from './link.ts';
 export type {
   Denial,

@@ -351,7 +351,6 @@ export class Link {
   /**
    * Calls what others gave. An exception would end the client's read loop: deaf, and still
    * connected.
-   * @internal
    */
   guard<T>(where: string, fn: (x: T) => void, x: T): void {
     try {

@@ -5,9 +5,9 @@ import { done, HEADER, type Outcome, parseAck, refused } from '@plane3/protocol'
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 import { isBrokerMade, isMarker } from './bucket.ts';
 import { headerOf } from './header-of.ts';
+import { hasFirstLeader, Leaps } from './leaps.ts';
 import type { Link } from './link.ts';
 import type { LinkSubscription } from './link-types.ts';
-import { ViewJumps } from './view-jumps.ts';
 
 /** The broker removes the consumer of a view that is gone after this time. */
 const ABANDONED_AFTER_MS = 30_000;
@@ -68,7 +68,7 @@ export class ViewFeed {
   readonly #keyAt: number;
   readonly #flowControl: boolean;
   #subscription: LinkSubscription | undefined;
-  #jumps: ViewJumps<Delivery> | undefined;
+  #leaps: Leaps<Delivery> | undefined;
   #opened = 0;
   #arrived = 0;
   #broker: string | undefined;
@@ -129,14 +129,18 @@ export class ViewFeed {
     let creating: Promise<Outcome<ConsumerInfo, ApiRefusal>> | undefined;
     const release = (d: Delivery): void => {
       this.#received++;
-      onDelivery(d);
+      this.#link.guard(this.#stream, onDelivery, d);
     };
     const giveUp = (): void => {
       this.silence();
       onGap();
     };
-    const isFirstTerm = async () => this.#isInTermOf(await creating);
-    if (replicas > 1) this.#jumps = new ViewJumps({ isFirstTerm, release, onGap: giveUp });
+    const isFirstLeader = async (): Promise<boolean> => {
+      const made = await creating; // rows may come before its answer
+      return made?.kind === 'done' && hasFirstLeader(this.#api, made.value);
+    };
+    if (this.#link.isClustered)
+      this.#leaps = new Leaps(1, { isFirstLeader, release, onGap: giveUp });
     const subject = `${this.#link.inboxPrefix}.${this.name}.${++this.#opened}`;
     const subscribed = await this.#link.subscribe(subject, (m) =>
       this.#onMessage(m, release, giveUp),
@@ -191,8 +195,8 @@ export class ViewFeed {
   silence(): void {
     this.#subscription?.unsubscribe();
     this.#subscription = undefined;
-    this.#jumps?.end();
-    this.#jumps = undefined;
+    this.#leaps?.end();
+    this.#leaps = undefined;
   }
 
   /** Silent at once; `done` when the consumer is proved to be gone. */
@@ -209,13 +213,6 @@ export class ViewFeed {
     return done(undefined);
   }
 
-  async #isInTermOf(made: Outcome<ConsumerInfo, ApiRefusal> | undefined): Promise<boolean> {
-    if (made?.kind !== 'done') return false;
-    const now = await this.#api.consumerInfo(this.#stream, made.value.name);
-    const termOf = ({ cluster }: ConsumerInfo) => `${cluster?.leader} ${cluster?.leader_since}`;
-    return now.kind === 'done' && termOf(now.value) === termOf(made.value);
-  }
-
   #onMessage(m: Msg, release: (d: Delivery) => void, onGap: () => void): void {
     if (this.#flowControl && m.reply?.startsWith('$JS.FC.')) m.respond();
     const at = parseAck(m.reply ?? '');
@@ -227,8 +224,8 @@ export class ViewFeed {
     this.#lastEventMs = performance.now();
     this.#lastEventAt = Date.now();
     const delivery = { row: this.#rowOf(m, at.seq), pending: at.waiting };
-    if (this.#jumps === undefined) release(delivery);
-    else this.#jumps.take(delivery, at.seq, m.subject.length + m.data.length);
+    if (this.#leaps === undefined) release(delivery);
+    else this.#leaps.take(delivery, at.seq, m.subject.length + m.data.length);
   }
 
   #rowOf(m: Msg, revision: number): Row {

@@ -300,3 +300,23 @@ test.each([
   expect(await w.view.waitFor(await put(w.b, 'k.1', 'new'), 30_000)).toBe(true);
   expect(w.view.get('k.1')?.value).toBe('new');
 });
+
+test.each([
+  ['its first leader', 0, 1],
+  ['another leader', 1, 2],
+])('a load leaps over a row under %s', async (_, elections, loads) => {
+  const w = await viewWorld(LONG_FRESH);
+  for (const value of ['gone', 'there']) await put(w.b, 'k', value);
+  vi.spyOn(w.l, 'isClustered', 'get').mockReturnValue(true);
+  const { consumerInfo } = JetStreamApi.prototype;
+  using _info = vi.spyOn(JetStreamApi.prototype, 'consumerInfo').mockImplementation(async function (
+    this: JetStreamApi,
+    ...args
+  ) {
+    const o = await consumerInfo.apply(this, args);
+    const isElected = o.kind === 'done' && w.view.loads <= elections;
+    return isElected ? done({ ...o.value, cluster: { leader: 'another' } }) : o;
+  });
+  await w.view.start();
+  expect([w.view.loads, w.contents()]).toEqual([loads, { k: 'there' }]);
+});

@@ -1,4 +1,4 @@
-import { type JetStreamApi, type Link, provedNextOf } from '@plane3/link';
+import { type JetStreamApi, Leaps, type Link, provedNextOf } from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
@@ -44,6 +44,8 @@ export interface RunOptions {
    * run, and the next one tells.
    */
   readonly isPublic: boolean;
+  /** On a cluster, where a leap proves nothing behind an election: see {@link Leaps}. */
+  readonly isFirstLeader?: () => Promise<boolean>;
 }
 
 /**
@@ -53,6 +55,7 @@ export interface RunOptions {
  */
 export class NatsPostRun implements PostRun {
   private readonly o: RunOptions;
+  private readonly leaps: Leaps<Pulled> | undefined;
   private inbox: PullInbox | undefined;
   private closed = false;
   private consumerSeq = 0;
@@ -93,12 +96,19 @@ export class NatsPostRun implements PostRun {
   private constructor(o: RunOptions) {
     this.o = o;
     this.seq = o.fromSeq - 1;
+    this.leaps =
+      o.isFirstLeader &&
+      new Leaps(o.fromSeq, {
+        isFirstLeader: o.isFirstLeader,
+        release: (m) => o.link.guard(o.stream, () => this.take(m), m),
+        onGap: () => this.breakOff('the consumer has leapt, and may have had another leader'),
+      });
   }
 
   static async open(o: RunOptions): Promise<Outcome<NatsPostRun, 'permission-denied'>> {
     const run = new NatsPostRun(o);
     const inbox = await PullInbox.open(o.link, o.stream, o.consumer, {
-      message: (m) => run.take(m),
+      message: (m) => (run.leaps ? run.leaps.take(m, m.post.seq, m.post.body.length) : run.take(m)),
       hint: (status, unserved) => run.hint(status, unserved),
     });
     if (inbox.kind !== 'done') return inbox;
@@ -140,6 +150,7 @@ export class NatsPostRun implements PostRun {
     clearInterval(this.timer);
     clearTimeout(this.again);
     for (const f of this.undo) f();
+    this.leaps?.end();
     this.inbox?.close();
   }
 
@@ -286,7 +297,7 @@ export class NatsPostRun implements PostRun {
     const next = await provedNextOf(api, stream, '>', from + 1);
     if (this.closed || next.kind !== 'done' || seen !== this.consumerSeq) return;
     if (next.value !== undefined && next.value.seq <= last) {
-      if (this.o.isPublic) this.judgeUnseen(next.value.seq);
+      if (this.o.isPublic || this.leaps) this.judgeUnseen(next.value.seq);
       return;
     }
     this.passedSeq = last;

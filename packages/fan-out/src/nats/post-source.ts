@@ -1,6 +1,7 @@
 import {
   batchRoomOf,
   copiedLivesOf,
+  hasFirstLeader,
   incarnationOf,
   type JetStreamApi,
   type Link,
@@ -127,6 +128,7 @@ export class NatsPostSource implements PostSource {
       sink,
       fromSeq,
       isPublic: isFirst,
+      ...(made.value.cluster && { isFirstLeader: () => hasFirstLeader(this.api, made.value) }),
     });
   }
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { HELD_BYTES_MAX, ViewJumps } from '../src/view-jumps.ts';
+import { HELD_BYTES_MAX, Leaps } from '../src/leaps.ts';
 
 /** A number is a row's sequence; `same` and `other` answer the open question about the consumer's leader. */
 async function play(steps: string, bytes = 1): Promise<string> {
   const seen: unknown[] = [];
   let answer: (is: boolean) => void = () => {};
-  const jumps = new ViewJumps<number>({
-    isFirstTerm: () => {
+  const leaps = new Leaps<number>(1, {
+    isFirstLeader: () => {
       seen.push('?');
       return new Promise((ok) => {
         answer = ok;
@@ -16,8 +16,8 @@ async function play(steps: string, bytes = 1): Promise<string> {
     onGap: () => seen.push('gap'),
   });
   for (const step of steps.split(' ')) {
-    if (step === 'end') jumps.end();
-    else if (/\d/.test(step)) jumps.take(Number(step), Number(step), bytes);
+    if (step === 'end') leaps.end();
+    else if (/\d/.test(step)) leaps.take(Number(step), Number(step), bytes);
     else answer(step === 'same');
     await Promise.resolve();
   }
@@ -26,6 +26,7 @@ async function play(steps: string, bytes = 1): Promise<string> {
 
 test.each([
   ['1 2 3', '1 2 3'],
+  ['1 2 1 3', '1 2 1 3'],
   ['2', '?'],
   ['1 3 4', '1 ?'],
   ['1 3 4 same 5', '1 ? 3 4 5'],
