@@ -102,3 +102,11 @@ test.each([
   expect(sink.post).toHaveBeenCalledTimes(posts);
   expect(sink.broken).toHaveBeenCalledTimes(1 - posts);
 });
+
+test('a post that is held behind a leap is not missed', async () => {
+  const { api, sink, handOut } = await runOf({ movedBy: 3, runs: 2 });
+  vi.spyOn(api, 'consumerInfo').mockReturnValueOnce(new Promise(() => {}));
+  handOut();
+  await vi.advanceTimersByTimeAsync(2 * CHECK_MS);
+  expect(sink.broken.mock.calls).toEqual([]);
+});

@@ -39,6 +39,10 @@ export class Leaps<T> {
     this.#p = ports;
   }
 
+  get isHolding(): boolean {
+    return this.#held.length > 0;
+  }
+
   /** In the order of their arrival; `seq` is the stream's. */
   take(message: T, seq: number, bytes: number): void {
     if (this.#isOver) return;

@@ -263,6 +263,7 @@ export class NatsPostRun implements PostRun {
       this.breakOff('the consumer was paused');
       return false;
     }
+    if (this.leaps?.isHolding) return false; // those have arrived, and are not counted yet
     const handedOut = info.delivered.consumer_seq;
     if (handedOut > this.consumerSeq && this.missing !== undefined && seen === this.consumerSeq) {
       this.breakOff(`messages up to ${handedOut} of the consumer did not arrive`);
