@@ -29,12 +29,10 @@ export async function failedWriteText(links: AdminLinks): Promise<string | undef
   const link = await links.get('health-reader').catch(unasked);
   if (link === undefined) return undefined;
   if (!link.isClustered) return (await failedWriteBy(links))?.text;
-  const [failed, stuck] = await Promise.all([
-    failedReplica(links).catch(unasked),
-    stuckReplica(links).catch(unasked),
-  ]);
+  const failed = await failedReplica(links).catch(unasked);
   if (failed !== undefined)
     return `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`;
+  const stuck = await stuckReplica(links).catch(unasked);
   return (
     stuck &&
     `broker ${stuck.broker} runs and does not follow ${stuck.stream}, as after a failed write: unless it is just starting, stop it before any other`
