@@ -15,6 +15,8 @@ test('a list of dead letters ends where the leader says, not where a replica tha
     headerNames: () => [],
   }));
   const api: Pick<JetStreamApi, 'batchOf'> & ProvingApi = {
+    isClustered: false,
+    streamInfo: () => expect.unreachable(),
     hasSubject: async () => done(true),
     lastOf: async () => done(letters.at(-1)),
     batchOf: async (_stream, _subject, fromSeq) =>

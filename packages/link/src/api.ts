@@ -79,17 +79,25 @@ export class JetStreamApi implements ReplySink<Settle> {
     this.#timeoutMs = o.timeoutMs ?? API_TIMEOUT_MS;
   }
 
+  get isClustered(): boolean {
+    return this.#link.isClustered;
+  }
+
   /** Any call: `operation` is what follows `$JS.API.`. */
   call<T>(operation: string, payload?: unknown): Promise<Outcome<T, ApiRefusal>> {
     return this.#ask(operation, payload, outcomeOf<T>);
   }
 
-  /** The leader's answer. With `subjectsFilter` the state counts every stored subject that matches, all pages. */
+  /**
+   * The leader's answer. With `subjectsFilter` the state counts every stored subject that matches, all pages.
+   * With `listsRemoved` instead it names each of its `num_deleted` sequences, however many.
+   */
   async streamInfo(
     stream: string,
-    o: { readonly subjectsFilter?: string } = {},
+    o: { readonly subjectsFilter?: string; readonly listsRemoved?: true } = {},
   ): Promise<Outcome<StreamInfo, ApiRefusal>> {
-    if (o.subjectsFilter === undefined) return this.#streamInfo(stream);
+    if (o.subjectsFilter === undefined)
+      return this.#streamInfo(stream, o.listsRemoved && { deleted_details: true });
     const subjects: Record<string, number> = {};
     let offset = 0;
     for (let page = 0; page < SUBJECT_PAGES_MAX; page++) {

@@ -65,6 +65,7 @@ export type { StoredMessage } from './stored-message.ts';
 export { hasAckReply } from './stray-deliveries.ts';
 export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
+export { type Unread, type UnreadApi, unreadUpTo } from './unread.ts';
 export type { ViewRow } from './view-rows.ts';
 export type { ViewReason, ViewState } from './view-standing.ts';
 export { paced, pause, racing, vainPause, within } from './waits.ts';

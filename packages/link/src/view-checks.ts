@@ -1,4 +1,5 @@
 import type { JetStreamApi } from './api.ts';
+import { unreadUpTo } from './unread.ts';
 import type { ViewFeed } from './view-feed.ts';
 import { type Loaded, reasonOf } from './view-load.ts';
 import type { ViewRows } from './view-rows.ts';
@@ -135,10 +136,12 @@ export class ViewChecks {
     if (pending === 0 && delivered === received && isThrough) {
       // No proof yet: its replica may lack the row, or have passed it over (ADR 106).
       const { api, stream, subjects } = this.#p;
-      const unread = await api.hasUnread(stream, subjects, rows.revision, Infinity);
+      const unread = await unreadUpTo(api, stream, claim.lastSeq, () =>
+        api.hasUnread(stream, subjects, rows.revision, Infinity),
+      );
       if (this.#p.isOver() || rows.revision >= claim.lastSeq) return;
       if (unread.kind !== 'done') return standing.note(reasonOf(unread));
-      if (!unread.value) return this.#passed(claim);
+      if (unread.value === 'none') return this.#passed(claim);
     }
     standing.note('behind');
     if (this.#behind?.received !== received) this.#behind = { received, sinceMs: claim.atMs };

@@ -2,6 +2,7 @@ import type { StreamInfo } from '@nats-io/jetstream';
 import { done, type NotDone, type Outcome, unknown } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 import { isStrandedAt } from './followers.ts';
+import { type UnreadApi, unreadUpTo } from './unread.ts';
 import type { Delivery, ViewFeed } from './view-feed.ts';
 import type { Filling } from './view-rows.ts';
 import type { ViewReason } from './view-standing.ts';
@@ -34,7 +35,7 @@ export interface LoadFailure {
 }
 
 export interface LoadPorts {
-  readonly api: Pick<JetStreamApi, 'streamInfo' | 'hasUnread'>;
+  readonly api: UnreadApi & Pick<JetStreamApi, 'hasUnread'>;
   readonly feed: Pick<ViewFeed, 'open' | 'broker' | 'progress' | 'received' | 'lastEventMs'>;
   readonly stream: string;
   /** Of the rows that are followed. */
@@ -120,9 +121,14 @@ async function untilReached(
     if (silentMs > LOAD_SILENCE_MAX_MS) return failure('incomplete');
     if (at.end || silentMs > LOAD_ASK_AFTER_MS) {
       // Also beyond the end: what lay before it may have been written anew since.
-      const unread = await p.api.hasUnread(p.stream, p.subjects, filling.revision, Infinity);
+      const unread = await unreadUpTo(p.api, p.stream, end, () =>
+        p.api.hasUnread(p.stream, p.subjects, filling.revision, Infinity),
+      );
       if (unread.kind === 'refused') return failed(unread);
-      missing = unread.kind !== 'done' || unread.value || (!at.end && (await hasPending(p)));
+      const said = unread.kind === 'done' ? unread.value : 'some';
+      if (said === 'denied' && filling.revision < end) return failure('incomplete');
+      // Not for `unproved`: the next row, which would tell, may need a daemon that has loaded these.
+      missing = said === 'some' || (!at.end && (await hasPending(p)));
     }
     if (missing && filling.revision < end) await p.change(LOAD_LOOK_EVERY_MS);
   }

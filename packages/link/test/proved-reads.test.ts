@@ -16,6 +16,8 @@ function bucketOf(wellFrom: number, writtenAt: number): ProvingApi {
       : rows.filter((r) => filter.endsWith('>') || r.subject === filter);
   };
   return {
+    isClustered: false,
+    streamInfo: () => expect.unreachable(),
     lastOf: async (_, filter) => done(readable(filter).at(-1)),
     nextOf: async (_, filter, seq) => done(readable(filter).find((r) => r.seq >= seq)),
     hasSubject: async () => done(true),

@@ -17,6 +17,7 @@ const message = (subject: string, headers: Record<string, string> = {}): StoredM
 async function laterKeys(written: string[], next: () => string[]) {
   const keys: string[] = [];
   const api = {
+    isClustered: false,
     streamInfo: async () => {
       const info = { state: { last_seq: written.length } } as StreamInfo;
       written.push(...next());

@@ -1,5 +1,6 @@
 export { type Certificates, makeCertificates } from './certificates.ts';
 export { makeDir, pauseProcess, runDir } from './children.ts';
+export { type NatsCluster, startCluster } from './cluster.ts';
 export { type Disk, mountDisk } from './disk.ts';
 export { type EventuallyOptions, eventually } from './eventually.ts';
 export { Lines } from './lines.ts';

@@ -3,36 +3,24 @@ import { spaceNames } from '@plane3/protocol';
 import { ScheduleWriter } from '@plane3/schedule-writer';
 import { natsSessions } from '@plane3/schedule-writer/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
-import { eventually, type NatsProc, startNats } from '@plane3/testkit';
+import { eventually, type NatsCluster, startCluster } from '@plane3/testkit';
 import { EndpointTimers } from '@plane3/timers';
 import { afterEach, expect, test } from 'vitest';
 
 const names = spaceNames('main');
 const NODES = 3;
-const cluster: NatsProc[] = [];
-const others: NatsProc[] = [];
+let cluster: NatsCluster;
 const links: Link[] = [];
 let writer: ScheduleWriter | undefined;
 
 afterEach(async () => {
   await writer?.stop();
   for (const l of links) await l.close();
-  for (const n of [...cluster, ...others]) await n.stop();
+  await cluster.stop();
 });
 
-/** A node without a store picks the port for routes and says it in its log; the others dial it. */
-async function startCluster(): Promise<void> {
-  const config = (name: string, routes: string): string => `server_name: ${name}
-    cluster { name: c, listen: "127.0.0.1:-1", routes: [${routes}] }`;
-  const hub = await startNats({ config: config('hub', ''), jetstream: false });
-  others.push(hub);
-  const line = await hub.waitForLine(/Listening for route connections on .*:\d+/);
-  const route = `"nats://127.0.0.1:${/(\d+)$/.exec(line)?.[1]}"`;
-  for (let i = 0; i < NODES; i++) cluster.push(await startNats({ config: config(`n${i}`, route) }));
-}
-
 async function open(name: string): Promise<Link> {
-  const servers = cluster.map((n) => n.url);
+  const servers = cluster.nodes.map((n) => n.url);
   const link = await openLink({ name, servers, transport: { kind: 'plain' } });
   links.push(link);
   return link;
@@ -62,7 +50,7 @@ async function firedOrder(api: JetStreamApi): Promise<string[]> {
 }
 
 test('S113 four schedules fire in due order on three replicas, one of them restarted', async () => {
-  await startCluster();
+  cluster = await startCluster();
   const link = await open('run');
   const api = new JetStreamApi(link);
   for (const role of ['timer-requests', 'timers', 'records', 'state'] as const) {
@@ -95,7 +83,7 @@ test('S113 four schedules fire in due order on three replicas, one of them resta
   // Not the leader of the timers: an election takes seconds, and what is due then fires at once.
   const info = await api.streamInfo(names.streams.timers);
   const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
-  await cluster.find((_, i) => `n${i}` !== leader)?.restart();
+  await cluster.nodes.find((_, i) => `n${i}` !== leader)?.restart();
   await eventually(() => new Set(heard).size >= 4);
   expect(await firedOrder(api)).toEqual(['a', 'b', 'c', 'd']);
   expect(heard).toHaveLength(4);

@@ -1,4 +1,4 @@
-import { type JetStreamApi, Leaps, type Link, provedNextOf } from '@plane3/link';
+import { type JetStreamApi, Leaps, type Link, provedNextOf, unreadUpTo } from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
@@ -295,10 +295,17 @@ export class NatsPostRun implements PostRun {
     const from = Math.max(this.seq, this.passedSeq);
     if (last <= from || !(await this.look())) return;
     const seen = this.consumerSeq;
-    const next = await provedNextOf(api, stream, '>', from + 1);
-    if (this.closed || next.kind !== 'done' || seen !== this.consumerSeq) return;
-    if (next.value !== undefined && next.value.seq <= last) {
-      if (this.o.isPublic || this.leaps) this.judgeUnseen(next.value.seq);
+    let unseen = last;
+    const unread = await unreadUpTo(api, stream, last, async () => {
+      const next = await provedNextOf(api, stream, '>', from + 1);
+      if (next.kind !== 'done') return next;
+      unseen = Math.min(last, next.value?.seq ?? last);
+      return done(next.value?.seq === unseen);
+    });
+    if (this.closed || unread.kind !== 'done' || seen !== this.consumerSeq) return;
+    if (unread.value === 'unproved') return; // the next post tells
+    if (unread.value !== 'none') {
+      if (this.o.isPublic || this.leaps) this.judgeUnseen(unseen);
       return;
     }
     this.passedSeq = last;

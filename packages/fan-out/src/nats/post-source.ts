@@ -6,6 +6,7 @@ import {
   type JetStreamApi,
   type Link,
   provedNextOf,
+  unreadUpTo,
 } from '@plane3/link';
 import {
   chatFilter,
@@ -143,10 +144,13 @@ export class NatsPostSource implements PostSource {
     if (page.kind !== 'done') return page;
     const last = page.value.posts.at(-1)?.seq ?? range.fromSeq - 1;
     if (page.value.nextSeq === undefined && last < range.toSeq) {
-      const next = await provedNextOf(this.api, this.stream, filter, last + 1);
-      if (next.kind !== 'done') return toRead(next);
-      if (next.value !== undefined && next.value.seq <= range.toSeq)
-        return unknown(`a replica lags: it ends at ${last}`);
+      const unread = await unreadUpTo(this.api, this.stream, range.toSeq, async () => {
+        const next = await provedNextOf(this.api, this.stream, filter, last + 1);
+        return next.kind === 'done' ? done((next.value?.seq ?? Infinity) <= range.toSeq) : next;
+      });
+      if (unread.kind !== 'done') return toRead(unread);
+      if (unread.value === 'some') return unknown(`a replica lags: it ends at ${last}`);
+      if (unread.value !== 'none') return unknown(`the leader may have lost post ${range.toSeq}`);
     }
     // Asked after the posts were read: what was evicted meanwhile shows, too.
     const evicted = await this.evictedThrough(filter, range);

@@ -35,7 +35,7 @@ export function savedRow(m: StoredMessage): SavedRow {
  * are the bucket as it was at one moment of this call. `conflict`: the writers are too fast.
  */
 export async function readLaterRows(
-  api: ProvingApi & Pick<JetStreamApi, 'streamInfo' | 'atSeq'>,
+  api: ProvingApi & Pick<JetStreamApi, 'atSeq'>,
   stream: string,
   headSeq: number,
   write: (row: SavedRow) => void,
