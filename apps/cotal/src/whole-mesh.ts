@@ -35,10 +35,7 @@ const MANAGER_TIMEOUT_MS = 10_000;
 /** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
 const OF_TIMERS: readonly StreamReport['role'][] = ['timer-requests', 'timers'];
 const REFUSED_BY_BROKER: readonly ErrorCode[] = ['failed-precondition', 'stream-mismatch'];
-const PROVISIONERS = [
-  ['space', 'provisioner'],
-  ['vault', 'provisioner-vault'],
-] as const;
+const ACCOUNTS = ['space', 'vault'] as const;
 
 interface ManagerStep {
   readonly pid: number;
@@ -135,15 +132,15 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
     const specsOf = (account: string) => specs.filter((s) => s.account === account);
-    for (const [account, profile] of PROVISIONERS) {
-      const link = await links.get(profile);
+    for (const account of ACCOUNTS) {
+      const link = await links.provisionerOf(account);
       const found = proved(await onceReady(link, () => verifyStreams(link, specsOf(account))));
       requireStreamsFinished(found);
       if (mesh.record.broker === 'own') requireLoaded(mesh, links.trust, found);
     }
     const reports: StreamReport[] = [];
-    for (const [account, profile] of PROVISIONERS) {
-      const link = await links.get(profile);
+    for (const account of ACCOUNTS) {
+      const link = await links.provisionerOf(account);
       const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
       reports.push(...proved(await onceReady(link, make)));
     }

@@ -52,12 +52,9 @@ export class Cluster {
       transport: PLAIN,
     });
     const specs = streamSpecs(names, { replicas: STORES.length, leaseTtlMs: this.#leaseTtlMs });
-    for (const [account, profile] of [
-      ['space', 'provisioner'],
-      ['vault', 'provisioner-vault'],
-    ] as const) {
+    for (const account of ['space', 'vault'] as const) {
       const own = specs.filter((s) => s.account === account);
-      const link = await this.links.get(profile);
+      const link = await this.links.provisionerOf(account);
       requireWhole(await answered(() => provisionStreams(link, own), { timeoutMs: 120_000 }));
     }
   }

@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 const CHECK_MS = 2_000;
 
 /** The leader of the stream is always one post ahead of what a consumer without pending ones has handed out. */
-async function runOf({ movedBy, runs = 1 }: { readonly movedBy: number; readonly runs?: number }) {
+async function runOf({ movedBy = 0, runs = 1, isClustered = true }) {
   const cluster = { leader: 'n0', leader_since: 'then' };
   let handedOut = 0;
   let hear: (m: Msg) => void = () => {};
@@ -27,7 +27,7 @@ async function runOf({ movedBy, runs = 1 }: { readonly movedBy: number; readonly
     consumerDelete: async () => done(true),
     consumerCreate: async (_: string, config: { durable_name: string }) => {
       consumer = config.durable_name;
-      return done({ created: 'then', config, cluster: { ...cluster } });
+      return done({ created: 'then', config, cluster: isClustered ? { ...cluster } : undefined });
     },
     consumerInfo: async () => {
       const delivered = { consumer_seq: handedOut, stream_seq: handedOut + movedBy };
@@ -84,7 +84,8 @@ test.each([
   ['does not get to post 1', 1, 0, 2 * CHECK_MS],
   ['does not get to post 1', 2, 0, 2 * CHECK_MS],
 ])('where the consumer %s, run %d ends', async (told, runs, movedBy, withinMs) => {
-  const { sink } = await runOf({ movedBy, runs });
+  // The first one can be moved by agents, on a single broker too.
+  const { sink } = await runOf({ movedBy, runs, isClustered: runs > 1 });
   await vi.advanceTimersByTimeAsync(withinMs);
   expect(sink.broken.mock.calls).toEqual([[`the consumer ${told}`]]);
   expect(sink.passedOver).not.toHaveBeenCalled();

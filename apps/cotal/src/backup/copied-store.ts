@@ -7,8 +7,6 @@ import { type MeshContext, withAdmin } from '../context.ts';
 import { proved } from '../proved.ts';
 import { forkMark } from './forks.ts';
 
-const PROFILE = { space: 'provisioner', vault: 'provisioner-vault' } as const;
-
 const sealOf = ({ paths }: MeshContext): string => path.join(paths.brokerFolder, 'seal');
 const timeFileOf = (mesh: MeshContext): string => `${sealOf(mesh)}.time`;
 
@@ -40,7 +38,7 @@ const noteFork = (mesh: MeshContext): Promise<void> =>
   withAdmin(mesh, async (links) => {
     for (const { account, role, config } of streamSpecs(mesh.names)) {
       if (!KEPT_ROLES[account].includes(role)) continue;
-      const api = new JetStreamApi(await links.get(PROFILE[account]));
+      const api = new JetStreamApi(await links.provisionerOf(account));
       const info = proved(await api.streamInfo(config.name));
       const metadata = {
         ...info.config.metadata,

@@ -2,6 +2,7 @@ import { Bucket, type Link, openLink, type Transport } from '@plane3/link';
 import { isPlane3Error, type Outcome, Plane3Error, type SpaceNames } from '@plane3/protocol';
 import type { ProfileArguments, ProfileName } from '../grants.ts';
 import { mint } from '../mint.ts';
+import type { StreamSpec } from '../streams.ts';
 import type { Account, Trust } from '../trust.ts';
 import { type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
 
@@ -45,6 +46,11 @@ export class AdminLinks {
     const link = this.#connect(profile);
     this.#open.set(profile, link);
     return link;
+  }
+
+  /** May read and change the settings of that account's streams. */
+  provisionerOf(account: StreamSpec['account']): Promise<Link> {
+    return this.get(account === 'vault' ? 'provisioner-vault' : 'provisioner');
   }
 
   /** A bucket of the vault, as an operator. */

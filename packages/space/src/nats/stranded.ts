@@ -82,7 +82,7 @@ export async function stuckReplica(links: AdminLinks): Promise<StuckReplica | un
 async function lookForStuck(links: AdminLinks): Promise<StuckReplica | undefined> {
   const infos = await Promise.all(
     streamSpecs(links.names).map(async ({ account, config }) => {
-      const link = await links.get(account === 'vault' ? 'provisioner-vault' : 'provisioner');
+      const link = await links.provisionerOf(account);
       return new JetStreamApi(link, LOOK).streamInfo(config.name);
     }),
   );
