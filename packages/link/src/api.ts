@@ -90,7 +90,7 @@ export class JetStreamApi implements ReplySink<Settle> {
 
   /**
    * The leader's answer. With `subjectsFilter` the state counts every stored subject that matches, all pages.
-   * With `listsRemoved` instead it names each of its `num_deleted` sequences, however many.
+   * With `listsRemoved` instead it names each of its `num_deleted` sequences, however many, and those that are `lost`.
    */
   async streamInfo(
     stream: string,

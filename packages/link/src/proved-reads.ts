@@ -3,7 +3,7 @@
 import { done, type Outcome, unknown } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 import type { StoredMessage } from './stored-message.ts';
-import { isEndProved, type UnreadApi } from './unread.ts';
+import { proveEnd, type UnreadApi } from './unread.ts';
 
 export type ProvingApi = UnreadApi & Pick<JetStreamApi, 'lastOf' | 'hasSubject'>;
 type Read = Outcome<StoredMessage | undefined, ApiRefusal>;
@@ -90,9 +90,8 @@ async function walk(
   { stream, subject, fromSeq }: { stream: string; subject: string; fromSeq: number },
   wanted: 'first' | 'last',
 ): Promise<Read> {
-  const isProved = await isEndProved(api, stream);
-  if (isProved.kind !== 'done') return isProved;
-  if (!isProved.value) return UNREADABLE;
+  const proved = await proveEnd(api, stream);
+  if (proved.kind !== 'done') return proved;
   const end = await countedLastOf(api, stream, ALL);
   if (end.kind !== 'done' || end.value === undefined) return end;
   let found: StoredMessage | undefined;

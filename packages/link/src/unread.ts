@@ -1,14 +1,13 @@
 // The leader of a replicated stream may acknowledge messages before it writes them. Where that write fails it goes on
-// leading until the next one, and says of them that there are none. But it does not list them as removed (ADR 107).
-import type { StreamInfo } from '@nats-io/jetstream';
-import { done, type Outcome } from '@plane3/protocol';
+// leading until the next one, and says of them that there are none. Its lists of what is removed and lost tell the truth (ADR 107).
+import { done, type Outcome, unknown } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 
 /** The list of removed sequences has no pages: this is about 1 MB. */
 export const LISTED_MAX = 100_000;
 
 /**
- * `denied`: the leader counts a message that it does not give; another replica has it.
+ * `denied`: the leader does not give a message that nobody has removed; another replica has it.
  * `unproved`: too many were removed to tell that from `none`. Both end with the stream's next message.
  */
 export type Unread = 'some' | 'none' | 'denied' | 'unproved';
@@ -35,15 +34,18 @@ export async function unreadUpTo(
   return any.kind === 'done' ? done(any.value ? 'some' : 'none') : any;
 }
 
-/** Whether the stream's last message is neither `denied` nor `unproved`. Asks only a cluster. */
-export async function isEndProved(
-  api: UnreadApi,
-  stream: string,
-): Promise<Outcome<boolean, ApiRefusal>> {
-  if (!api.isClustered) return done(true);
+/** `unknown` while the stream's last message is `denied` or `unproved`. Asks only a cluster. */
+export async function proveEnd(api: UnreadApi, stream: string): Promise<Outcome<void, ApiRefusal>> {
+  if (!api.isClustered) return done(undefined);
   const info = await api.streamInfo(stream);
-  const doubt = info.kind === 'done' ? await doubtOf(api, stream, info.value.state.last_seq) : info;
-  return doubt.kind === 'done' ? done(doubt.value === undefined) : doubt;
+  if (info.kind !== 'done') return info;
+  const doubt = await doubtOf(api, stream, info.value.state.last_seq);
+  if (doubt.kind !== 'done') return doubt;
+  if (doubt.value === undefined) return done(undefined);
+  const broker = info.value.cluster?.leader;
+  return unknown(
+    `${broker} does not give the last message of ${stream}: if its disk fails, stop it`,
+  );
 }
 
 async function doubtOf(
@@ -56,18 +58,12 @@ async function doubtOf(
   if (next.value !== undefined) return done(undefined); // nothing is written behind a failed write
   const counted = await api.streamInfo(stream);
   if (counted.kind !== 'done') return counted;
-  if (!mayDeny(counted.value, seq)) return done(undefined);
-  if (removedOf(counted.value) > LISTED_MAX) return done('unproved');
+  if (counted.value.config.num_replicas <= 1) return done(undefined);
+  if ((counted.value.state.num_deleted ?? 0) > LISTED_MAX) return done('unproved');
   const listed = await api.streamInfo(stream, { listsRemoved: true });
   if (listed.kind !== 'done') return listed;
-  const { deleted = [] } = listed.value.state;
-  // Where the first write to a file has failed, those are listed, and counted as messages too.
-  const isRemoved = deleted.includes(seq) && deleted.length <= removedOf(listed.value);
-  return done(isRemoved || !mayDeny(listed.value, seq) ? undefined : 'denied');
+  const { messages, first_seq, last_seq, deleted, lost } = listed.value.state;
+  const isCounted = messages > 0 && first_seq <= seq && seq <= last_seq && !deleted?.includes(seq);
+  // It knows of the loss only where the first write to a file has failed.
+  return done(isCounted || lost?.msgs?.includes(seq) ? 'denied' : undefined);
 }
-
-const mayDeny = ({ config, state }: StreamInfo, seq: number): boolean =>
-  config.num_replicas > 1 && state.messages > 0 && state.first_seq <= seq && seq <= state.last_seq;
-
-const removedOf = ({ state }: StreamInfo): number =>
-  state.last_seq - state.first_seq + 1 - state.messages;

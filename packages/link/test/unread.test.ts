@@ -2,11 +2,11 @@ import { done, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import { LISTED_MAX, type UnreadApi, unreadUpTo } from '../src/unread.ts';
 
-const END = LISTED_MAX + 10;
+const END = 9;
 const no = async () => done(false);
 
 /** Of a stream that counts its last three sequences as messages, and does not give the last. */
-function leader({ deleted, ...state }: Record<string, unknown> = {}, replicas = 3) {
+function leader({ deleted, lost, ...state }: Record<string, unknown> = {}, replicas = 3) {
   return {
     isClustered: true,
     nextOf: async () => done(undefined),
@@ -18,7 +18,7 @@ function leader({ deleted, ...state }: Record<string, unknown> = {}, replicas = 
           last_seq: END,
           messages: 3,
           ...state,
-          ...(listed && { deleted }),
+          ...(listed && { deleted, lost }),
         },
       }),
   } as unknown as UnreadApi;
@@ -27,11 +27,12 @@ function leader({ deleted, ...state }: Record<string, unknown> = {}, replicas = 
 test.each([
   ['counted', 'denied', {}],
   ['not among the removed', 'denied', { messages: 2, deleted: [END - 1] }],
-  ['listed, and counted too', 'denied', { messages: 2, deleted: [END - 1, END] }],
+  ['lost', 'denied', { messages: 2, deleted: [END], lost: { msgs: [END] } }],
+  ['lost, and was the only one', 'denied', { messages: 0, lost: { msgs: [END] } }],
   ['removed', 'none', { messages: 2, deleted: [END] }],
   ['gone with all others', 'none', { messages: 0 }],
   ['before the first message', 'none', { first_seq: END + 1, last_seq: END + 3 }],
-  ['behind too many removed ones', 'unproved', { first_seq: 1, deleted: [END] }],
+  ['behind too many removed ones', 'unproved', { num_deleted: LISTED_MAX + 1, deleted: [END] }],
 ])('an end that is %s: %s', async (_, unread, state) => {
   expect(await unreadUpTo(leader(state), 'S', END, no)).toEqual(done(unread));
 });
