@@ -1,5 +1,5 @@
 import { type Link, Publisher } from '@plane3/link';
-import type { Plane3Error } from '@plane3/protocol';
+import { bucketStream, type Plane3Error, type SpaceNames } from '@plane3/protocol';
 import type { Logger } from './log.ts';
 import type { Mesh, MeshCredential } from './mesh.ts';
 import { StandingLinks } from './standing-links.ts';
@@ -32,14 +32,22 @@ export interface Connections {
   close(): Promise<void>;
 }
 
-export async function openConnections(mesh: Mesh, log: Logger): Promise<Connections> {
+export async function openConnections(
+  mesh: Mesh,
+  { streams, buckets }: SpaceNames,
+  log: Logger,
+): Promise<Connections> {
   const lost = new Set<string>();
   const waiting: (() => void)[] = [];
   let losses = 0;
   const opened: Link[] = [];
   const standing = new StandingLinks(mesh, log);
-  const open = async (name: string, credential: MeshCredential): Promise<Link> => {
-    const link = await standing.open(name, credential, { delivers: true });
+  const open = async (
+    name: string,
+    credential: MeshCredential,
+    needed: string[],
+  ): Promise<Link> => {
+    const link = await standing.open(name, credential, needed, { delivers: true });
     link.onLost(() => {
       losses++;
       lost.add(name);
@@ -52,9 +60,16 @@ export async function openConnections(mesh: Mesh, log: Logger): Promise<Connecti
     return link;
   };
   try {
-    const vault = await open('vault', 'vault');
-    const lease = await open('lease', 'vault');
-    const space = await open('space', 'delivery');
+    const ofRows = [buckets.acl, buckets.members, buckets.channels, buckets.state].map(
+      bucketStream,
+    );
+    const vault = await open('vault', 'vault', [streams.inbox, streams.dead, ...ofRows]);
+    const lease = await open('lease', 'vault', [bucketStream(buckets.lease)]);
+    const space = await open('space', 'delivery', [
+      streams.chat,
+      streams.dlv,
+      bucketStream(buckets.presence),
+    ]);
     const spaceWrites = new Publisher(space);
     const vaultWrites = new Publisher(vault);
     return {

@@ -6,24 +6,49 @@ const UNANSWERED_MAX = 4;
 
 /**
  * A broker that is cut off from the others of its cluster keeps its clients and answers their pings, but
- * no question about a stream. A connection there is made anew until it is with another one.
+ * no question about a stream. One that led a stream until its write failed tells its clients for good that
+ * nobody leads that one (ADR 107). A connection with either is made anew until it is with another broker.
+ *
+ * @param streams those that the connection cannot do without
  */
-export function leaveCutOff(link: Link, onLeave: () => void, everyMs = ASK_EVERY_MS): void {
+export function leaveCutOff(
+  link: Link,
+  streams: readonly string[],
+  onLeave: (why: string) => void,
+  everyMs = ASK_EVERY_MS,
+): void {
   const api = new JetStreamApi(link);
-  let unanswered = 0;
+  const inARow = { unanswered: 0, leaderless: 0 };
   let isAsking = false;
+  const leave = async (why: string): Promise<void> => {
+    onLeave(why);
+    const { brokerRun } = link;
+    await link.redial(undefined, 'next');
+    if (link.brokerRun === brokerRun) await link.redial(undefined, 'next'); // the client's first pick
+  };
   const ask = async (): Promise<void> => {
     if (isAsking || !link.connected) return;
     isAsking = true;
-    const answer = await accountStorage(api);
-    unanswered = answer.kind === 'unknown' ? unanswered + 1 : 0;
-    if (unanswered === UNANSWERED_MAX) {
-      unanswered = 0; // the client may dial the same one again at first, and it may only be busy
-      onLeave();
-      await link.redial(undefined, 'next');
-    }
+    const isUnanswered = (await accountStorage(api)).kind === 'unknown';
+    const stream = isUnanswered ? undefined : await leaderlessOf(api, streams);
+    inARow.unanswered = isUnanswered ? inARow.unanswered + 1 : 0;
+    inARow.leaderless = stream === undefined ? 0 : inARow.leaderless + 1;
+    if (isUnanswered && inARow.unanswered % UNANSWERED_MAX === 0)
+      await leave('its broker answers no question about a stream');
+    // Half as often each time: it may be true, and each new connection interrupts what still works.
+    else if (inARow.leaderless >= UNANSWERED_MAX && Number.isInteger(Math.log2(inARow.leaderless)))
+      await leave(`its broker knows no leader of ${stream}`);
     isAsking = false;
   };
   const timer = setInterval(() => void ask(), everyMs).unref();
   link.onEvent((e) => e.kind === 'closed' && clearInterval(timer));
+}
+
+/** Not one whose answer is late: its leader may only be busy. */
+async function leaderlessOf(
+  api: JetStreamApi,
+  streams: readonly string[],
+): Promise<string | undefined> {
+  const infos = await Promise.all(streams.map((stream) => api.streamInfo(stream)));
+  return streams[infos.findIndex((o) => o.kind === 'unknown' && o.cause !== 'timeout')];
 }

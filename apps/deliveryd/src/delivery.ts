@@ -98,7 +98,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       const { registerMetrics } = await import('./host-metrics.ts');
       removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
     }
-    const opening = openConnections(mesh, log);
+    const opening = openConnections(mesh, names, log);
     connections = await orStopped(opening).catch((e: unknown) => {
       opening.then(
         (c) => c.close(),

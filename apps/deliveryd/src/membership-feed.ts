@@ -1,7 +1,7 @@
 import type { StatusPart } from '@plane3/endpoint';
 import { Bucket, BucketView, type Link, Publisher, pause, readBucket } from '@plane3/link';
 import { type ListingPage, type SubscribedConnection, sweep } from '@plane3/observer-check';
-import { isPlane3Error, parsePrincipal, type SpaceNames } from '@plane3/protocol';
+import { bucketStream, isPlane3Error, parsePrincipal, type SpaceNames } from '@plane3/protocol';
 import { decodeRow, type MembershipRow } from '@plane3/registry';
 import { type FeedRow, feedRows } from './feed-rows.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -149,7 +149,7 @@ class Session {
     });
     this.#links.push(link);
     this.#link = link;
-    const vault = await standing.open('feed-vault', 'vault');
+    const vault = await standing.open('feed-vault', 'vault', [bucketStream(names.buckets.members)]);
     this.#links.push(vault);
     this.#members = new BucketView(vault, names.buckets.members, {
       parse: (bytes, key) => decodeRow(key, bytes),

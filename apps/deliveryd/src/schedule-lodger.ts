@@ -1,5 +1,5 @@
 import type { StatusPart } from '@plane3/endpoint';
-import type { SpaceNames } from '@plane3/protocol';
+import { bucketStream, type SpaceNames } from '@plane3/protocol';
 import { ScheduleWriter, type WriterEvent } from '@plane3/schedule-writer';
 import { natsSessions } from '@plane3/schedule-writer/nats';
 import type { Time } from './host.ts';
@@ -46,12 +46,17 @@ export class ScheduleLodger {
     readonly time: Time;
   }) {
     const { links, names, log, compareMs } = p;
+    const { streams, buckets } = names;
     this.#writer = new ScheduleWriter(
       {
         sessions: natsSessions({
           names,
-          openSpace: () => links.open('timers-space', 'delivery', { echo: false }),
-          openVault: () => links.open('timers-vault', 'vault'),
+          openSpace: () =>
+            links.open('timers-space', 'delivery', [streams.timerRequests, streams.timers], {
+              echo: false,
+            }),
+          openVault: () =>
+            links.open('timers-vault', 'vault', [buckets.records, buckets.state].map(bucketStream)),
         }),
         ...p.time,
         random: Math.random,

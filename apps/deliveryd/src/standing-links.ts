@@ -77,11 +77,13 @@ export class StandingLinks {
 
   /**
    * `delivers`: it is no lodger's, so a right that it lacks degrades the daemon.
+   * `streams`: on a cluster it leaves a broker that knows no leader of one of them.
    * @throws Plane3Error as `openLink`
    */
   async open(
     name: string,
     credential: MeshCredential,
+    streams: readonly string[],
     { delivers, ...o }: Pick<LinkOptions, 'echo'> & { readonly delivers?: true } = {},
   ): Promise<Link> {
     let read: Uint8Array = new Uint8Array(0);
@@ -95,11 +97,8 @@ export class StandingLinks {
       onEvent: (e) => logLink(this.#log, name, e),
     });
     if (this.#mesh.servers.length > 1)
-      leaveCutOff(link, () =>
-        this.#log.warn(
-          { event: 'link.lost', component: `link.${name}` },
-          'its broker answers no question about a stream; dials anew',
-        ),
+      leaveCutOff(link, streams, (why) =>
+        this.#log.warn({ event: 'link.lost', component: `link.${name}` }, `${why}; dials anew`),
       );
     const standing: Standing = { link, credential, accepted: read };
     this.#standing.add(standing);

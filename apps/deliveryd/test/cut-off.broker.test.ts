@@ -17,7 +17,7 @@ test('a connection leaves a broker that answers pings and no question about a st
     link = await open();
   }
   let left = 0;
-  leaveCutOff(link, () => left++, 50);
+  leaveCutOff(link, [], () => left++, 50);
   await eventually(() => isAnswered(link));
   expect(left).toBeGreaterThan(0);
   await link.close();

@@ -11,8 +11,9 @@ import {
   readBucket,
 } from '@plane3/link';
 import { done } from '@plane3/protocol';
-import { eventually, type NatsCluster, startCluster } from '@plane3/testkit';
+import { eventually, type NatsCluster, type NatsProc, startCluster } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { leaveCutOff } from '../src/cut-off.ts';
 import { answered } from './cluster.ts';
 import { must, NAMES } from './world.ts';
 
@@ -30,6 +31,8 @@ const HEADS = {
   [chat]: `${NAMES.prefix}.chat.local.poster`,
 };
 const parse = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+const linkTo = ({ url }: NatsProc) =>
+  openLink({ name: 'test', servers: [url], transport: { kind: 'plain' } });
 
 let cluster: NatsCluster;
 let link: Link;
@@ -67,7 +70,7 @@ describe.runIf(process.platform === 'linux')('beside a leader whose writes fail'
   beforeAll(async () => {
     cluster = await startCluster();
     const [bad, good] = cluster.nodes;
-    link = await openLink({ name: 'test', servers: [good.url], transport: { kind: 'plain' } });
+    link = await linkTo(good);
     api = new JetStreamApi(link);
     for (const [name, head] of Object.entries(HEADS)) {
       const kept = { num_replicas: 3, max_msgs_per_subject: name === chat ? 1_000 : 1 };
@@ -124,5 +127,19 @@ describe.runIf(process.platform === 'linux')('beside a leader whose writes fail'
     const range = { channel: 'k', fromSeq: seq, toSeq: seq, postsMax: 8 };
     for (let i = 0; i < DRAWS; i++)
       expect((await answered(() => source.read(range))).posts).toMatchObject([{ seq }]);
+  });
+
+  test('once it has stepped down, a connection with it goes to a broker that knows the next leader', async () => {
+    const own = await linkTo(cluster.nodes[0]);
+    onTestFinished(() => own.close());
+    await haveLead(BAD, 'STREAM', chat);
+    await eventually(async () => {
+      link.publish(`${HEADS[chat]}.k`, Buffer.from('more'));
+      return (await new JetStreamApi(own).streamInfo(chat)).kind === 'unknown';
+    });
+    const onLeave = vi.fn();
+    leaveCutOff(own, [chat], onLeave, 50);
+    await expect.poll(() => own.nc.info?.server_name ?? BAD).not.toBe(BAD);
+    expect(onLeave).toHaveBeenCalledWith(`its broker knows no leader of ${chat}`);
   });
 });
