@@ -68,6 +68,7 @@ export async function openConnections(
     const space = await open('space', 'delivery', [
       streams.chat,
       streams.dlv,
+      streams.acks,
       bucketStream(buckets.presence),
     ]);
     const spaceWrites = new Publisher(space);

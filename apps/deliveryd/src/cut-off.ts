@@ -1,8 +1,10 @@
-import { accountStorage, JetStreamApi, type Link } from '@plane3/link';
+import { accountStorage, JetStreamApi, type Link, NO_LEADER } from '@plane3/link';
 
 const ASK_EVERY_MS = 5_000;
 /** Together longer than an election among brokers, which takes up to nine seconds. */
 const UNANSWERED_MAX = 4;
+/** Now and then the leader's answer gets past a broker that denies it: so many acquit that broker. */
+const ACQUITTALS = 4;
 
 /**
  * A broker that is cut off from the others of its cluster keeps its clients and answers their pings, but
@@ -19,6 +21,7 @@ export function leaveCutOff(
 ): void {
   const api = new JetStreamApi(link);
   const inARow = { unanswered: 0, leaderless: 0 };
+  let denied: string | undefined;
   let isAsking = false;
   const leave = async (why: string): Promise<void> => {
     onLeave(why);
@@ -30,14 +33,15 @@ export function leaveCutOff(
     if (isAsking || !link.connected) return;
     isAsking = true;
     const isUnanswered = (await accountStorage(api)).kind === 'unknown';
-    const stream = isUnanswered ? undefined : await leaderlessOf(api, streams);
+    const again = denied === undefined ? [] : Array<string>(ACQUITTALS).fill(denied);
+    denied = isUnanswered ? undefined : await leaderlessOf(api, [...again, ...streams]);
     inARow.unanswered = isUnanswered ? inARow.unanswered + 1 : 0;
-    inARow.leaderless = stream === undefined ? 0 : inARow.leaderless + 1;
+    inARow.leaderless = denied === undefined ? 0 : inARow.leaderless + 1;
     if (isUnanswered && inARow.unanswered % UNANSWERED_MAX === 0)
       await leave('its broker answers no question about a stream');
     // Half as often each time: it may be true, and each new connection interrupts what still works.
     else if (inARow.leaderless >= UNANSWERED_MAX && Number.isInteger(Math.log2(inARow.leaderless)))
-      await leave(`its broker knows no leader of ${stream}`);
+      await leave(`its broker knows no leader of ${denied}`);
     isAsking = false;
   };
   const timer = setInterval(() => void ask(), everyMs).unref();
@@ -49,6 +53,7 @@ async function leaderlessOf(
   api: JetStreamApi,
   streams: readonly string[],
 ): Promise<string | undefined> {
-  const infos = await Promise.all(streams.map((stream) => api.streamInfo(stream)));
-  return streams[infos.findIndex((o) => o.kind === 'unknown' && o.cause !== 'timeout')];
+  for (const stream of streams)
+    if ((await api.atSeq(stream, Number.MAX_SAFE_INTEGER)) === NO_LEADER) return stream;
+  return undefined;
 }

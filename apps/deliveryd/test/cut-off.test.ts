@@ -1,25 +1,28 @@
-import { JetStreamApi, type Link } from '@plane3/link';
+import { JetStreamApi, type Link, NO_LEADER } from '@plane3/link';
 import { done, refused, unknown } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { leaveCutOff } from '../src/cut-off.ts';
 
-const LED = done({ config: { num_replicas: 3 }, cluster: { leader: 'n1' } });
-const LEADERLESS = done({ config: { num_replicas: 3 }, cluster: {} });
-
 test.each([
-  ['has no leader anywhere', [4, 8, 16, 32], () => LEADERLESS],
-  ['elects one now and then', [], (look: number) => (look % 4 === 0 ? LED : LEADERLESS)],
+  ['has no leader anywhere', [4, 8, 16, 32], () => NO_LEADER],
+  ['elects one now and then', [], (look: number) => (look % 4 === 0 ? done(undefined) : NO_LEADER)],
+  [
+    'is denied two times of three',
+    [4, 8, 16, 32],
+    (_: number, read: number) => (read % 3 === 0 ? done(undefined) : NO_LEADER),
+  ],
   ['is busy', [], () => unknown('timeout')],
   ['is gone', [], () => refused('not-found', 'S')],
-])('for a stream that %s the broker is left at the looks %j', async (_, expected, infoAt) => {
+])('for a stream that %s the broker is left at the looks %j', async (_, expected, readAt) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  let looks = 0;
-  using _call = vi
+  let [looks, reads] = [0, 0];
+  using _account = vi
     .spyOn(JetStreamApi.prototype, 'call')
-    .mockImplementation(async (call) =>
-      call === 'INFO' ? refused('rejected', '') : infoAt(++looks),
-    );
+    .mockImplementation(async () => refused('rejected', `look ${++looks}`));
+  using _read = vi
+    .spyOn(JetStreamApi.prototype, 'atSeq')
+    .mockImplementation(async () => readAt(looks, ++reads));
   const [onLost, onRestored, onEvent, onDenied, subscribe, redial] = Array(6).fill(() => {});
   const link = {
     connected: true,

@@ -6,11 +6,13 @@ import {
   BucketView,
   JetStreamApi,
   type Link,
+  NO_LEADER,
   openLink,
   Publisher,
   readBucket,
 } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { done, type LifecycleKey } from '@plane3/protocol';
+import { NatsEntryStore } from '@plane3/reader/nats';
 import { eventually, type NatsCluster, type NatsProc, startCluster } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { leaveCutOff } from '../src/cut-off.ts';
@@ -23,11 +25,13 @@ const ELECTED = { timeoutMs: 60_000 };
 const FILE_BYTES_MAX = 500_000;
 /** A third of them is drawn for the bad broker. */
 const DRAWS = 12;
-const { chat } = NAMES.streams;
+const { chat, inbox } = NAMES.streams;
+const MEMBER = `local.mia.${'a'.repeat(26)}` as LifecycleKey;
 const HEADS = {
   KV_whole: '$KV.whole',
   KV_part: '$KV.part',
   KV_sound: '$KV.sound',
+  [inbox]: `${NAMES.prefix}.dinbox`,
   [chat]: `${NAMES.prefix}.chat.local.poster`,
 };
 const parse = (bytes: Uint8Array) => Buffer.from(bytes).toString();
@@ -73,7 +77,7 @@ describe.runIf(process.platform === 'linux')('beside a leader whose writes fail'
     link = await linkTo(good);
     api = new JetStreamApi(link);
     for (const [name, head] of Object.entries(HEADS)) {
-      const kept = { num_replicas: 3, max_msgs_per_subject: name === chat ? 1_000 : 1 };
+      const kept = { num_replicas: 3, max_msgs_per_subject: name.startsWith('KV_') ? 1 : -1 };
       const config = { name, subjects: [`${head}.>`], ...kept };
       await answered(() => api.call(`STREAM.CREATE.${name}`, config), ELECTED);
       await haveLead(BAD, 'STREAM', name);
@@ -129,17 +133,33 @@ describe.runIf(process.platform === 'linux')('beside a leader whose writes fail'
       expect((await answered(() => source.read(range))).posts).toMatchObject([{ seq }]);
   });
 
-  test('once it has stepped down, a connection with it goes to a broker that knows the next leader', async () => {
-    const own = await linkTo(cluster.nodes[0]);
-    onTestFinished(() => own.close());
-    await haveLead(BAD, 'STREAM', chat);
-    await eventually(async () => {
-      link.publish(`${HEADS[chat]}.k`, Buffer.from('more'));
-      return (await new JetStreamApi(own).streamInfo(chat)).kind === 'unknown';
+  describe('and which has stepped down, and says that nobody leads', () => {
+    let own: Link;
+    beforeAll(async () => {
+      own = await linkTo(cluster.nodes[0]);
+      await haveLead(BAD, 'STREAM', inbox);
+      await eventually(async () => {
+        link.publish(`${HEADS[inbox]}.k`, Buffer.from('more'));
+        return (await new JetStreamApi(own).atSeq(inbox, 2)) === NO_LEADER;
+      });
+      await haveLead('n2', 'STREAM', inbox);
     });
-    const onLeave = vi.fn();
-    leaveCutOff(own, [chat], onLeave, 50);
-    await expect.poll(() => own.nc.info?.server_name ?? BAD).not.toBe(BAD);
-    expect(onLeave).toHaveBeenCalledWith(`its broker knows no leader of ${chat}`);
+    afterAll(() => own?.close());
+
+    test('entries are removed all the same', async () => {
+      const store = new NatsEntryStore({ api, names: NAMES });
+      const [first, second] = [await put(inbox, MEMBER, ''), await put(inbox, MEMBER, '')];
+      await answered(() => store.remove(second));
+      expect(await answered(() => store.count(MEMBER))).toBe(1);
+      await answered(() => store.removeBelow(MEMBER, first + 1));
+      expect(await answered(() => store.count(MEMBER))).toBe(0);
+    });
+
+    test('a connection with it goes to another broker', async () => {
+      const onLeave = vi.fn();
+      leaveCutOff(own, [inbox], onLeave, 50);
+      await expect.poll(() => own.nc.info?.server_name ?? BAD).not.toBe(BAD);
+      expect(onLeave).toHaveBeenCalledWith(`its broker knows no leader of ${inbox}`);
+    });
   });
 });

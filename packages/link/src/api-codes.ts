@@ -3,6 +3,7 @@
  * Every other code is a plain refusal.
  */
 export const API_CODE = {
+  noLeader: 10008,
   noMessageFound: 10037,
   sequenceNotFound: 10043,
   streamNotFound: 10059,

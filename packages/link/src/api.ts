@@ -10,16 +10,18 @@ import {
   unknown,
 } from '@plane3/protocol';
 import {
-  API_CODE,
-  type ApiError,
-  type ApiRefusal,
-  apiRefusalOf,
-  detailOf,
-  isOfFile,
-  isTransient,
-} from './api-codes.ts';
+  type Answer,
+  answerIn,
+  NO_LEADER,
+  ofLeader,
+  orNothing,
+  outcomeOf,
+  outcomeOfError,
+  untilLeaderAnswers,
+} from './api-answers.ts';
+import { API_CODE, type ApiError, type ApiRefusal, isOfFile } from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
-import { type ConsumerPage, consumerPageOf, MALFORMED_ANSWER } from './consumer-page.ts';
+import { type ConsumerPage, consumerPageOf } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { inTurns, leaderBatch } from './leader-batch.ts';
 import type { Link } from './link.ts';
@@ -30,7 +32,7 @@ import {
   type Request,
   repliesOf,
 } from './replies.ts';
-import { type ApiMessage, fromApi, type StoredMessage } from './stored-message.ts';
+import { fromApi, type StoredMessage } from './stored-message.ts';
 
 export type { ApiRefusal };
 
@@ -52,8 +54,6 @@ const CONSUMER_PAGES_MAX = 1_000;
 /** A stream may be made anew, or lose its end: so long its last sequence is gone by. */
 const END_KNOWN_MS = 1_000;
 
-/** The broker's error is kept apart, for calls in which one of its codes is an answer. */
-type Answer<T> = Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
 type StoredAt = Outcome<number | undefined, ApiRefusal>;
 type Settle = (answer: Answer<unknown>) => void;
 
@@ -124,11 +124,10 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   async #streamInfo(stream: string, payload?: object): Promise<Outcome<StreamInfo, ApiRefusal>> {
-    const info = await this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload);
-    // While there is no leader a follower answers from its own store, even one that is cut off.
-    const isLeaderless =
-      info.kind === 'done' && info.value.config.num_replicas > 1 && !info.value.cluster?.leader;
-    return isLeaderless ? unknown(`${stream} has no leader`) : info;
+    const info = await this.#askLeader(() =>
+      this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload).then(ofLeader),
+    );
+    return info === NO_LEADER ? unknown(`${stream} has no leader`) : info;
   }
 
   /** `undefined`, here and below: none, or the broker's disk has failed the read. `provedLastOf` tells those apart. */
@@ -374,8 +373,12 @@ export class JetStreamApi implements ReplySink<Settle> {
     stream: string,
     query: object,
   ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
-    const o = await this.#ask(`STREAM.MSG.GET.${stream}`, query, orNothing);
+    const o = await this.#askLeader(() => this.#ask(`STREAM.MSG.GET.${stream}`, query, orNothing));
     return o.kind === 'done' ? done(o.value && fromApi(o.value.message)) : o;
+  }
+
+  #askLeader<O>(read: () => Promise<O>): Promise<O> {
+    return this.isClustered ? untilLeaderAnswers(read) : read();
   }
 
   /**
@@ -415,25 +418,3 @@ export class JetStreamApi implements ReplySink<Settle> {
     else settle(refused('permission-denied', shownSubject(detail, this.#privateHead)));
   }
 }
-
-function answerIn(message: Msg): Answer<unknown> {
-  try {
-    const value = JSON.parse(message.string()) as { readonly error?: ApiError };
-    return value.error === undefined ? done(value) : { kind: 'error', error: value.error };
-  } catch {
-    return unknown(MALFORMED_ANSWER);
-  }
-}
-
-const outcomeOf = <T>(answer: Answer<T>): Outcome<T, ApiRefusal> =>
-  answer.kind === 'error' ? outcomeOfError(answer.error) : answer;
-
-const orNothing = (
-  answer: Answer<{ message: ApiMessage }>,
-): Outcome<{ message: ApiMessage } | undefined, ApiRefusal> =>
-  answer.kind === 'error' && answer.error.err_code === API_CODE.noMessageFound
-    ? done(undefined)
-    : outcomeOf(answer);
-
-const outcomeOfError = (e: ApiError): Outcome<never, ApiRefusal> =>
-  isTransient(e) ? unknown(detailOf(e)) : refused(apiRefusalOf(e), detailOf(e));

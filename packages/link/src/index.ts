@@ -7,6 +7,7 @@ export {
   JetStreamApi,
   type NamedConsumerConfig,
 } from './api.ts';
+export { NO_LEADER } from './api-answers.ts';
 export {
   type AtomicBatches,
   BATCH_MESSAGES_MAX,

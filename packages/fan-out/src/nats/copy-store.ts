@@ -4,7 +4,7 @@ import {
   type JetStreamApi,
   type Lane,
   type Publisher,
-  provedNextOf,
+  readPage,
   type StoredMessage,
   type StoredSink,
   type StreamInfo,
@@ -185,14 +185,7 @@ export class NatsCopyStore implements CopyStore {
         const copy = this.copyOf(m);
         if (copy !== undefined && onCopy(copy) === false) return unknown('ended');
       }
-      complete = o.value.complete || o.value.messages.length === 0;
-    }
-    if (last < storeSeq) {
-      // Batched reads are answered by any replica. The leader says whether one lags behind.
-      const rest = await provedNextOf(this.api, this.stream, subject, last + 1);
-      if (rest.kind !== 'done') return toRead(rest);
-      if (rest.value !== undefined && rest.value.seq <= storeSeq)
-        return unknown(`a replica lags: ${rest.value.seq} was not in the batch`);
+      complete = o.value.complete;
     }
     return done({ storeSeq });
   }
@@ -201,8 +194,13 @@ export class NatsCopyStore implements CopyStore {
    * One at a time, whoever asks: many members' pages together take longer than their answers are waited
    * for, and so does everything else that is asked of the broker behind them.
    */
-  private pageOf(subject: string, fromSeq: number): ReturnType<JetStreamApi['batchOf']> {
-    const read = () => this.api.batchOf(this.stream, subject, fromSeq, BATCH_MAX, BATCH_BYTES_MAX);
+  private pageOf(subject: string, seq: number): ReturnType<typeof readPage> {
+    const read = () =>
+      readPage(
+        this.api,
+        { stream: this.stream, subject, seq },
+        { entries: BATCH_MAX, bytes: BATCH_BYTES_MAX },
+      );
     const page = this.pages.then(read, read);
     this.pages = page;
     return page;

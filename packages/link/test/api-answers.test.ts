@@ -1,0 +1,15 @@
+import { done, unknown } from '@plane3/protocol';
+import { expect, test, vi } from 'vitest';
+import { NO_LEADER, untilLeaderAnswers } from '../src/api-answers.ts';
+
+test.each([
+  { denials: 3, eachMs: 1, last: done(7), reads: 4 },
+  { denials: 0, eachMs: 1, last: unknown('timeout'), reads: 1 },
+  { denials: 99, eachMs: 1, last: NO_LEADER, reads: 10 },
+  { denials: 99, eachMs: 500, last: NO_LEADER, reads: 1 },
+])('$denials denials of a leader, of $eachMs ms each, cost $reads reads', async (c) => {
+  let reads = 0;
+  using _now = vi.spyOn(performance, 'now').mockImplementation(() => reads * c.eachMs);
+  const answer = await untilLeaderAnswers(async () => (reads++ < c.denials ? NO_LEADER : c.last));
+  expect([answer, reads]).toEqual([c.last, c.reads]);
+});
