@@ -34,10 +34,8 @@ test.each([
   const links = {
     names: spaceNames('main'),
     trust: { accountKey: () => 'OURS' },
-    get: async (profile: string) => {
-      if (profile !== 'health-reader') throw new Plane3Error('broker-unreachable');
-      return { nc, isClustered: true, serverVersion: '2.15.1' };
-    },
+    get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }),
+    provisionerOf: () => Promise.reject(new Plane3Error('broker-unreachable')),
   };
   expect(await failedWriteText(links as never)).toEqual(
     is ? expect.stringContaining('node-2') : undefined,
