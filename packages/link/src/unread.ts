@@ -62,8 +62,10 @@ async function doubtOf(
   if ((counted.value.state.num_deleted ?? 0) > LISTED_MAX) return done('unproved');
   const listed = await api.streamInfo(stream, { listsRemoved: true });
   if (listed.kind !== 'done') return listed;
-  const { messages, first_seq, last_seq, deleted, lost } = listed.value.state;
+  const { messages, first_seq, last_seq, last_ts, deleted, lost } = listed.value.state;
   const isCounted = messages > 0 && first_seq <= seq && seq <= last_seq && !deleted?.includes(seq);
-  // It knows of the loss only where the first write to a file has failed.
-  return done(isCounted || lost?.msgs?.includes(seq) ? 'denied' : undefined);
+  // A failed first write of a file is listed as removed, and as lost. So is what a broker missed at its start,
+  // though it has expired everywhere: nothing would end that doubt.
+  const hasLedThen = Date.parse(listed.value.cluster?.leader_since ?? '') <= Date.parse(last_ts);
+  return done(isCounted || (hasLedThen && lost?.msgs?.includes(seq)) ? 'denied' : undefined);
 }

@@ -126,7 +126,11 @@ async function untilReached(
       );
       if (unread.kind === 'refused') return failed(unread);
       const said = unread.kind === 'done' ? unread.value : 'some';
-      if (said === 'denied' && filling.revision < end) return failure('incomplete');
+      if (said === 'denied' && filling.revision < end)
+        return {
+          reason: 'incomplete',
+          answer: unknown(`the leader of ${p.stream} does not give its last row`),
+        };
       // Not for `unproved`: the next row, which would tell, may need a daemon that has loaded these.
       missing = said === 'some' || (!at.end && (await hasPending(p)));
     }

@@ -13,7 +13,9 @@ function leader({ deleted, lost, ...state }: Record<string, unknown> = {}, repli
     streamInfo: async (_: string, listed?: object) =>
       done({
         config: { num_replicas: replicas },
+        cluster: { leader_since: '2020' },
         state: {
+          last_ts: '2021',
           first_seq: END - 2,
           last_seq: END,
           messages: 3,
@@ -29,6 +31,11 @@ test.each([
   ['not among the removed', 'denied', { messages: 2, deleted: [END - 1] }],
   ['lost', 'denied', { messages: 2, deleted: [END], lost: { msgs: [END] } }],
   ['lost, and was the only one', 'denied', { messages: 0, lost: { msgs: [END] } }],
+  [
+    'lost since before its election',
+    'none',
+    { messages: 0, lost: { msgs: [END] }, last_ts: '2019' },
+  ],
   ['removed', 'none', { messages: 2, deleted: [END] }],
   ['gone with all others', 'none', { messages: 0 }],
   ['before the first message', 'none', { first_seq: END + 1, last_seq: END + 3 }],

@@ -141,10 +141,15 @@ function streamInfo(js: JetStream, { stream, consumers }: Kept, q: Query): strin
     for (const [subject, seqs] of shelf.subjects)
       if (matching.matches(subject)) found[subject] = seqs.length;
   }
+  const length = shelf.count === 0 ? 0 : shelf.last - shelf.first + 1;
+  const removed = (): number[] =>
+    Array.from({ length }, (_, i) => shelf.first + i).filter((seq) => !shelf.get(seq));
   // Put together by hand: every second request is for this, and nothing in it needs an escape.
   const state =
     `"messages":${shelf.count},"bytes":${shelf.bytes},"first_seq":${shelf.first},` +
     `"first_ts":"${at(first)}","last_seq":${shelf.last},"last_ts":"${at(last)}",` +
+    `"num_deleted":${length - shelf.count},` +
+    (q['deleted_details'] === true ? `"deleted":[${removed()}],` : '') +
     `"num_subjects":${shelf.subjects.size},"consumer_count":${consumers.size}` +
     (filter === undefined ? '' : `,"subjects":${JSON.stringify(found)}`);
   const page =
