@@ -85,10 +85,12 @@ test.each([
   ['does not get to post 1', 2, 0, 2 * CHECK_MS],
 ])('where the consumer %s, run %d ends', async (told, runs, movedBy, withinMs) => {
   // The first one can be moved by agents, on a single broker too.
-  const { sink } = await runOf({ movedBy, runs, isClustered: runs > 1 });
-  await vi.advanceTimersByTimeAsync(withinMs);
-  expect(sink.broken.mock.calls).toEqual([[`the consumer ${told}`]]);
-  expect(sink.passedOver).not.toHaveBeenCalled();
+  for (const isClustered of runs === 1 ? [true, false] : [true]) {
+    const { sink } = await runOf({ movedBy, runs, isClustered });
+    await vi.advanceTimersByTimeAsync(withinMs);
+    expect(sink.broken.mock.calls).toEqual([[`the consumer ${told}`]]);
+    expect(sink.passedOver).not.toHaveBeenCalled();
+  }
 });
 
 test.each([

@@ -54,7 +54,15 @@ const STORE_FULL: ReadonlySet<number> = new Set([
  * up yet (10039, 10076), the same message id under way (10158), another expectation about the same
  * subject under way (10164). Nothing was decided, so they are `unknown`.
  */
-const TRANSIENT: ReadonlySet<number> = new Set([10008, 10009, 10039, 10073, 10076, 10158, 10164]);
+const TRANSIENT: ReadonlySet<number> = new Set([
+  C.noLeader,
+  10009,
+  10039,
+  10073,
+  10076,
+  C.idUnderWay,
+  C.anotherExpectation,
+]);
 
 export interface ApiError {
   readonly code: number;

@@ -57,7 +57,10 @@ export function reasonOf(answer: NotDone<ApiRefusal>): ViewReason {
   return answer.reason === 'permission-denied' ? 'denied' : 'refused';
 }
 
-const failure = (reason: ViewReason): LoadFailure => ({ reason, answer: unknown(reason) });
+const failure = (reason: ViewReason, cause: string = reason): LoadFailure => ({
+  reason,
+  answer: unknown(cause),
+});
 const failed = (answer: NotDone<ApiRefusal>): LoadFailure => ({ reason: reasonOf(answer), answer });
 
 /**
@@ -127,10 +130,7 @@ async function untilReached(
       if (unread.kind === 'refused') return failed(unread);
       const said = unread.kind === 'done' ? unread.value : 'some';
       if (said === 'denied' && filling.revision < end)
-        return {
-          reason: 'incomplete',
-          answer: unknown(`the leader of ${p.stream} does not give its last row`),
-        };
+        return failure('incomplete', `the leader of ${p.stream} does not give its last row`);
       // Not for `unproved`: the next row, which would tell, may need a daemon that has loaded these.
       missing = said === 'some' || (!at.end && (await hasPending(p)));
     }
