@@ -1,9 +1,13 @@
 import { type Outcome, Plane3Error } from '@plane3/protocol';
 
+/** The general advice is to start the broker, but this one has let us in. */
+const UNANSWERED = 'repeat the command; if that lasts: cotal doctor';
+
 /** The value of an outcome, or its reason as the error of the act. */
 export function proved<T>(o: Outcome<T>): T {
   if (o.kind === 'done') return o.value;
-  if (o.kind === 'unknown') throw new Plane3Error('broker-unreachable', { detail: o.cause });
+  if (o.kind === 'unknown')
+    throw new Plane3Error('broker-unreachable', { detail: o.cause, help: UNANSWERED });
   if (o.reason === 'permission-denied')
     throw new Plane3Error('permission-denied', { detail: o.detail });
   if (o.reason === 'conflict') throw new Plane3Error('conflict', { detail: o.detail });

@@ -25,9 +25,7 @@ export function leaveCutOff(
   let isAsking = false;
   const leave = async (why: string): Promise<void> => {
     onLeave(why);
-    const { brokerRun } = link;
-    await link.redial(undefined, 'next');
-    if (link.brokerRun === brokerRun) await link.redial(undefined, 'next'); // the client's first pick
+    await link.dialAnother();
   };
   const ask = async (): Promise<void> => {
     if (isAsking || !link.connected) return;

@@ -5,7 +5,13 @@ import { JetStreamApi, type Link, openLink } from '@plane3/link';
 import type { Lifecycle, Outcome } from '@plane3/protocol';
 import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
 import { AdminLinks, Agents, provisionStreams, requireWhole } from '@plane3/space/nats';
-import { type EventuallyOptions, eventually, type NatsProc, startNats } from '@plane3/testkit';
+import {
+  type EventuallyOptions,
+  eventually,
+  type NatsProc,
+  startCluster,
+  startNats,
+} from '@plane3/testkit';
 import { onTestFinished } from 'vitest';
 import { resolveSettings } from '../src/index.ts';
 import { ForeignAgent } from './foreign-agent.ts';
@@ -41,10 +47,7 @@ export class Cluster {
 
   async start(): Promise<void> {
     this.trust = await new TrustStore(this.#root).create('main');
-    await this.#add('hub', '');
-    const line = await this.node('hub').waitForLine(/Listening for route connections on .*:\d+/);
-    for (const name of STORES)
-      await this.#add(name, `"nats://127.0.0.1:${/(\d+)$/.exec(line)?.[1]}"`);
+    await startCluster(({ name, cluster, hasStore }) => this.#add(name, cluster, hasStore));
     this.links = new AdminLinks({
       trust: this.trust,
       names,
@@ -137,7 +140,7 @@ export class Cluster {
     return (broker === undefined ? this.stores : [this.node(broker)]).map((n) => n.url);
   }
 
-  async #add(name: string, routes: string): Promise<void> {
+  async #add(name: string, cluster: string, hasStore: boolean): Promise<NatsProc> {
     const folder = this.folderOf(name);
     const own = {
       ...spacePaths(this.#root, 'main'),
@@ -145,10 +148,10 @@ export class Cluster {
       resolverFolder: join(folder, 'resolver'),
     };
     const text = await serverConfig(own, this.trust, { port: -1 });
-    const kept = STORES.includes(name) ? text : text.replace(/^jetstream \{[^}]*\}\n/m, '');
-    const cluster = `cluster { name: c, listen: "127.0.0.1:-1", routes: [${routes}] }`;
-    const config = `${kept.replace(/^server_name:.*$/m, `server_name: ${name}`)}${cluster}\n`;
+    const kept = hasStore ? text : text.replace(/^jetstream \{[^}]*\}\n/m, '');
+    const config = `${kept.replace(/^server_name:.*$/m, `server_name: ${name}`)}${cluster}`;
     this.#nodes.set(name, await startNats({ config, jetstream: false }));
+    return this.node(name);
   }
 }
 

@@ -23,7 +23,7 @@ test.each([
   using _read = vi
     .spyOn(JetStreamApi.prototype, 'atSeq')
     .mockImplementation(async () => readAt(looks, ++reads));
-  const [onLost, onRestored, onEvent, onDenied, subscribe, redial] = Array(6).fill(() => {});
+  const [onLost, onRestored, onEvent, onDenied, subscribe, dialAnother] = Array(6).fill(() => {});
   const link = {
     connected: true,
     nc: { subscribe },
@@ -31,7 +31,7 @@ test.each([
     onRestored,
     onEvent,
     onDenied,
-    redial,
+    dialAnother,
   };
   const left: number[] = [];
   leaveCutOff(link as unknown as Link, ['S'], () => left.push(looks), 1);

@@ -11,8 +11,7 @@ import {
   Publisher,
   readBucket,
 } from '@plane3/link';
-import { done, type LifecycleKey } from '@plane3/protocol';
-import { NatsEntryStore } from '@plane3/reader/nats';
+import { done } from '@plane3/protocol';
 import { eventually, type NatsCluster, type NatsProc, startCluster } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { leaveCutOff } from '../src/cut-off.ts';
@@ -26,7 +25,6 @@ const FILE_BYTES_MAX = 500_000;
 /** A third of them is drawn for the bad broker. */
 const DRAWS = 12;
 const { chat, inbox } = NAMES.streams;
-const MEMBER = `local.mia.${'a'.repeat(26)}` as LifecycleKey;
 const HEADS = {
   KV_whole: '$KV.whole',
   KV_part: '$KV.part',
@@ -146,13 +144,15 @@ describe.runIf(process.platform === 'linux')('beside a leader whose writes fail'
     });
     afterAll(() => own?.close());
 
-    test('entries are removed all the same', async () => {
-      const store = new NatsEntryStore({ api, names: NAMES });
-      const [first, second] = [await put(inbox, MEMBER, ''), await put(inbox, MEMBER, '')];
-      await answered(() => store.remove(second));
-      expect(await answered(() => store.count(MEMBER))).toBe(1);
-      await answered(() => store.removeBelow(MEMBER, first + 1));
-      expect(await answered(() => store.count(MEMBER))).toBe(0);
+    test('a removal counts all the same', async () => {
+      const subject = `${HEADS[inbox]}.mia`;
+      const [first, second] = [await put(inbox, 'mia', ''), await put(inbox, 'mia', '')];
+      const third = await put(inbox, 'mia', '');
+      await answered(() => api.deleteSeq(inbox, second));
+      // The leader's own answer, which is the first now and then, would be false.
+      await expect.poll(() => api.deleteSeq(inbox, second)).toEqual(done(true));
+      await answered(() => api.purge(inbox, { subject, upToSeq: first + 1 }));
+      expect(await answered(() => api.nextOf(inbox, subject, 1))).toMatchObject({ seq: third });
     });
 
     test('a connection with it goes to another broker', async () => {

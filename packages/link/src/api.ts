@@ -16,15 +16,15 @@ import {
   ofLeader,
   orNothing,
   outcomeOf,
-  outcomeOfError,
   untilLeaderAnswers,
 } from './api-answers.ts';
-import { API_CODE, type ApiError, type ApiRefusal, isOfFile } from './api-codes.ts';
+import type { ApiRefusal } from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
 import { type ConsumerPage, consumerPageOf } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { inTurns, leaderBatch } from './leader-batch.ts';
 import type { Link } from './link.ts';
+import { deletedDespite, type PurgeRange, purgedAnyway } from './removals.ts';
 import {
   type Replies,
   type ReplyFailure,
@@ -222,34 +222,18 @@ export class JetStreamApi implements ReplySink<Settle> {
   /** False: it was not there. */
   deleteSeq(stream: string, seq: number): Promise<Outcome<boolean, ApiRefusal>> {
     return this.#ask(`STREAM.MSG.DELETE.${stream}`, { seq, no_erase: true }, (answer) => {
-      if (answer.kind === 'error') return this.#notDeleted(stream, seq, answer.error);
+      if (answer.kind === 'error') return deletedDespite(this, stream, seq, answer.error);
       return answer.kind === 'done' ? done(true) : answer;
     });
   }
 
-  async #notDeleted(
-    stream: string,
-    seq: number,
-    error: ApiError,
-  ): Promise<Outcome<boolean, ApiRefusal>> {
-    if (error.err_code === API_CODE.sequenceNotFound) return done(false);
-    if (error.err_code !== API_CODE.messageDeleteFailed || isOfFile(error))
-      return outcomeOfError(error);
-    // One code for "not there" and for a store that failed: look.
-    const there = await this.atSeq(stream, seq);
-    if (there.kind !== 'done') return there;
-    return there.value === undefined ? done(false) : outcomeOfError(error);
-  }
-
-  /** Removes the messages of `subject` below `upToSeq` (all without it); answers how many. */
-  async purge(
-    stream: string,
-    o: { readonly subject: string; readonly upToSeq?: number },
-  ): Promise<Outcome<number, ApiRefusal>> {
+  /** Answers how many went, where the broker tells it. */
+  async purge(stream: string, o: PurgeRange): Promise<Outcome<number, ApiRefusal>> {
     const answer = await this.call<{ purged: number }>(`STREAM.PURGE.${stream}`, {
       filter: o.subject,
       ...(o.upToSeq === undefined ? {} : { seq: o.upToSeq }),
     });
+    if (answer === NO_LEADER) return purgedAnyway(this, stream, o);
     return answer.kind === 'done' ? done(answer.value.purged) : answer;
   }
 

@@ -216,13 +216,21 @@ export class Link {
    * Dials anew at once, with the credential as its source gives it then. A broker looks at a
    * credential when a connection begins, and ends the connection when that credential does: so a
    * renewed one counts only from a new dial on. `done`: the broker accepted it. `unknown`: no
-   * connection in time; the link goes on trying, as after any loss. Of several brokers the `same`
-   * has just answered, while the `next` may be silent.
+   * connection in time; the link goes on trying, as after any loss. Of several brokers it is the same one,
+   * which has just answered.
    */
-  async redial(
-    timeoutMs = REDIAL_MAX_MS,
-    broker: 'same' | 'next' = 'same',
-  ): Promise<Outcome<void>> {
+  redial(timeoutMs = REDIAL_MAX_MS): Promise<Outcome<void>> {
+    return this.#redial(timeoutMs, this.nc.getServer());
+  }
+
+  /** As `redial`, with another broker if one answers. The client's first pick may be the same. */
+  async dialAnother(): Promise<Outcome<void>> {
+    const { brokerRun } = this;
+    const dialled = await this.#redial(REDIAL_MAX_MS);
+    return this.brokerRun === brokerRun ? this.#redial(REDIAL_MAX_MS) : dialled;
+  }
+
+  async #redial(timeoutMs: number, broker?: string): Promise<Outcome<void>> {
     const flushed = await this.flush(); // what was sent before has arrived
     if (flushed.kind !== 'done') return flushed;
     let undo = (): void => {};
@@ -234,7 +242,7 @@ export class Link {
       });
     });
     this.#planned = true;
-    if (broker === 'same') this.#dialler.preferred = this.nc.getServer();
+    this.#dialler.preferred = broker;
     await this.nc.reconnect();
     const answered = await endWithin(timeoutMs, next);
     undo();

@@ -1,12 +1,4 @@
-import {
-  type JetStreamApi,
-  NO_LEADER,
-  provedAtSeq,
-  provedNextOf,
-  readPage,
-  type StoredMessage,
-  type StreamPage,
-} from '@plane3/link';
+import { type JetStreamApi, readPage, type StoredMessage, type StreamPage } from '@plane3/link';
 import {
   done,
   entryId,
@@ -100,15 +92,7 @@ export class NatsEntryStore implements EntryStore {
   }
 
   remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>> {
-    return this.#api
-      .deleteSeq(this.#names.streams.inbox, storeSeq)
-      .then((o) => (o === NO_LEADER ? this.#removedAnyway(storeSeq) : inOurWords(o)));
-  }
-
-  /** The leader answers a removal when a majority has it: never before an untrue {@link NO_LEADER}. */
-  async #removedAnyway(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>> {
-    const there = await provedAtSeq(this.#api, this.#names.streams.inbox, storeSeq);
-    return there.kind === 'done' && there.value === undefined ? done(true) : NO_LEADER;
+    return this.#api.deleteSeq(this.#names.streams.inbox, storeSeq).then(inOurWords);
   }
 
   async removeBelow(
@@ -119,12 +103,7 @@ export class NatsEntryStore implements EntryStore {
     if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
     const { prefix, streams } = this.#names;
     const subject = inboxSubject(prefix, lifecycle);
-    const purged = await this.#api.purge(streams.inbox, { subject, upToSeq: belowSeq });
-    if (purged !== NO_LEADER) return inOurWords(purged);
-    const first = await provedNextOf(this.#api, streams.inbox, subject, 1);
-    return first.kind === 'done' && (first.value?.seq ?? belowSeq) >= belowSeq
-      ? done(0)
-      : NO_LEADER;
+    return inOurWords(await this.#api.purge(streams.inbox, { subject, upToSeq: belowSeq }));
   }
 
   async members(): Promise<Outcome<ReadonlyMap<LifecycleKey, number>, StoreRefusal>> {
