@@ -52,7 +52,11 @@ export async function lettersOf(
   const pages = await everyPage<'dead-letters'>(filterOf(meant), (more) =>
     ask(mesh, 'dead-letters', more),
   );
-  return pages.flatMap((p) => p.letters);
+  const letters = pages.flatMap((p) => p.letters);
+  const { member } = filterOf(meant);
+  if (letters.length > 0 || member === undefined) return letters;
+  if ((await ask(mesh, 'pending', { member })).members.length > 0) return letters;
+  throw new Plane3Error('agent-unknown', { detail: member });
 }
 
 export async function deadLetters(mesh: MeshContext, meant: LettersMeant): Promise<void> {

@@ -4,6 +4,7 @@ import { type JoinReport, Member } from '@plane3/member';
 import { ERRORS, isChannel, type Outcome, Plane3Error } from '@plane3/protocol';
 import { newUid } from '@plane3/space';
 import { agentFile, type Identity, identityOf, type MeshContext, requireAuth } from './context.ts';
+import { parseData } from './data-flag.ts';
 import { ago } from './output.ts';
 import { proved } from './proved.ts';
 import { refusalOf } from './refusal.ts';
@@ -213,12 +214,4 @@ export async function receipt(
       return `${channel} ${seq}  ${list}${age}`;
     },
   );
-}
-
-function parseData(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new Plane3Error('usage', { detail: '--data is not JSON' });
-  }
 }

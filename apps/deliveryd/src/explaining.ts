@@ -48,6 +48,7 @@ export interface ExplainerParts {
 }
 
 const why = (state: string, detail: string): Why => ({ state, detail });
+const RETIRED = why('not-a-member', 'it is retired: whatever still waited for it is disposed of');
 
 /**
  * Why a post is, was not or will not be released to a member. What is stored for it is judged by the
@@ -138,7 +139,7 @@ export class Explainer {
     if (stored === undefined)
       return seq > decided
         ? why('no-post', 'nothing was posted there yet')
-        : unkept(this.#ofMembership(lifecycle, place));
+        : unkept(this.#isRetired(lifecycle) ? RETIRED : this.#ofMembership(lifecycle, place));
     const post = judgePost(this.#p.names.prefix, stored.subject, stored.body, stored.headerNames());
     if (post.kind !== 'post')
       return { ...why('not-a-post', post.detail.slice(0, 512)), reason: post.anomaly };
@@ -149,9 +150,15 @@ export class Explainer {
     const at = { seq, storedAtMs: Date.parse(stored.time) };
     const met = this.#p.classes.classOf(channel, at);
     const row = this.#p.registry.membershipOf(lifecycleKey(lifecycle), channel);
+    if (this.#isRetired(lifecycle)) return RETIRED;
     return met === 'live' || (met === 'either' && row === undefined)
       ? this.#ofMention(lifecycle, post, place)
       : this.#ofMembership(lifecycle, place);
+  }
+
+  /** Its memberships and its name are forgotten then. */
+  #isRetired(lifecycle: Lifecycle): boolean {
+    return this.#p.rights.rowOf(lifecycleKey(lifecycle))?.retiredAt !== undefined;
   }
 
   #ofMention(lifecycle: Lifecycle, post: Post, place: Place): Why {
@@ -165,9 +172,12 @@ export class Explainer {
       ? this.#ofOwed(
           lifecycle,
           place,
-          'the member confirmed its copy, or could not read the channel then, or the sender named too many within a minute',
+          'the member confirmed its copy, left the channel or could not read it then, or an operator dropped its dead letter, or the sender named too many within a minute',
         )
-      : why('live-only', 'the post names it, but it may not read the channel');
+      : why(
+          'live-only',
+          'the post names it, but it may not read the channel now; if it could then, it may have had a copy',
+        );
   }
 
   /** On a durable channel the intervals of its membership say it. */
@@ -187,7 +197,9 @@ export class Explainer {
       (i) => i.joinCursor < seq && i.leaveCursor !== undefined && seq <= i.leaveCursor,
     );
     if (past !== undefined) return why('left', 'posted during a membership that has ended');
-    return why('not-a-member', `it is a durable member from ${joinCursor} on`);
+    if (isCurrent) return why('not-a-member', `it is a durable member from ${joinCursor} on`);
+    const until = row.leaveCursor ?? 'its leave';
+    return why('not-a-member', `it was last a durable member from ${row.joinCursor} to ${until}`);
   }
 
   /** Owed and not there. Of a gap that the member has acknowledged the ledger tells no more. */

@@ -44,7 +44,7 @@ test.each([
 );
 
 /** Of a post that mentions bob and is not stored for him. */
-function explained(others: object) {
+function explained({ rights, ...others }: Record<string, object>) {
   const message = {
     id: 'm1',
     ts: 1,
@@ -71,11 +71,27 @@ function explained(others: object) {
     letters: { list: async () => done({ letters: [] }) },
     classes: { classOf: () => 'live' },
     registry: { membershipOf: () => undefined },
-    rights: { resolveMention: () => BOB, mayRead: () => true },
+    rights: { resolveMention: () => BOB, mayRead: () => true, rowOf: () => ({}), ...rights },
     ...others,
   };
   return new Explainer(parts as unknown as ExplainerParts).explain(BOB, 'lobby', 7);
 }
+
+const LEFT = { state: 'left', joinCursor: 2, leaveCursor: 5, past: [] };
+
+test.each([
+  ['may have had a copy', 'live-only', { rights: { mayRead: () => false } }],
+  ['is retired', 'not-a-member', { rights: { rowOf: () => ({ retiredAt: 1 }) } }],
+  [
+    'was last a durable member from 2 to 5',
+    'not-a-member',
+    { classes: { classOf: () => 'durable' }, registry: { membershipOf: () => LEFT } },
+  ],
+])('now is not taken for then, nor then for now: it %s', async (words, state, parts) => {
+  expect(await explained(parts)).toMatchObject({
+    value: { state, detail: expect.stringContaining(words) },
+  });
+});
 
 test('a post with a name that several bear is not said to name somebody else', async () => {
   const told = await explained({ rights: { resolveMention: () => 'ambiguous' } });

@@ -47,7 +47,7 @@ test('S126 an entry that its member always refuses becomes a dead letter with bo
         if (frame.text === 'good') await frame.ack();
         else {
           refused++;
-          await frame.term('no such tool');
+          await frame.term(`no such tool:\r\n\u202e${'語'.repeat(60)}`);
         }
       }
       return (await lettersOf(m1)).length;
@@ -55,7 +55,7 @@ test('S126 an entry that its member always refuses becomes a dead letter with bo
     .toBe(1);
   expect(refused).toBe(3);
   expect(await lettersOf(m1)).toEqual([
-    { text: 'bad', reason: 'refused', attempts: 3, detail: 'no such tool' },
+    { text: 'bad', reason: 'refused', attempts: 3, detail: `no such tool:???${'語'.repeat(48)}` },
   ]);
   await expect.poll(() => world.pending(m1)).toBe(0);
   await poster.post('team', 'good');

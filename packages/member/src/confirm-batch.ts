@@ -13,6 +13,8 @@ import type { ConfirmRefusal } from './model.ts';
 /** Tokens in one message at most, and how long one waits for others while a message is out. */
 const TOKENS_MAX = 256;
 const DELAY_MAX_MS = 20;
+/** The daemon ignores more than 128 KiB. The link of an agent that is not trusted takes less than this. */
+const BYTES_MAX = 64 << 10;
 const FLUSH_TIMEOUT_MS = 2_000;
 
 type Confirmed = Outcome<void, ConfirmRefusal>;
@@ -21,7 +23,8 @@ type Confirmed = Outcome<void, ConfirmRefusal>;
 type Said = string | { readonly token: string; readonly refuse: string };
 
 interface Waiting {
-  readonly said: Said;
+  /** As JSON. */
+  readonly said: string;
   readonly told: (o: Confirmed) => void;
 }
 
@@ -34,6 +37,8 @@ export class ConfirmBatch {
   readonly #inbox: Inbox;
   readonly #subject: string;
   #waiting: Waiting[] = [];
+  /** Of those, each with the comma or bracket behind it. */
+  #bytes = 0;
   readonly #out = new Set<Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
   #soon = false;
@@ -68,7 +73,11 @@ export class ConfirmBatch {
     return this.#say({ token, refuse: reason });
   }
 
-  #say(said: Said): Promise<Confirmed> {
+  #say(what: Said): Promise<Confirmed> {
+    const said = JSON.stringify(what);
+    const bytes = Buffer.byteLength(said) + 1;
+    if (this.#bytes + bytes >= Math.min(BYTES_MAX, this.#link.maxPayload)) this.#send();
+    this.#bytes += bytes;
     return new Promise((told) => {
       this.#waiting.push({ said, told });
       if (this.#waiting.length >= TOKENS_MAX) this.#send();
@@ -98,6 +107,7 @@ export class ConfirmBatch {
     const batch = this.#waiting;
     if (batch.length === 0) return;
     this.#waiting = [];
+    this.#bytes = 0;
     this.#messages++;
     const out: Promise<void> = this.#publish(batch.map((w) => w.said)).then((o) => {
       this.#out.delete(out);
@@ -107,9 +117,9 @@ export class ConfirmBatch {
     this.#out.add(out);
   }
 
-  async #publish(said: readonly Said[]): Promise<Confirmed> {
+  async #publish(said: readonly string[]): Promise<Confirmed> {
     let failed: Confirmed | undefined;
-    const body = new TextEncoder().encode(JSON.stringify(said));
+    const body = new TextEncoder().encode(`[${said.join()}]`);
     // The reply subject only makes the broker say that nobody listens, or that it may not be.
     const close = this.#inbox.publish(this.#subject, body, (e) => {
       if (e.kind === 'no-responders') failed = refused('binding-lost', 'no daemon listens');

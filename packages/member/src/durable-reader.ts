@@ -21,6 +21,8 @@ const LAST_LOOK_MS = 10;
 const INFO_TIMEOUT_MS = 1_000;
 /** A pull that was slow to reach the broker ends so much later. */
 const PULL_LATE_MS = 2_000;
+/** Repeats are passed for so long; those that are left then come first. */
+const PASS_MAX_MS = 2_000;
 
 export interface DurableReaderPorts {
   readonly link: Link;
@@ -50,6 +52,8 @@ export class DurableReader {
   #isRepeating = false;
   /** Why the broker gives out no new message, though some wait. */
   #atLimit: string | undefined;
+  /** While repeats are passed: their acknowledgement subjects. */
+  #passed: string[] | undefined;
 
   constructor(ports: DurableReaderPorts) {
     this.#p = ports;
@@ -113,6 +117,22 @@ export class DurableReader {
     return (await this.now(room)).answered && this.#isRepeating;
   }
 
+  /**
+   * The broker queues what is given back behind the repeats that it has. To keep their order, this takes those unread:
+   * the caller gives the acknowledgement subjects back behind its own (ADR 108). One call at a time.
+   */
+  async passRepeats(): Promise<readonly string[]> {
+    const passed: string[] = [];
+    const untilMs = performance.now() + PASS_MAX_MS;
+    this.#passed = passed;
+    // Few at first: the count includes what another process holds.
+    for (let max = 1; this.#repeats > 0 && performance.now() < untilMs; max *= 2)
+      if (!(await this.takeRepeats(Math.min(max, this.#repeats)))) break;
+    this.#passed = undefined;
+    this.#repeats += passed.length;
+    return passed;
+  }
+
   /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */
   lastLook(): Promise<Asked> {
     return this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
@@ -127,7 +147,11 @@ export class DurableReader {
   /** Given out, unconfirmed, and not with this process; `undefined`: the broker did not say. */
   async elsewhere(): Promise<number | undefined> {
     const info = await this.#info();
-    return info && Math.max(0, info.num_ack_pending - this.#p.held());
+    return info && Math.max(0, info.num_ack_pending - this.#here);
+  }
+
+  get #here(): number {
+    return this.#p.held() + (this.#passed?.length ?? 0);
   }
 
   /** A pull of one message stands from now on, unless the last one failed. Whether it does. */
@@ -151,11 +175,11 @@ export class DurableReader {
 
   /** Whether all that it asked was answered. */
   async #fetchStrays(): Promise<boolean> {
-    const { stream, durable, held, onStrays } = this.#p;
+    const { stream, durable, onStrays } = this.#p;
     const info = await this.#info();
     if (info === undefined) return false;
     const place = { stream, consumer: durable, consumerSeq: info.delivered.consumer_seq };
-    const seqs = this.#strays.among(info, held());
+    const seqs = this.#strays.among(info, this.#here);
     return seqs.length === 0 || onStrays(seqs.map((seq) => ackSubject({ ...place, seq })));
   }
 
@@ -203,7 +227,8 @@ export class DurableReader {
       this.#behind = ack?.waiting ?? 0;
       this.#isRepeating = (ack?.deliveries ?? 1) > 1;
       this.#repeats = this.#isRepeating ? Math.max(0, this.#repeats - 1) : 0;
-      this.#p.onCopy(m);
+      if (this.#passed === undefined || ack === undefined) this.#p.onCopy(m);
+      else this.#passed.push(m.reply ?? '');
     });
     void pull.answer.then(({ kind }) => kind === 'unknown' && this.#strays.lost(endsAtMs));
     return pull;

@@ -59,7 +59,7 @@ export class Handling {
   readonly #onNotice: HandleOptions['onNotice'];
   readonly #retries: Retries<Item>;
   /** The newest ones, without their content. */
-  readonly #givenUp: FailedItem[] = [];
+  #givenUp: FailedItem[] = [];
   /** Read, and neither taken nor given up. */
   readonly #has = new Set<Item>();
   #underWay: Item | undefined;
@@ -171,6 +171,7 @@ export class Handling {
 
   /** To wait for the answer would allow one message a round trip. It gets a turn to leave in: the next call may block. */
   async #confirm(item: Item): Promise<void> {
+    this.#givenUp = this.#givenUp.filter((f) => !isOf(f, item)); // its dead letter was retried
     const confirm: Promise<unknown> = item
       .confirm()
       .catch(() => this.#p.onFailure())
@@ -212,6 +213,9 @@ function reasonOf(thrown: unknown): string {
     return 'the handler threw something that has no text';
   }
 }
+
+const isOf = (f: FailedItem, { channel, seq, id }: Item): boolean =>
+  f.seq === seq && f.channel === channel && f.id === id;
 
 function failedItem({ what, attempts, reason, dueMs }: Failed<Item>): FailedItem {
   const { channel, seq, id, from } = what;

@@ -97,6 +97,11 @@ export class Lanes {
     }
   }
 
+  removeAll(lane: Lane): readonly Waiting[] {
+    this.#bytes[lane] = 0;
+    return this.#lists[lane].splice(0);
+  }
+
   removeOf(channel: string): readonly Waiting[] {
     const gone = ORDER.flatMap((lane) =>
       this.#lists[lane].filter((w) => w.copy.channel === channel),

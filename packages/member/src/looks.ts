@@ -113,6 +113,20 @@ export class Looks {
 
   wentBack(isDirectMessage: boolean): void {
     (isDirectMessage ? this.#direct : this.#handOver).wentBack();
+    if (isDirectMessage) this.#directAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Tokens of the direct messages that wait to come again: they are to go back behind those that are here. */
+  async passDirect(): Promise<readonly string[]> {
+    const { held, acks } = this.#p;
+    // One that is due has to be read, to be answered for.
+    if (held.facts.count === held.posts || acks.due.length > 0) return [];
+    return (await this.#direct.passRepeats()).map((ack) => acks.directToken(ack));
+  }
+
+  /** The same for posts. */
+  async passPosts(): Promise<readonly string[]> {
+    return this.isDirect || this.#p.held.posts === 0 ? [] : this.#handOver.passRepeats();
   }
 
   /** Pulls of one message stand from now on, which also attaches a member. Answers when to look again. */

@@ -205,6 +205,11 @@ export class Mailbox {
     return gone;
   }
 
+  /** For {@link putBack}: the host is given none. */
+  takeRest(lane: Lane): readonly Waiting[] {
+    return this.#lanes.removeAll(lane);
+  }
+
   takeOne(w: Waiting): void {
     this.#lanes.remove(w);
     this.#given([w], 'surfaced');

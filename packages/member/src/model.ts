@@ -179,6 +179,11 @@ export interface PostOptions {
    * within two minutes are one to the broker, whoever sends them and wherever to.
    */
   readonly id?: string;
+  /**
+   * The message's time, ms since the epoch; default now, or that of this process' unanswered try under the `id`.
+   * Keep it with an `id` that another process may repeat: with another time, who listens live gets the post twice.
+   */
+  readonly ts?: number;
 }
 
 export interface LeaveReport {

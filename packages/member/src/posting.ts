@@ -97,7 +97,7 @@ export class Posting {
     o: PostOptions & { readonly id: string },
   ): Promise<Outcome<Stored & { readonly isOurs: boolean }, PostRefusal>> {
     const madeAt = this.#unanswered.get(o.id);
-    const ts = madeAt ?? Date.now();
+    const ts = o.ts ?? madeAt ?? Date.now();
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     if (stored.kind === 'done') this.#unanswered.delete(o.id);
     if (stored.kind === 'unknown') this.#unanswered.set(o.id, ts);

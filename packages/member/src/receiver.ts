@@ -196,8 +196,10 @@ export class Receiver {
     await this.#catchUp();
     const isHeard = await this.#looks.cancel();
     if (isHeard) await this.#fetchDue();
+    const passed = isHeard ? await this.#looks.passDirect() : [];
     this.#holdsNoMore = true;
     for (const seen of this.#held.take()) this.#acks.giveBack(giveBackSeen(seen));
+    this.#acks.giveBack(passed);
     const closed = this.#acks.close();
     return isHeard && closed;
   }
@@ -330,6 +332,9 @@ export class Receiver {
     const { mailbox } = this.#p;
     const bytes = wholeWithin(o.maxBytes, UNBOUNDED, RECEIVE_BYTES_MIN, UNBOUNDED);
     const peek = o.peek === true;
+    const passed = peek
+      ? await Promise.all([this.#looks.passDirect(), this.#looks.passPosts()])
+      : [];
     const goesOn = this.#slicer.from(o.continuation, bytes, peek);
     const isAborted = o.signal?.aborted === true;
     const holdsEarly = this.overtaking.holdsEarly(isAborted);
@@ -342,11 +347,7 @@ export class Receiver {
     const notices = mailbox.takeNotices();
     const items = taken.map((w) => this.#items.of(w));
     const more = mailbox.size + this.behind;
-    if (peek) {
-      const tokens = mailbox.putBack(taken, notices, isHandToken);
-      for (const w of taken) if (w.seen.stage === 'back') this.#wentBack(w);
-      await this.#acks.putBack(tokens);
-    }
+    if (peek) await this.#acks.putBack([...this.#letGo(taken, notices), ...passed.flat()]);
     return {
       items,
       slice,
@@ -355,6 +356,17 @@ export class Receiver {
       reason: asked.reason,
       more,
     };
+  }
+
+  /** Answers the tokens to give back after a peek; with those of what waits behind them, which else would come first. */
+  #letGo(shown: readonly Waiting[], notices: Received['notices']): readonly string[] {
+    const { mailbox } = this.#p;
+    const isBack = (w: Waiting): boolean => w.seen.stage === 'back';
+    const first = mailbox.putBack(shown, notices, isHandToken);
+    const rest = shown.filter(isBack).flatMap((w) => mailbox.takeRest(w.kind));
+    const tokens = [...first, ...mailbox.putBack(rest, [], isHandToken)];
+    for (const w of [...shown, ...rest].filter(isBack)) this.#wentBack(w);
+    return tokens;
   }
 
   #wentBack({ seen, kind }: Waiting): void {

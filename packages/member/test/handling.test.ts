@@ -77,6 +77,15 @@ test('what it has given up is shown for the newest ones, and their content is le
   await handling.stop();
 });
 
+test('what it has given up is shown no more once it has come again and was taken', async () => {
+  const handler = vi.fn(async () => {});
+  handler.mockRejectedValueOnce(new Error('no')).mockRejectedValueOnce(new Error('no'));
+  const { handling } = start(['1', '2', '1'].map(itemOf), handler, 1);
+  await expect.poll(() => handler.mock.calls.length).toBe(3);
+  await handling.stop();
+  expect(handling.failed).toMatchObject([{ id: '2' }]);
+});
+
 function directMessages() {
   const mailbox = new Mailbox();
   const refused: string[] = [];

@@ -58,6 +58,7 @@ const read = async (range: Parameters<HistoryReader['read']>[1], channel = 'team
 
 test('the newest posts of one channel, however many there are and whatever lies in between', async () => {
   expect(await read({ last: 10 })).toEqual({ seqs: seqs.slice(-10), more: true });
+  expect(await read({ last: 1.5 })).toEqual({ seqs: seqs.slice(-1), more: true });
   expect(await read({ last: 1_000 })).toEqual({ seqs, more: false });
   expect(await read({ last: POSTS })).toEqual({ seqs, more: false });
   expect(await read({ last: 5 }, 'empty')).toEqual({ seqs: [], more: false });

@@ -268,6 +268,15 @@ describe('posting', () => {
     await relay.stop();
   });
 
+  test('so is what another process repeats with the same time', async () => {
+    await startDaemon(link);
+    const bob = await open({ lifecycle: BOB });
+    await bob.join('talk');
+    for (const id of ['once', 'once', 'end']) await (await open()).post('talk', id, { id, ts: 7 });
+    await expect.poll(() => bob.state().counts.live).toBeGreaterThan(1);
+    expect((await bob.receive()).items.map((i) => i.text)).toEqual(['once', 'end']);
+  });
+
   test('I51 without a broker a new post is refused, with the time of the loss', async () => {
     const relay = await startRelay(broker.url);
     const transport = { kind: 'plain' } as const;

@@ -45,12 +45,11 @@ export const HEADER = {
   batchCommit: 'Nats-Batch-Commit',
 } as const;
 
-/** What anybody wrote, cut and made fit for a header: it can bear no line break. */
-export const headerText = (text: string, charactersMax: number): string =>
-  text
-    .slice(0, charactersMax)
-    .replace(/[^\x20-\x7e]/g, '?')
-    .trim();
+/** What anybody wrote, made fit for a header and a terminal, and cut between two characters to so much UTF-8. */
+export function headerText(text: string, bytesMax: number): string {
+  const fit = text.slice(0, bytesMax).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+  return fit.slice(0, new TextEncoder().encodeInto(fit, new Uint8Array(bytesMax)).read).trim();
+}
 
 /** What a copy bears beside its body when it is handed over, with the longest names: more than here. */
 export const HAND_OVER_HEADERS_MAX = 1_024;

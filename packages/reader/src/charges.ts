@@ -12,7 +12,7 @@ const PACED_FROM = 64;
  * A member's own words, cut to this; `refusedMax` of them are one row of the state bucket. In
  * that a control character would take six bytes, so it is written as in a header.
  */
-const DETAIL_MAX = 160;
+const DETAIL_BYTES_MAX = 160;
 
 /**
  * What entries' own failures cost them, written down as it happens: a restart forgets none of it,
@@ -100,7 +100,7 @@ export class Charges {
       entryId,
       attempts: d.attempts,
       reason: d.reason,
-      detail: headerText(d.detail, DETAIL_MAX),
+      detail: headerText(d.detail, DETAIL_BYTES_MAX),
       firstAt: known?.firstAt ?? at,
       lastAt: at,
       condemned: d.isLast,

@@ -21,7 +21,7 @@ export function entryVerbs(p: Command, { verb, mesh, setExit }: Tools): void {
   const filtered = (c: Command): Command =>
     c
       .option('--for <name>', 'those of one agent')
-      .option('--reason <reason>', 'refused, malformed, too-large, crashed, …');
+      .option('--reason <reason>', 'as listed: refused, too-large, malformed-json, …');
   filtered(verb(letters, 'list', 'who, what, why and how often (default)', true)).action(
     async (o: LetterOptions) => deadLetters(mesh(o), { ...o, member: o.for }),
   );

@@ -24,7 +24,7 @@ const DEAD_SUBJECT_HEADER = 'Cotal-Subject';
 /** Set to `omitted` when the body did not fit beside the reason; the channel stream has it. */
 const DEAD_BODY_HEADER = 'Cotal-Body';
 
-const TEXT_MAX = 200;
+const TEXT_BYTES_MAX = 200;
 const REMOVALS_OPEN_MAX = 64;
 /** Read at a time of those that earlier processes have buried. */
 const PAGE = { entries: 512, bytes: 4 * 1024 * 1024 };
@@ -76,8 +76,8 @@ export class NatsDeadPosts implements DeadPosts {
       [HEADER.seq, String(post.seq)],
       [HEADER.reason, burial.reason],
       [HEADER.attempts, '1'],
-      [DEAD_SUBJECT_HEADER, headerText(post.subject, TEXT_MAX)],
-      [HEADER.detail, headerText(burial.detail, TEXT_MAX)],
+      [DEAD_SUBJECT_HEADER, headerText(post.subject, TEXT_BYTES_MAX)],
+      [HEADER.detail, headerText(burial.detail, TEXT_BYTES_MAX)],
     ];
     this.publisher.publishWith(this.subject, post.body, headers, (o) => {
       if (o.kind !== 'refused' || o.reason !== 'too-large') {

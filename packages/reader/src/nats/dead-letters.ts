@@ -25,7 +25,7 @@ import { entryOf } from './entry-store.ts';
 import { LetterRoom } from './letter-room.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 
-const DETAIL_MAX = 160;
+const DETAIL_BYTES_MAX = 160;
 /** Fences written by one open at most: each time another daemon wrote one in between. */
 const FENCE_TRIES_MAX = 3;
 
@@ -123,7 +123,7 @@ export class NatsDeadLetters implements DeadLetters {
       ...fence,
     ];
     const more: HeaderList = [
-      [HEADER.detail, headerText(charge.detail, DETAIL_MAX)],
+      [HEADER.detail, headerText(charge.detail, DETAIL_BYTES_MAX)],
       [HEADER.firstAt, new Date(charge.firstAt).toISOString()],
       [HEADER.lastAt, new Date(charge.lastAt).toISOString()],
     ];

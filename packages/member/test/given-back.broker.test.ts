@@ -1,0 +1,79 @@
+// The broker queues what is given back behind all that was given back before (ADR 108).
+import { type Link, Publisher } from '@plane3/link';
+import type { Member, ReceiveOptions } from '@plane3/member';
+import { directSubject } from '@plane3/protocol';
+import { type NatsProc, startNats } from '@plane3/testkit';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import {
+  ALICE,
+  BOB,
+  handOver,
+  messageOf,
+  NAMES,
+  openAlice,
+  openTestLink,
+  provision,
+  startDaemon,
+} from './world.ts';
+
+const IDS = ['m0', 'm1', 'm2', 'm3', 'm4'];
+
+let broker: NatsProc;
+let link: Link;
+let alice: Member;
+beforeEach(async () => {
+  broker = await startNats();
+  link = await openTestLink(broker, 'world');
+  await provision(link);
+  await startDaemon(link);
+  alice = await openAlice(link);
+});
+afterEach(async () => {
+  await alice.close();
+  await link.close();
+  await broker.stop();
+});
+
+async function direct(id: string, text: string): Promise<void> {
+  const { channel: _, ...message } = messageOf({ id, text });
+  const body = Buffer.from(JSON.stringify({ ...message, to: 'local.alice' }));
+  const subject = directSubject(NAMES.prefix, ALICE, BOB);
+  const stored = await new Publisher(link).publish(subject, body, undefined);
+  expect(stored).toMatchObject({ kind: 'done' });
+}
+const post = (id: string, text: string) => handOver(link, messageOf({ id, text }));
+const ids = async (o?: ReceiveOptions) => (await alice.receive(o)).items.map((i) => i.id);
+
+async function nextProcess(): Promise<void> {
+  await alice.close();
+  alice = await openAlice(link);
+}
+
+describe.each([direct, post].map((send) => ({ send, what: send.name })))('$what', ({ send }) => {
+  test.each([{ maxEntries: 1 }, { maxBytes: 1_500 }])(
+    'a peek of %j shows what the next read gives',
+    async (limit) => {
+      for (const id of IDS) await send(id, 'x'.repeat(1_000));
+      await expect.poll(() => ids({ peek: true })).toEqual(IDS);
+      for (let i = 0; i < 2; i++)
+        expect(await alice.receive({ ...limit, peek: true })).toMatchObject({
+          items: [{ id: 'm0' }],
+          more: 4,
+        });
+      expect(await ids()).toEqual(IDS);
+    },
+  );
+});
+
+test('direct messages are read to their end with one process for each slice', async () => {
+  for (const id of IDS) await direct(id, 'x'.repeat(900_000));
+  await expect.poll(() => ids()).toContain('m4');
+  const confirmed: unknown[] = [];
+  for (let n = 0, continuation = ''; n < 2 * IDS.length; n++) {
+    await nextProcess();
+    const { slice } = await alice.receive({ maxBytes: 500_000, continuation, waitMs: 20_000 });
+    if (await slice?.item?.confirm()) confirmed.push(slice?.id);
+    continuation = slice?.continuation ?? '';
+  }
+  expect(confirmed.sort()).toEqual(IDS); // one that does not fit into a pull goes last
+});
