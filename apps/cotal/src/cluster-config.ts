@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
-import { serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
+import { readMeshRecord, serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
 import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
 
@@ -44,6 +44,10 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
   const nodes = o.node.map(nodeOf);
   if (nodes.length < 3)
     throw new Plane3Error('usage', { detail: 'a cluster that survives a loss has three nodes' });
+  if (readMeshRecord(ctx.root, ctx.space)?.broker === 'own')
+    ctx.out.warn(
+      'this mesh has a broker of its own, and cotal up will not move it: for a cluster name a new --root or --space',
+    );
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   const route = ({ host, port }: Node): string => `${host}:${port + ROUTE_PORT_ABOVE}`;
   const files: string[] = [];

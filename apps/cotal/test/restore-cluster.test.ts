@@ -61,15 +61,15 @@ it('one that answers a moment later, and lags, is there', async () => {
 });
 
 it('a follower is waited for while it comes nearer, though it seemed current at first', async () => {
-  const slow = stream(() => ({ lag: nowMs < 500 ? 0 : Math.max(0, 300_000 - nowMs) }));
+  const slow = stream(() => ({ lag: nowMs < 6_000 ? 0 : Math.max(0, 300_000 - nowMs) }));
   await awaitFollowers([slow], time);
   expect(nowMs).toBeGreaterThan(301_000);
 });
 
 it.each([
-  ['node-3 lacks 7', stream(() => ({ current: false, lag: 7 })), 62_000],
-  ['node-3 of CHAT is away', stream(() => ({ active: 5e9, lag: nowMs })), 62_000],
-  ['no leader', async () => unknown('no leader'), 62_000],
+  ['node-3 lacks 7', stream(() => ({ current: false, lag: 7 })), 68_000],
+  ['node-3 of CHAT is away', stream(() => ({ active: 5e9, lag: nowMs })), 68_000],
+  ['no leader', async () => unknown('no leader'), 68_000],
   ['node-3 lacks', stream(() => ({ lag: nowMs + 1 })), 3_600_000],
 ])('the wait for followers ends: %s', async (told, look, afterMs) => {
   await expect(awaitFollowers([look], time)).rejects.toThrow(told);

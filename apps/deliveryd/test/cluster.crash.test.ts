@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
-import { JetStreamApi, Link, type Msg, Publisher } from '@plane3/link';
+import { accountStorage, JetStreamApi, Link, type Msg, Publisher } from '@plane3/link';
 import { Member } from '@plane3/member';
 import {
   atLeast,
@@ -18,10 +18,18 @@ import {
   lifecycleKey,
   requestSubject,
   spaceNames,
+  WALK_CONSUMER_PREFIX,
 } from '@plane3/protocol';
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
-import { Agents, failedReplica, hiddenReads, provisionStreams } from '@plane3/space/nats';
+import {
+  Agents,
+  copyOut,
+  endSilentWalks,
+  failedReplica,
+  hiddenReads,
+  provisionStreams,
+} from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createLogger, type Delivery, startDelivery } from '../src/index.ts';
@@ -365,6 +373,20 @@ test('ADR 88: a revocation ends reads of history that the cluster does not know,
   expect(leaked).not.toContain('after');
 }, 240_000);
 
+/** As the schedule writer makes one, but lasting. Answers the broker that it lies on. */
+async function makeWalk(): Promise<string | undefined> {
+  const api = new JetStreamApi(await cluster.links.get('delivery'), PATIENT);
+  const made = await api.consumerCreate(names.streams.timers, {
+    name: WALK_CONSUMER_PREFIX + crypto.randomUUID(),
+    filter_subject: `${names.prefix}.ept.*.*.*.*.armed`,
+    ack_policy: 'none',
+    mem_storage: true,
+    num_replicas: 1,
+    inactive_threshold: 600e9,
+  });
+  return must(made).cluster?.leader;
+}
+
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   const settings = await cluster.settings({ ackWaitMs: 4_000 });
   let daemon: Delivery | undefined = await eventually(() => startDelivery({ settings, log }));
@@ -382,6 +404,7 @@ test('the broker that leads the member store is killed: nothing that was posted 
     const vault = new JetStreamApi(await cluster.links.get('delivery-vault'));
     const info = await vault.streamInfo(names.streams.inbox);
     const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
+    await expect.poll(makeWalk).toBe(leader); // for the next test
     killed = cluster.node(leader);
     await killed.kill();
     for (const text of ['four', 'five', 'six']) await post(text);
@@ -406,6 +429,21 @@ test('the broker that leads the member store is killed: nothing that was posted 
     await daemon?.close();
   }
 }, 240_000); // elections alone take up to half a minute on a busy machine
+
+test('beside that dead broker one call makes a durable, and its walk fails no backup', async () => {
+  const { dlv, timers } = names.streams;
+  const api = new JetStreamApi(await cluster.daemonLinkAt('hub'));
+  const make = (m: Lifecycle) =>
+    api.durableCreate(dlv, handOverDurableConfig(names, { ...m, actor: 'late' }, undefined, true));
+  await answered(() => accountStorage(api)); // the cluster has a leader again
+  const made = Promise.all(FORGETFUL.map(make)); // a third is drawn for the dead one
+  const copy = async () => {
+    await endSilentWalks(cluster.links, timers);
+    return copyOut(await cluster.links.get('backup'), timers, () => {});
+  };
+  await answered(copy, { timeoutMs: ELECTED.timeout });
+  for (const o of await made) expect(o).toMatchObject({ kind: 'done' });
+}, 240_000);
 
 test('one broker is gone and another is restarted: every agent has its durable, and no leave waits for one that is lost', async () => {
   killed ??= cluster.node('n0');

@@ -23,6 +23,7 @@ import { batchRoomOf } from './batch-room.ts';
 import { type ConsumerPage, consumerPageOf } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { inTurns, leaderBatch } from './leader-batch.ts';
+import type { LeaderReads, Read } from './leader-reads.ts';
 import type { Link } from './link.ts';
 import { deletedDespite, type PurgeRange, purgedAnyway } from './removals.ts';
 import {
@@ -32,7 +33,7 @@ import {
   type Request,
   repliesOf,
 } from './replies.ts';
-import { fromApi, type StoredMessage } from './stored-message.ts';
+import { fromApi } from './stored-message.ts';
 
 export type { ApiRefusal };
 
@@ -43,6 +44,8 @@ export type NamedConsumerConfig = Partial<ConsumerConfig> &
 const API_TIMEOUT_MS = 2_000;
 /** For whoever lists consumers: a cluster that lacks the broker of one lists the others only after 4 s. */
 export const CONSUMER_LIST_TIMEOUT_MS = 10_000;
+/** An election takes up to nine seconds, and may need a second round. */
+const ELECTION_TIMEOUT_MS = 20_000;
 const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
@@ -64,7 +67,7 @@ const timeReads = new WeakMap<Link, SharedReads<string, StoredAt>>();
  * JetStream's API as outcomes. Answered by the stream's leader, bounded in time. A denied subject
  * answers `permission-denied` as soon as the broker says so, not after the timeout.
  */
-export class JetStreamApi implements ReplySink<Settle> {
+export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
   readonly #link: Link;
   readonly #replies: Replies;
   readonly #privateHead: string;
@@ -131,14 +134,11 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /** `undefined`, here and below: none, or the broker's disk has failed the read. `provedLastOf` tells those apart. */
-  lastOf(stream: string, subject: string): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  lastOf(stream: string, subject: string): Promise<Read> {
     return this.#read(stream, { last_by_subj: subject });
   }
 
-  async atSeq(
-    stream: string,
-    seq: number,
-  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  async atSeq(stream: string, seq: number): Promise<Read> {
     return seq < 1 ? done(undefined) : this.#read(stream, { seq });
   }
 
@@ -158,19 +158,12 @@ export class JetStreamApi implements ReplySink<Settle> {
   }
 
   /** The first message of `subject`, which may hold wildcards, at or above `fromSeq`. */
-  nextOf(
-    stream: string,
-    subject: string,
-    fromSeq: number,
-  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  nextOf(stream: string, subject: string, fromSeq: number): Promise<Read> {
     return this.#read(stream, { seq: Math.max(fromSeq, 1), next_by_subj: subject });
   }
 
   /** The first message that was stored at that moment or later, ms since the epoch; the broker takes times to be in order. */
-  firstSince(
-    stream: string,
-    atMs: number,
-  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  firstSince(stream: string, atMs: number): Promise<Read> {
     return this.#read(stream, { start_time: new Date(atMs).toISOString(), next_by_subj: '>' });
   }
 
@@ -271,6 +264,15 @@ export class JetStreamApi implements ReplySink<Settle> {
     return this.#consumer(stream, config, 'create');
   }
 
+  /** The same for whoever asks once. A cluster may pick a dead broker to lead a durable, and answers after an election. */
+  durableCreate(
+    stream: string,
+    config: NamedConsumerConfig,
+  ): Promise<Outcome<ConsumerInfo, ApiRefusal>> {
+    const timeoutMs = Math.max(this.#timeoutMs, this.isClustered ? ELECTION_TIMEOUT_MS : 0);
+    return new JetStreamApi(this.#link, { timeoutMs }).consumerCreate(stream, config);
+  }
+
   /** Changes what is given; the rest of the configuration and the position stay. */
   async consumerUpdate(
     stream: string,
@@ -353,10 +355,7 @@ export class JetStreamApi implements ReplySink<Settle> {
       : made;
   }
 
-  async #read(
-    stream: string,
-    query: object,
-  ): Promise<Outcome<StoredMessage | undefined, ApiRefusal>> {
+  async #read(stream: string, query: object): Promise<Read> {
     const o = await this.#askLeader(() => this.#ask(`STREAM.MSG.GET.${stream}`, query, orNothing));
     return o.kind === 'done' ? done(o.value && fromApi(o.value.message)) : o;
   }

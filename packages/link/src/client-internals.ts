@@ -112,6 +112,14 @@ export function onDialFailed(nc: NatsConnection, tell: (why: unknown) => void): 
   dialWatchers.set((nc as unknown as { protocol: ProtocolHandler }).protocol.options, tell);
 }
 
+/**
+ * The client gives up at the second refusal in a row. A first connect needs that: each greeting of a cluster puts the
+ * brokers that have refused back into its pool, and it would dial them without a pause until its time is over.
+ */
+export function dialOnWhenRefused(nc: NatsConnection): void {
+  (nc as unknown as { protocol: ProtocolHandler }).protocol.options.ignoreAuthErrorAbort = true;
+}
+
 /** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
 const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {

@@ -9,7 +9,12 @@ import {
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
 import { API_HEAD, type ErrorCode, Plane3Error } from '@plane3/protocol';
-import { abandonDial, isGreetedUnproved, onDialFailed } from './client-internals.ts';
+import {
+  abandonDial,
+  dialOnWhenRefused,
+  isGreetedUnproved,
+  onDialFailed,
+} from './client-internals.ts';
 import { type Credential, type CredentialSource, readCredential } from './credential.ts';
 import type { LinkOptions } from './link-types.ts';
 import { demanded, tlsOptions } from './transport.ts';
@@ -58,7 +63,6 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
       pingInterval: options.pingIntervalMs ?? PING_INTERVAL_MS,
       maxPingOut: 2,
       maxReconnectAttempts: -1,
-      ignoreAuthErrorAbort: true,
       noAsyncTraces: true,
       noEcho: options.echo === false,
     }).then(withProvedGreeting),
@@ -112,6 +116,7 @@ export class Dialler {
   /** From now on a dial is abandoned where before the connect had failed as a whole. */
   adopt(nc: NatsConnection): void {
     this.#nc = nc;
+    dialOnWhenRefused(nc);
     onDialFailed(nc, (why) => {
       this.#lookAgain();
       const code = systemCode(why) ?? '';

@@ -1,12 +1,12 @@
 // A broker whose disk fails a read answers that there is no such message. What it counts by subject it has in memory, and
 // a message that it does give is the right one. These reads ask until one of the two bears the "none" out (ADR 101).
 import { done, type Outcome, unknown } from '@plane3/protocol';
-import type { ApiRefusal, JetStreamApi } from './api.ts';
+import type { ApiRefusal } from './api-codes.ts';
+import type { LeaderReads, Read } from './leader-reads.ts';
 import type { StoredMessage } from './stored-message.ts';
 import { proveEnd, type UnreadApi } from './unread.ts';
 
-export type ProvingApi = UnreadApi & Pick<JetStreamApi, 'lastOf' | 'hasSubject'>;
-type Read = Outcome<StoredMessage | undefined, ApiRefusal>;
+export type ProvingApi = UnreadApi & Pick<LeaderReads, 'lastOf' | 'hasSubject'>;
 
 /** Between two questions a message may come, and go again. */
 const TRIES_MAX = 3;
@@ -48,11 +48,7 @@ export async function provedNextOf(
 }
 
 /** Like `atSeq`, with one to three more calls for `undefined`. Needs `STREAM.INFO`. */
-export async function provedAtSeq(
-  api: ProvingApi & Pick<JetStreamApi, 'atSeq'>,
-  stream: string,
-  seq: number,
-): Promise<Read> {
+export async function provedAtSeq(api: LeaderReads, stream: string, seq: number): Promise<Read> {
   const there = await api.atSeq(stream, seq);
   if (there.kind !== 'done' || there.value !== undefined) return there;
   const next = await provedNextOf(api, stream, '>', seq);

@@ -1,9 +1,9 @@
 // What became of a removal that was answered with an error. The leader answers one when a majority has it, so
 // never before a broker that says untruly that nobody leads (ADR 107).
 import { done, type Outcome } from '@plane3/protocol';
-import type { JetStreamApi } from './api.ts';
 import { NO_LEADER, outcomeOfError } from './api-answers.ts';
 import { API_CODE, type ApiError, type ApiRefusal, isOfFile } from './api-codes.ts';
+import type { LeaderReads } from './leader-reads.ts';
 import { provedAtSeq, provedNextOf } from './proved-reads.ts';
 
 /** The messages of `subject` below `upToSeq`; all without it. */
@@ -14,7 +14,7 @@ export interface PurgeRange {
 
 /** False: it was not there. */
 export async function deletedDespite(
-  api: JetStreamApi,
+  api: LeaderReads,
   stream: string,
   seq: number,
   error: ApiError,
@@ -34,7 +34,7 @@ export async function deletedDespite(
 
 /** For a purge that was told "no leader". Nobody says how many it took: 0. */
 export async function purgedAnyway(
-  api: JetStreamApi,
+  api: LeaderReads,
   stream: string,
   { subject, upToSeq }: PurgeRange,
 ): Promise<Outcome<number, ApiRefusal>> {

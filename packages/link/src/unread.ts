@@ -1,7 +1,8 @@
 // The leader of a replicated stream may acknowledge messages before it writes them. Where that write fails it goes on
 // leading until the next one, and says of them that there are none. Its lists of what is removed and lost tell the truth (ADR 107).
 import { done, type Outcome, unknown } from '@plane3/protocol';
-import type { ApiRefusal, JetStreamApi } from './api.ts';
+import type { ApiRefusal } from './api-codes.ts';
+import type { LeaderReads } from './leader-reads.ts';
 
 /** The list of removed sequences has no pages: this is about 1 MB. */
 export const LISTED_MAX = 100_000;
@@ -12,7 +13,7 @@ export const LISTED_MAX = 100_000;
  */
 export type Unread = 'some' | 'none' | 'denied' | 'unproved';
 
-export type UnreadApi = Pick<JetStreamApi, 'isClustered' | 'nextOf' | 'streamInfo'>;
+export type UnreadApi = Pick<LeaderReads, 'isClustered' | 'nextOf' | 'streamInfo'>;
 
 /**
  * What `hasAny` asks the leader, with its "no" proved up to `endSeq`: two to four more calls, on a cluster only.

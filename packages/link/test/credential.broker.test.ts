@@ -1,7 +1,7 @@
 import { credentialFacts, openLink } from '@plane3/link';
 import { Plane3Error } from '@plane3/protocol';
-import { eventually } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { eventually, startCluster, startNats } from '@plane3/testkit';
+import { expect, onTestFinished, test } from 'vitest';
 import { link, mesh, relayTo, watched } from './support/links.ts';
 
 const plain = { kind: 'plain' } as const;
@@ -29,6 +29,16 @@ test('a refused credential fails the first connect at once, with its reason', as
   const { creds } = await m.mint({ foreign: true });
   // Whoever waits for the end of its time says that the broker cannot be reached.
   await expect(open(m.nats.url, () => creds)).rejects.toMatchObject({ code: 'credential-refused' });
+});
+
+test('so it does on a cluster, whose greetings put each refusing broker back into the pool', async () => {
+  const { nodes, stop } = await startCluster(({ cluster }) =>
+    startNats({ config: `authorization { token: t }\n${cluster}`, jetstream: false }),
+  );
+  onTestFinished(stop);
+  for (const n of nodes) await n.waitForLine(/Route connection created/);
+  const opened = openLink({ name: 't', servers: nodes.map((n) => n.url), transport: plain });
+  await expect(opened).rejects.toMatchObject({ code: 'credential-refused' });
 });
 
 test('a broker that waited too long for the credential has refused nothing', async () => {

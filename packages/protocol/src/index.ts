@@ -189,5 +189,6 @@ export {
   type TimerVerb,
   terminatedSubject,
   timerSubject,
+  WALK_CONSUMER_PREFIX,
 } from './subjects.ts';
 export { atLeast } from './version.ts';

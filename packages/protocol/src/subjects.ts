@@ -263,3 +263,6 @@ function ackOf(parts: RegExpExecArray | null): AckSubject | undefined {
   const consumerSeq = Number(sent) || 0;
   return { stream, consumer, deliveries, seq, consumerSeq, storedNs, waiting: Number(behind) || 0 };
 }
+
+/** Of the consumers by which the schedule writer reads a stream once; each has one replica. */
+export const WALK_CONSUMER_PREFIX = 'walk_';

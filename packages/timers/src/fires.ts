@@ -130,7 +130,7 @@ export class FireLoop {
       // What waits for its repetition counts; a thousand of them would keep all others back.
       max_ack_pending: -1,
     } as Parameters<JetStreamApi['consumerCreate']>[1];
-    let made = await api.consumerCreate(stream, config);
+    let made = await api.durableCreate(stream, config);
     // Of an earlier release, or forgotten a moment ago and not gone yet.
     if (made.kind === 'refused' && made.reason === 'conflict')
       made = await api.consumerUpdate(stream, durable_name, config);

@@ -8,7 +8,9 @@ import { proved } from '../proved.ts';
 const ABANDONED_WITHIN_MS = 8_000;
 /** A leader that was just elected has not heard of all yet. */
 const PRESENT_WITHIN_MS = 3_000;
-/** A follower counts as current until it asks for the content, and again before it has stored the last. */
+/** A follower counts as current until the leader hears it ask for the content. An unheard question it repeats after 5 s. */
+const ASKED_WITHIN_MS = 8_000;
+/** And again before it has stored the last. */
 const SETTLE_MS = 2_000;
 /** Followers that come no nearer within this have stopped. */
 const PROGRESS_WITHIN_MS = 60_000;
@@ -85,7 +87,7 @@ export async function requirePeers(looks: readonly Look[], time = REAL_TIME): Pr
 /** A copy goes to the leader alone: until the others have fetched it, it is lost with that broker. */
 export async function awaitFollowers(looks: readonly Look[], time = REAL_TIME): Promise<void> {
   const untilMs = time.nowMs() + FOLLOWED_WITHIN_MS;
-  await time.sleep(SETTLE_MS);
+  await time.sleep(ASKED_WITHIN_MS);
   for (const look of looks) await followed(look, untilMs, time);
   await time.sleep(SETTLE_MS);
   for (const look of looks) await followed(look, untilMs, time);

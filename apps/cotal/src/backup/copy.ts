@@ -20,6 +20,7 @@ import {
 import {
   type AdminLinks,
   copyOut,
+  endSilentWalks,
   readLaterRows,
   requireWhole,
   savedRow,
@@ -34,11 +35,12 @@ const ANSWER_WAIT_MS = 15_000;
 const PROFILE = { space: 'backup', vault: 'backup-vault' } as const;
 /** Small and seldom written; and when a channel's row was stored decides which posts are held. */
 const STILL_ROLES: readonly StreamRole[] = ['acl', 'channels'];
+const TIMER_ROLES: readonly StreamRole[] = ['timer-requests', 'timers'];
 /**
- * Where agents can make consumers. From 2.15 a single one can fail every copy, or every restore of it (ADR 84);
- * and whoever needs one there makes it anew.
+ * Elsewhere whoever needs a consumer makes it anew, and from 2.15 a single one can fail every copy, or every restore
+ * of it: an agent's (ADR 84), or one whose broker is away.
  */
-const AGENTS_FOLLOW: readonly StreamRole[] = ['chat', 'channels-display', 'channels'];
+const WITH_CONSUMERS: readonly StreamRole[] = ['dm', 'task', ...TIMER_ROLES];
 
 export interface Draft {
   readonly out: MeshContext['out'];
@@ -111,9 +113,10 @@ async function copyOne(d: Draft, role: StreamRole): Promise<StreamCopy> {
     if (attempt === ATTEMPTS_MAX)
       throw new Plane3Error('deadline-exceeded', {
         detail: `${name} was not copied in ${attempt} attempts: ${o.cause}`,
-        help: 'see to a disk that fails, else try again when there is less traffic; or stop the mesh and copy its folder .cotal',
+        help: 'see to a disk that fails or a broker that is away, else try again when there is less traffic; or stop the mesh and copy its folder .cotal',
       });
     d.out.note(`${name}: ${o.cause}`);
+    if (TIMER_ROLES.includes(role)) await endSilentWalks(d.links, name);
   }
 }
 
@@ -129,7 +132,7 @@ async function tryCopy(
   if (incarnation === RESTORING) requireWhole([{ ...of, lacks: [], kind: 'unfinished' }]);
   if (role === 'dm') await d.mendDurables();
   const [file, head] = await intoFile(d, `${account}.${role}.copy`, (write) =>
-    copyOut(link, name, write, { withConsumers: !AGENTS_FOLLOW.includes(role) }),
+    copyOut(link, name, write, { withConsumers: WITH_CONSUMERS.includes(role) }),
   );
   if (head.kind !== 'done') return head;
   const failure = failureIn(piecesOf(d.folder, file));

@@ -6,7 +6,7 @@ import {
   Puller,
   type StreamInfo,
 } from '@plane3/link';
-import { done, type NotDone, unknown } from '@plane3/protocol';
+import { done, type NotDone, unknown, WALK_CONSUMER_PREFIX } from '@plane3/protocol';
 import type { Position } from '../model.ts';
 import type { Walked, WalkRefusal } from '../ports.ts';
 
@@ -49,7 +49,7 @@ export async function walk(
   if (info.kind !== 'done') return translated(info);
   const { created, state } = info.value;
   const end = { created: String(created), seq: state.last_seq };
-  const consumer = `walk_${crypto.randomUUID().replaceAll('-', '')}`;
+  const consumer = WALK_CONSUMER_PREFIX + crypto.randomUUID().replaceAll('-', '');
   const start = startOf(order, info.value);
   if (start.opt_start_seq !== undefined && start.opt_start_seq > state.last_seq) return done(end);
   const config = {

@@ -249,6 +249,10 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
     ...[buckets.presence, buckets.channels].map(bucketStream).flatMap(endsStrays),
+    ...[streams.timerRequests, streams.timers].flatMap((s) => [
+      pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds a walk whose broker is away'),
+      consumerDelete(s, '*', 'ends it, for it fails every backup'),
+    ]),
   ];
 }
 

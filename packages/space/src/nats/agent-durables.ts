@@ -212,7 +212,7 @@ async function ensureDurable(
   }
   if (known.kind === 'unknown' || known.reason !== 'not-found') return known;
   if (!makes) return done('missing');
-  const made = await api.consumerCreate(stream, config as NamedConsumerConfig);
+  const made = await api.durableCreate(stream, config as NamedConsumerConfig);
   if (made.kind === 'done') return done('made');
   // The daemon makes missing ones too, and may have been first, with settings of its own.
   const now = await api.consumerInfo(stream, config.durable_name);

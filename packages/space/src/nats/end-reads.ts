@@ -61,7 +61,7 @@ export async function endTaskPulls(
   if (found.kind === 'unknown' || (found.kind === 'refused' && found.reason !== 'not-found'))
     return found;
   const gone = await remover.consumerDelete(task, config.durable_name);
-  return gone.kind === 'done' ? maker.consumerCreate(task, config as NamedConsumerConfig) : gone;
+  return gone.kind === 'done' ? maker.durableCreate(task, config as NamedConsumerConfig) : gone;
 }
 
 /** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */
@@ -99,5 +99,5 @@ async function endDirectPulls(
   const gone = await api.consumerDelete(dm, name);
   if (gone.kind !== 'done') return gone;
   const again = directDurableConfig(links.names, member, frontier);
-  return maker.consumerCreate(dm, again as NamedConsumerConfig);
+  return maker.durableCreate(dm, again as NamedConsumerConfig);
 }

@@ -21,7 +21,7 @@ export {
   verifyStreams,
   writeDefaults,
 } from './provision.ts';
-export { copyIn, copyOut, type SnapshotHead } from './snapshots.ts';
+export { copyIn, copyOut, endSilentWalks, type SnapshotHead } from './snapshots.ts';
 export { moveStranded, type Stranded, type StuckReplica, stuckReplica } from './stranded.ts';
 export { StreamApi, type StreamState } from './stream-api.ts';
 export { expireTombstones } from './tombstones.ts';

@@ -1,5 +1,12 @@
-import { type ApiRefusal, JetStreamApi, type Link, type Msg } from '@plane3/link';
-import { done, type Outcome, refused, unknown } from '@plane3/protocol';
+import {
+  type ApiRefusal,
+  CONSUMER_LIST_TIMEOUT_MS,
+  JetStreamApi,
+  type Link,
+  type Msg,
+} from '@plane3/link';
+import { done, type Outcome, refused, unknown, WALK_CONSUMER_PREFIX } from '@plane3/protocol';
+import type { AdminLinks } from './links.ts';
 
 /** Pieces stay well below what a broker takes as one message by default. */
 const PIECE_BYTES = 128 << 10;
@@ -81,6 +88,19 @@ export async function copyOut(
     clearTimeout(silence);
     pieces.value.unsubscribe();
   }
+}
+
+/**
+ * A cluster copies no stream while one of its consumers does not answer, and a walk of the schedule writer does not expire
+ * while its broker is away. Ends those of a timer stream; whether that has worked the next copy tells.
+ */
+export async function endSilentWalks(links: AdminLinks, stream: string): Promise<void> {
+  const link = await links.get('deprovisioner');
+  const patient = new JetStreamApi(link, { timeoutMs: CONSUMER_LIST_TIMEOUT_MS });
+  const listed = await patient.consumerList(stream, () => {});
+  if (listed.kind !== 'done') return;
+  const walks = listed.value.silent.filter((name) => name.startsWith(WALK_CONSUMER_PREFIX));
+  await Promise.all(walks.map((name) => new JetStreamApi(link).consumerDelete(stream, name)));
 }
 
 /** On a cluster the subject of a transfer can be told before our broker knows who listens to it. */
