@@ -1,6 +1,5 @@
 import {
   batchFromOf,
-  type ConsumerInfo,
   type GroupCommit,
   type HeaderList,
   JetStreamApi,
@@ -18,7 +17,6 @@ import {
   HEADER,
   handOverBlankSubject,
   handOverDurable,
-  handOverDurableConfig,
   handOverFenceSubject,
   handOverSubject,
   type LifecycleKey,
@@ -40,10 +38,10 @@ import type {
 } from '../ports.ts';
 import { Barrier } from './barrier.ts';
 import { publishBlank } from './blanks.ts';
-import { corrected, differenceOf } from './durable-config.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { LastingPurges } from './lasting-purges.ts';
+import { MemberDurable } from './member-durable.ts';
 import { PostHeaders, type SignFrame } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
@@ -108,6 +106,7 @@ export class NatsHandOver implements HandOver {
   readonly #removals = new OpenWindow(REMOVALS_OPEN_MAX);
   readonly #purges: LastingPurges;
   readonly #guard: EndGuard;
+  readonly #durable: MemberDurable;
   /** They wait for the guard, in order; no more than the caller has publishes open. */
   readonly #held: Open[] = [];
   readonly #returns = new Set<() => void>();
@@ -142,6 +141,15 @@ export class NatsHandOver implements HandOver {
         o.onEndNews?.(news);
         // The broker of this connection may have stayed up.
         if (news.kind === 'end-lost') for (const listener of this.#returns) listener();
+      },
+    });
+    this.#durable = new MemberDurable({
+      ...o,
+      api: this.#api,
+      isReplicated: () => this.#isReplicated,
+      proveEndAnew: () => {
+        this.#guard.doubt();
+        return this.#isProved();
       },
     });
     this.#head = `${o.names.prefix}.dlv.`;
@@ -344,70 +352,19 @@ export class NatsHandOver implements HandOver {
     return this.#barrier.passedFor(handOverDurable(lifecycle), this.#ttl);
   }
 
-  async floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
-    const lifecycle = parseLifecycle(member);
-    if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
-    const o = await this.#api.consumerInfo(this.#stream, handOverDurable(lifecycle));
-    if (o.kind === 'refused' && o.reason === 'not-found') return done(undefined);
-    if (o.kind !== 'done') return inOurWords(o);
-    const {
-      config,
-      ack_floor,
-      delivered,
-      num_ack_pending: unanswered,
-      num_pending: unpulled,
-      num_waiting: waitingPulls,
-    } = o.value;
-    // A durable that began elsewhere has a floor that nobody acked.
-    const proves = config.deliver_policy === 'all' && config.ack_policy === 'explicit';
-    const [floor, givenThrough] = [ack_floor.stream_seq, delivered.stream_seq];
-    return done(proves ? { floor, givenThrough, unanswered, unpulled, waitingPulls } : undefined);
+  floorOf(member: LifecycleKey): Promise<Outcome<FloorSeen | undefined, StoreRefusal>> {
+    return this.#durable.floorOf(member);
   }
 
   keptAckOf(copy: StoredCopy): Promise<Outcome<AckSeen | undefined, StoreRefusal>> {
     return keptAckOf(this.#api, this.#o.names, copy);
   }
 
-  async ensureDurable(
+  ensureDurable(
     member: LifecycleKey,
-    beforeMade: () => Promise<boolean> = async () => true,
+    beforeMade?: () => Promise<boolean>,
   ): Promise<Outcome<'present' | 'made' | 'repaired', StoreRefusal>> {
-    const lifecycle = parseLifecycle(member);
-    if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
-    const name = handOverDurable(lifecycle);
-    const { names, ackWaitMs } = this.#o;
-    const wanted = handOverDurableConfig(names, lifecycle, ackWaitMs, this.#isReplicated);
-    const found = await this.#api.consumerInfo(this.#stream, name);
-    if (found.kind === 'done') {
-      const wrong = differenceOf(found.value, wanted);
-      if (wrong === undefined) return this.#bringBack(found.value, beforeMade);
-      if (!wrong.changeable) return refused('rejected', `${name}: ${wrong.texts.join('; ')}`);
-      const config = corrected(found.value, wanted);
-      const o = await this.#api.consumerUpdate(this.#stream, name, config);
-      return o.kind === 'done' ? done('repaired') : inOurWords(o);
-    }
-    if (found.kind !== 'refused' || found.reason !== 'not-found') return inOurWords(found);
-    if (!(await beforeMade())) return unknown('not to be made yet');
-    const o = await this.#api.consumerCreate(this.#stream, wanted);
-    return o.kind === 'done' ? done('made') : inOurWords(o);
-  }
-
-  /** One that was moved less far has passed copies over, which are handed over anew at their age. */
-  async #bringBack(
-    durable: ConsumerInfo,
-    before: () => Promise<boolean>,
-  ): Promise<Outcome<'present' | 'repaired', StoreRefusal>> {
-    const beyond = await this.#api.consumerIsBeyondEnd(durable);
-    if (beyond.kind !== 'done') return inOurWords(beyond);
-    if (!beyond.value) return done('present');
-    // Where a power cut has left one, it tells how far the stream must be taken.
-    if (durable.delivered.consumer_seq > 0) {
-      this.#guard.doubt();
-      if (!(await this.#isProved())) return unknown('beyond the end');
-    }
-    // What is beyond it still was moved there.
-    const back = await this.#api.consumerBringBack(durable, before);
-    return back.kind === 'done' ? done('repaired') : inOurWords(back);
+    return this.#durable.ensure(member, beforeMade);
   }
 
   async incarnation(): Promise<Outcome<string, StoreRefusal>> {
