@@ -3,6 +3,7 @@ import path from 'node:path';
 import { fileCredential } from '@plane3/deliveryd';
 import { type CredentialSource, credentialFacts, Link, type Transport } from '@plane3/link';
 import {
+  isActor,
   type Lifecycle,
   Plane3Error,
   parseLifecycle,
@@ -231,6 +232,11 @@ export function agentFile(mesh: MeshContext, name: string): string {
   const own = agentFiles(mesh).filter((a) => a.lifecycle.actor === name);
   const newest = own.sort((a, b) => statSync(a.file).mtimeMs - statSync(b.file).mtimeMs).at(-1);
   if (newest !== undefined) return newest.file;
+  if (!isActor(name))
+    throw new Plane3Error('usage', {
+      detail: `not an agent name: ${name}`,
+      help: 'of local.bob that is bob',
+    });
   throw new Plane3Error('agent-unknown', {
     detail: `no credential of ${name} in ${mesh.paths.agentsFolder}`,
     help: `add it: cotal agent add ${name} --read CH --write CH --space ${mesh.space} --root ${mesh.root}; if only its file is lost: cotal agent renew ${name}`,
