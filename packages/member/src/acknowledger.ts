@@ -30,6 +30,8 @@ export class Acknowledger {
   readonly #batch: ConfirmBatch;
   readonly #direct = new DirectTokens();
   #asking = 0;
+  /** The last ones that were put back without an answer, and by which connection. */
+  #unanswered: { readonly tokens: readonly string[]; readonly generation: number } | undefined;
 
   constructor(o: { readonly link: Link; readonly inbox: Inbox; readonly batch: ConfirmBatch }) {
     this.#link = o.link;
@@ -94,12 +96,24 @@ export class Acknowledger {
 
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
+    const { generation } = this.#link;
     const answers = tokens.map((token) => {
       // While replicas agree on such a note, the pull behind it gets messages out of order.
       if (!this.#link.isClustered) this.#noteBack(token);
       return this.#ask(token, NAK);
     });
-    return (await Promise.all(answers)).every((o) => o.kind === 'done');
+    const answered = await Promise.all(answers);
+    const open = tokens.filter((_, i) => answered[i]?.kind !== 'done');
+    if (open.length > 0) this.#unanswered = { tokens: open, generation };
+    return open.length === 0;
+  }
+
+  /** What a lost connection may not have put back would stay away for its ack wait. `undefined`: there is nothing such. */
+  putBackAgain(): Promise<boolean> | undefined {
+    const last = this.#unanswered;
+    if (last === undefined || last.generation === this.#link.generation) return undefined;
+    this.#unanswered = undefined;
+    return this.putBack(last.tokens);
   }
 
   /** Before the bare word, which alone has the very next pull find it. Of posts the daemon takes care. */

@@ -21,7 +21,9 @@ const LAST_LOOK_MS = 10;
 const INFO_TIMEOUT_MS = 1_000;
 /** A pull that was slow to reach the broker ends so much later. */
 const PULL_LATE_MS = 2_000;
-/** Repeats are passed for so long; those that are left then come first. */
+/** Of more repeats none is passed: meanwhile no other process gets them, and a usual read holds as many. */
+const PASS_REPEATS_MAX = 64;
+/** No pull of a pass begins later; the repeats that are left then come first. */
 const PASS_MAX_MS = 2_000;
 
 export interface DurableReaderPorts {
@@ -122,6 +124,7 @@ export class DurableReader {
    * the caller gives the acknowledgement subjects back behind its own (ADR 108). One call at a time.
    */
   async passRepeats(): Promise<readonly string[]> {
+    if (this.#repeats > PASS_REPEATS_MAX) return [];
     const passed: string[] = [];
     const untilMs = performance.now() + PASS_MAX_MS;
     this.#passed = passed;
@@ -130,7 +133,8 @@ export class DurableReader {
       if (!(await this.takeRepeats(Math.min(max, this.#repeats)))) break;
     this.#passed = undefined;
     this.#repeats += passed.length;
-    return passed;
+    // The broker puts one last that does not fit into a pull.
+    return passed.sort((a, b) => (parseAck(a)?.seq ?? 0) - (parseAck(b)?.seq ?? 0));
   }
 
   /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */

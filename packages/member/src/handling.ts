@@ -206,7 +206,7 @@ export class Handling {
 }
 
 /** A handler may throw anything, also what a sender has written. */
-function reasonOf(thrown: unknown): string {
+export function reasonOf(thrown: unknown): string {
   try {
     return String(thrown instanceof Error ? thrown.message : thrown);
   } catch {

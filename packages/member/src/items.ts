@@ -4,6 +4,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import { CLOSED } from './closed.ts';
 import { confirmSeen, giveUpSeen, refuseSeen, type Seen } from './dedup.ts';
 import { lastTokens } from './direct-tokens.ts';
+import { reasonOf } from './handling.ts';
 import type { Held } from './held.ts';
 import type { Waiting } from './lanes.ts';
 import type { Mailbox } from './mailbox.ts';
@@ -52,7 +53,7 @@ export class Items {
         });
         return paced(confirming, isVain);
       },
-      refuse: (reason) => paced(this.#refuse(item, w.seen, reason), isVain),
+      refuse: (reason) => paced(this.#refuse(item, w.seen, reasonOf(reason)), isVain),
     };
     this.#given.set(item, w);
     this.#stuck.delete(w.seen);

@@ -25,6 +25,7 @@ export const NOT_AT_END: Asked = {
   reason: 'more waits behind what was no new message',
 };
 const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
+const NOT_BACK: Asked = { answered: false, reason: 'what was given back got no answer' };
 export const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 export const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
 
@@ -124,9 +125,10 @@ export class Looks {
     return (await this.#direct.passRepeats()).map((ack) => acks.directToken(ack));
   }
 
-  /** The same for posts. */
-  async passPosts(): Promise<readonly string[]> {
-    return this.isDirect || this.#p.held.posts === 0 ? [] : this.#handOver.passRepeats();
+  /** The same with the posts. */
+  async passAll(): Promise<readonly string[]> {
+    const posts = this.isDirect || this.#p.held.posts === 0 ? [] : this.#handOver.passRepeats();
+    return (await Promise.all([this.passDirect(), posts])).flat();
   }
 
   /** Pulls of one message stand from now on, which also attaches a member. Answers when to look again. */
@@ -172,6 +174,8 @@ export class Looks {
   }
 
   async #look(max: number, attaching: Promise<Asked> | Asked, pull: boolean): Promise<Asked> {
+    const back = this.#p.acks.putBackAgain();
+    if (back !== undefined && !(await back)) return NOT_BACK;
     const direct = this.#lookForDirect(max);
     const attached = await attaching;
     const room = max - this.#p.mailbox.waiting('durable');

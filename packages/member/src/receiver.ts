@@ -243,9 +243,13 @@ export class Receiver {
     o.signal?.addEventListener('abort', wake);
     try {
       return await read.run(async (asked) => {
-        if (this.#closed) return this.#afterClose();
+        const passed = o.peek === true && !this.#closed ? await this.#looks.passAll() : [];
+        if (this.#closed) {
+          this.#acks.giveBack(passed);
+          return this.#afterClose();
+        }
         const isShort = this.#p.mailbox.size === 0 && this.#looks.hasUnread;
-        return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by);
+        return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by, passed);
       });
     } finally {
       o.signal?.removeEventListener('abort', wake);
@@ -328,13 +332,11 @@ export class Receiver {
     max: number,
     looked: Asked,
     by: 'surfaced' | 'handling',
+    passed: readonly string[],
   ): Promise<Received> {
     const { mailbox } = this.#p;
     const bytes = wholeWithin(o.maxBytes, UNBOUNDED, RECEIVE_BYTES_MIN, UNBOUNDED);
     const peek = o.peek === true;
-    const passed = peek
-      ? await Promise.all([this.#looks.passDirect(), this.#looks.passPosts()])
-      : [];
     const goesOn = this.#slicer.from(o.continuation, bytes, peek);
     const isAborted = o.signal?.aborted === true;
     const holdsEarly = this.overtaking.holdsEarly(isAborted);
@@ -347,7 +349,7 @@ export class Receiver {
     const notices = mailbox.takeNotices();
     const items = taken.map((w) => this.#items.of(w));
     const more = mailbox.size + this.behind;
-    if (peek) await this.#acks.putBack([...this.#letGo(taken, notices), ...passed.flat()]);
+    if (peek) await this.#acks.putBack([...this.#letGo(taken, notices), ...passed]);
     return {
       items,
       slice,

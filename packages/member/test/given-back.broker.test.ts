@@ -1,9 +1,9 @@
 // The broker queues what is given back behind all that was given back before (ADR 108).
-import { type Link, Publisher } from '@plane3/link';
+import { type Link, openLink, Publisher } from '@plane3/link';
 import type { Member, ReceiveOptions } from '@plane3/member';
 import { directSubject } from '@plane3/protocol';
-import { type NatsProc, startNats } from '@plane3/testkit';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   ALICE,
   BOB,
@@ -75,5 +75,37 @@ test('direct messages are read to their end with one process for each slice', as
     if (await slice?.item?.confirm()) confirmed.push(slice?.id);
     continuation = slice?.continuation ?? '';
   }
-  expect(confirmed.sort()).toEqual(IDS); // one that does not fit into a pull goes last
+  expect(confirmed).toEqual(IDS);
+});
+
+test('a peek keeps no more from other processes than a usual read would', async () => {
+  for (let n = 0; n < 100; n++) await direct(`m${n}`, '');
+  await expect.poll(() => ids({ peek: true, maxEntries: 100 })).toHaveLength(100);
+  const before = link.nc.stats().inMsgs;
+  await ids({ peek: true, maxEntries: 1 });
+  expect(link.nc.stats().inMsgs - before).toBeLessThan(64);
+});
+
+test('what a peek gave back into a connection that was lost is given back again', async () => {
+  const relay = await startRelay(broker.url);
+  const own = await openLink({ name: 'alice', servers: [relay.url], transport: { kind: 'plain' } });
+  onTestFinished(() => own.close().then(() => relay.stop()));
+  await alice.close();
+  alice = await openAlice(own);
+  for (const id of IDS) await direct(id, '');
+  await expect.poll(() => ids({ peek: true })).toEqual(IDS);
+  const publish = own.publish.bind(own);
+  const cutting = vi
+    .spyOn(own, 'publish')
+    .mockImplementation((...a) => (a[0].startsWith('$JS.ACK.') ? relay.cut() : publish(...a)));
+  await ids({ peek: true, maxEntries: 1 });
+  cutting.mockRestore();
+  await expect.poll(() => own.connected && own.generation > 1).toBe(true);
+  expect(await ids()).toEqual(IDS);
+});
+
+test('a reason that is no text, as JavaScript lets a host give, is made one', async () => {
+  await post('m0', '');
+  const { items } = await alice.receive({ waitMs: 20_000 });
+  expect(await items[0]?.refuse(new Error('no') as never)).toMatchObject({ kind: 'done' });
 });
