@@ -212,7 +212,8 @@ export async function openStanding(
 }
 
 /** The principal that a bare name means. */
-export const localAgent = (name: string): string => principalId({ owner: 'local', actor: name });
+export const localAgent = (name: string): string =>
+  principalId({ owner: 'local', actor: name.replace(/^local\./, '') }); // as lists show it
 
 /** Credentials of agents that lie in this root. */
 export function agentFiles({

@@ -62,7 +62,7 @@ test('S23 dead letters and single entries on the command line: looked at, explai
   ]);
   expect((await cotal('dead-letters', 'drop', '--all')).code).toBe(1);
   expect((await cotal('dead-letters', 'drop')).code).toBe(2);
-  expect((await cotal('dead-letters', '--for', 'bob')).code).toBe(0);
+  expect((await cotal('dead-letters', '--for', 'local.bob')).code).toBe(0);
   expect((await cotal('dead-letters', '--for', 'nobody')).code).toBe(2);
   expect((await cotal('hold', 'nobody')).code).toBe(2);
   expect((await cotal('backup', '/dev/null/x')).code).toBe(9);

@@ -123,7 +123,7 @@ export function dialOnWhenRefused(nc: NatsConnection): void {
 /** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
 const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
-  const tls = { ...options.tls, host: to.hostname };
+  const tls = { host: to.hostname, ...options.tls };
   const connecting = connect.call(this, to, options.tls ? { ...options, tls } : options);
   connecting.catch((e: unknown) => dialWatchers.get(options)?.(e));
   return connecting;

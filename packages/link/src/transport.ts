@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import type { TlsOptions } from '@nats-io/nats-core';
 
 /**
@@ -30,7 +31,13 @@ export function tlsOptions(transport: Transport): TlsOptions | null {
   return {
     ...(caFile === undefined ? {} : { caFile }),
     ...(handshakeFirst === true ? { handshakeFirst } : {}),
-    // Not in the client's type; it hands its options on to node:tls, which knows it.
-    ...(serverName === undefined ? {} : { servername: serverName }),
+    ...(serverName === undefined ? {} : named(serverName)),
   };
 }
+
+/**
+ * Not in the client's type; it hands its options on to node:tls. That takes no address as `servername`, and
+ * without one checks the certificate for `host`.
+ */
+const named = (name: string): object =>
+  isIP(name) === 0 ? { servername: name } : { servername: '', host: name };

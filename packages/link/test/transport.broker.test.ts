@@ -200,6 +200,7 @@ test('a wrong authority and a wrong host name are refused by their check', async
   const cases: [Transport, string][] = [
     [{ kind: 'tls', caFile: other.caFile }, 'UNABLE_TO|CERT'],
     [{ kind: 'tls', caFile: certificates.caFile, serverName: 'elsewhere' }, 'ALTNAME'],
+    [{ kind: 'tls', caFile: certificates.caFile, serverName: '192.0.2.1' }, 'ALTNAME'],
     [{ kind: 'tls' }, 'UNABLE_TO|SELF_SIGNED|CERT'],
   ];
   for (const [transport, reason] of cases)

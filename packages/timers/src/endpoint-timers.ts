@@ -54,6 +54,15 @@ export class EndpointTimers {
   async request(timerId: string, deadlineMs: number): Promise<Outcome<Timer, TimerRefusal>> {
     const wrong = wrongArguments(timerId, deadlineMs);
     if (wrong !== undefined) return wrong;
+    for (let tries = 0; tries < REQUEST_TRIES_MAX; tries++) {
+      const asked = await this.#request(timerId, deadlineMs);
+      // Whoever wrote first may have asked for the same.
+      if (asked.kind !== 'refused' || asked.reason !== 'conflict') return asked;
+    }
+    return unknown('its checkpoint changes all the time');
+  }
+
+  async #request(timerId: string, deadlineMs: number): Promise<Outcome<Timer, TimerRefusal>> {
     const seen = await this.#checkpoints.read(timerId);
     if (seen.kind !== 'done') return seen;
     const { status, revision } = seen.value ?? { status: undefined, revision: 0 };
@@ -93,6 +102,7 @@ export class EndpointTimers {
    * perhaps by its own expiry.
    */
   async cancel(timerId: string): Promise<Outcome<Timer, TimerRefusal>> {
+    if (!isTimerId(timerId)) return BAD_ID;
     const seen = await this.#checkpoints.read(timerId);
     if (seen.kind !== 'done') return seen;
     if (seen.value?.status.state !== 'waiting') return refused('not-waiting', timerId);
@@ -181,9 +191,17 @@ export class EndpointTimers {
   }
 }
 
+const REQUEST_TRIES_MAX = 3;
+const BAD_ID = refused('bad-timer-id', '1 to 64 letters, digits, - and _');
+/** A number would pass the pattern, and be refused only by the writer. */
+const isTimerId = (id: unknown): boolean => typeof id === 'string' && isId(id);
+
 function wrongArguments(timerId: string, deadlineMs: number): NotDone<TimerRefusal> | undefined {
-  if (!isId(timerId)) return refused('bad-timer-id', '1 to 64 letters, digits, - and _');
+  if (!isTimerId(timerId)) return BAD_ID;
   const isTime = Number.isSafeInteger(deadlineMs) && deadlineMs >= 0;
   if (isTime && deadlineMs - Date.now() <= TIMER_AHEAD_MS_MAX) return undefined;
-  return refused('deadline-too-far', 'whole milliseconds since the epoch, at most 31 days ahead');
+  return refused(
+    'deadline-too-far',
+    'whole milliseconds since the epoch, at most 31 days less a minute ahead',
+  );
 }

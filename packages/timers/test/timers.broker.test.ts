@@ -105,16 +105,27 @@ describe('what a run says of its timer', () => {
     ).toEqual({ v: 1, timerId: 'a1', generation: 3, deadline: atMs });
   });
 
+  it('of several at once none is refused that will fire', async () => {
+    const [t, atMs] = [instance(), Date.now() + 3_600_000];
+    const answers = await Promise.all([atMs, atMs, atMs + 1].map((ms) => t.request('twin', ms)));
+    const deadline = (await status('twin'))['deadline'];
+    expect(answers.map((o) => (o.kind === 'refused' ? o.reason : o.kind))).toEqual(
+      deadline === atMs ? ['done', 'done', 'waiting'] : ['waiting', 'waiting', 'done'],
+    );
+  });
+
   it('a bad one is refused at once, before anything is written', async () => {
     const t = instance();
     const wrong = [
       ['with.dot', Date.now(), 'bad-timer-id'],
       ['b1', Date.now() + 32 * 86_400_000, 'deadline-too-far'],
+      [17 as never, Date.now(), 'bad-timer-id'],
       ['b1', 1.5, 'deadline-too-far'],
     ] as const;
     for (const [id, atMs, reason] of wrong)
       expect(await t.request(id, atMs)).toMatchObject({ kind: 'refused', reason });
     expect(await status('b1')).toEqual({});
+    expect(await t.cancel('*')).toMatchObject({ kind: 'refused', reason: 'bad-timer-id' });
   });
 
   it('a request that cannot be stored leaves nothing that waits, and no old timer lost', async () => {
