@@ -248,7 +248,7 @@ export class Receiver {
           this.#acks.giveBack(passed);
           return this.#afterClose();
         }
-        const isShort = this.#p.mailbox.size === 0 && this.#looks.hasUnread;
+        const isShort = this.#p.mailbox.size === 0 && (this.#looks.hasUnread || passed.length > 0);
         return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by, passed);
       });
     } finally {

@@ -104,6 +104,20 @@ test('what a peek gave back into a connection that was lost is given back again'
   expect(await ids()).toEqual(IDS);
 });
 
+test('a peek whose post is left meanwhile does not say "no mail" of those that it has passed', async () => {
+  await handOver(link, messageOf({ channel: 'talk' }));
+  for (const id of IDS) await post(id, '');
+  await expect.poll(() => ids({ peek: true })).toHaveLength(IDS.length + 1);
+  const publish = link.publish.bind(link);
+  let pulls = 0;
+  using _ = vi.spyOn(link, 'publish').mockImplementation((...a) => {
+    if (a[0].includes(`.NEXT.${NAMES.streams.dlv}.`) && ++pulls === 2) void alice.leave('talk');
+    publish(...a);
+  });
+  const peeked = await alice.receive({ peek: true, maxEntries: 1 });
+  expect(peeked).toMatchObject({ items: [], mail: 'unknown' });
+});
+
 test('a reason that is no text, as JavaScript lets a host give, is made one', async () => {
   await post('m0', '');
   const { items } = await alice.receive({ waitMs: 20_000 });
