@@ -6,6 +6,8 @@ import { ackSubjectOf, DirectTokens, isDirectToken } from './direct-tokens.ts';
 import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
+/** The durables' ack wait: then the broker has taken a message back by itself. */
+const BACK_ANYWAY_MS = 60_000;
 /** Of the reason for a refusal; the daemon keeps no more either. */
 const REASON_MAX = 160;
 
@@ -30,8 +32,8 @@ export class Acknowledger {
   readonly #batch: ConfirmBatch;
   readonly #direct = new DirectTokens();
   #asking = 0;
-  /** The last ones that were put back without an answer, and by which connection. */
-  #unanswered: { readonly tokens: readonly string[]; readonly generation: number } | undefined;
+  #goingBack: Promise<boolean> | undefined;
+  #unlisten = (): void => {};
 
   constructor(o: { readonly link: Link; readonly inbox: Inbox; readonly batch: ConfirmBatch }) {
     this.#link = o.link;
@@ -96,7 +98,6 @@ export class Acknowledger {
 
   /** As {@link giveBack}, and answered once the next pull finds them; `false`: the broker has not said so of all. */
   async putBack(tokens: readonly string[]): Promise<boolean> {
-    const { generation } = this.#link;
     const answers = tokens.map((token) => {
       // While replicas agree on such a note, the pull behind it gets messages out of order.
       if (!this.#link.isClustered) this.#noteBack(token);
@@ -104,16 +105,26 @@ export class Acknowledger {
     });
     const answered = await Promise.all(answers);
     const open = tokens.filter((_, i) => answered[i]?.kind !== 'done');
-    if (open.length > 0) this.#unanswered = { tokens: open, generation };
+    if (open.length > 0) this.#putBackOnReturn(open);
     return open.length === 0;
   }
 
-  /** What a lost connection may not have put back would stay away for its ack wait. `undefined`: there is nothing such. */
-  putBackAgain(): Promise<boolean> | undefined {
-    const last = this.#unanswered;
-    if (last === undefined || last.generation === this.#link.generation) return undefined;
-    this.#unanswered = undefined;
-    return this.putBack(last.tokens);
+  /** While that is repeated for a connection that was lost: its answer. */
+  get goingBack(): Promise<boolean> | undefined {
+    return this.#goingBack;
+  }
+
+  /** As soon as can be: where only the answers were lost, it takes them from whoever has them by then. */
+  #putBackOnReturn(tokens: readonly string[]): void {
+    const untilMs = performance.now() + BACK_ANYWAY_MS;
+    this.#unlisten();
+    this.#unlisten = this.#link.onRestored(() => {
+      this.#unlisten();
+      if (performance.now() >= untilMs) return;
+      this.#goingBack = this.putBack(tokens).finally(() => {
+        this.#goingBack = undefined;
+      });
+    });
   }
 
   /** Before the bare word, which alone has the very next pull find it. Of posts the daemon takes care. */
@@ -128,7 +139,8 @@ export class Acknowledger {
 
   /** Answers whether the broker has got all that was sent. */
   async close(): Promise<boolean> {
-    await this.#batch.close();
+    await Promise.all([this.#batch.close(), this.#goingBack]);
+    this.#unlisten();
     return (await this.#link.flush()).kind === 'done';
   }
 

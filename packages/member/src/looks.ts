@@ -174,7 +174,7 @@ export class Looks {
   }
 
   async #look(max: number, attaching: Promise<Asked> | Asked, pull: boolean): Promise<Asked> {
-    const back = this.#p.acks.putBackAgain();
+    const back = this.#p.acks.goingBack;
     if (back !== undefined && !(await back)) return NOT_BACK;
     const direct = this.#lookForDirect(max);
     const attached = await attaching;

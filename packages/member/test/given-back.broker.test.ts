@@ -86,23 +86,31 @@ test('a peek keeps no more from other processes than a usual read would', async 
   expect(link.nc.stats().inMsgs - before).toBeLessThan(64);
 });
 
-test('what a peek gave back into a connection that was lost is given back again', async () => {
-  const relay = await startRelay(broker.url);
-  const own = await openLink({ name: 'alice', servers: [relay.url], transport: { kind: 'plain' } });
-  onTestFinished(() => own.close().then(() => relay.stop()));
-  await alice.close();
-  alice = await openAlice(own);
-  for (const id of IDS) await direct(id, '');
-  await expect.poll(() => ids({ peek: true })).toEqual(IDS);
-  const publish = own.publish.bind(own);
-  const cutting = vi
-    .spyOn(own, 'publish')
-    .mockImplementation((...a) => (a[0].startsWith('$JS.ACK.') ? relay.cut() : publish(...a)));
-  await ids({ peek: true, maxEntries: 1 });
-  cutting.mockRestore();
-  await expect.poll(() => own.connected && own.generation > 1).toBe(true);
-  expect(await ids()).toEqual(IDS);
-});
+test.each(['this', 'the next'])(
+  'what a peek gave into a lost connection comes to %s process',
+  async (which) => {
+    const relay = await startRelay(broker.url);
+    const own = await openLink({
+      name: 'alice',
+      servers: [relay.url],
+      transport: { kind: 'plain' },
+    });
+    onTestFinished(() => own.close().then(() => relay.stop()));
+    await alice.close();
+    alice = await openAlice(own);
+    for (const id of IDS) await direct(id, '');
+    await expect.poll(() => ids({ peek: true })).toEqual(IDS);
+    const publish = own.publish.bind(own);
+    const cutting = vi
+      .spyOn(own, 'publish')
+      .mockImplementation((...a) => (a[0].startsWith('$JS.ACK.') ? relay.cut() : publish(...a)));
+    await ids({ peek: true, maxEntries: 1 });
+    cutting.mockRestore();
+    await expect.poll(() => own.connected && own.generation > 1).toBe(true);
+    if (which !== 'this') await nextProcess();
+    expect(await ids()).toEqual(IDS);
+  },
+);
 
 test('a peek whose post is left meanwhile does not say "no mail" of those that it has passed', async () => {
   await handOver(link, messageOf({ channel: 'talk' }));
