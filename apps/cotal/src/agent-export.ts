@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { credentialFacts } from '@plane3/link';
@@ -14,6 +15,7 @@ import {
 } from '@plane3/space';
 import { renewed, writeCredential } from './agent-verbs.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
+import { quoted } from './hints.ts';
 import { makeFolder } from './mesh-lock.ts';
 import { isHost } from './peer-status.ts';
 
@@ -36,12 +38,16 @@ interface AgentFile {
 const ANY_ADDRESS = ['0.0.0.0', '::'];
 const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 
+const importOf = (file: string, space: string): string =>
+  `cotal agent import ${quoted(file)} --space ${quoted(space)}`;
+
 /** How another host reaches this broker, as far as this one can know. */
 function addressOf({ record }: MeshContext, server: string | undefined): string {
   if (server !== undefined) return server;
   if (!ANY_ADDRESS.includes(record.listen ?? '')) return record.server;
   const name = record.transport.kind === 'tls' ? record.transport.serverName : undefined;
-  return `nats://${name ?? os.hostname()}:${record.ports.client}`;
+  const host = name ?? os.hostname();
+  return `nats://${isIPv6(host) ? `[${host}]` : host}:${record.ports.client}`;
 }
 
 /** Writes the file; the credential in it is a fresh one of the same key, and those of this host stay valid. */
@@ -87,7 +93,7 @@ export async function exportAgent(
   mesh.out.data(
     value,
     () =>
-      `${target}: keep it secret. On the other host: cotal agent import ${path.basename(target)}`,
+      `${target}: keep it secret. On the other host: ${importOf(path.basename(target), mesh.space)}`,
   );
 }
 
@@ -98,7 +104,7 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
   if (file.space !== ctx.space || lifecycle === undefined)
     throw new Plane3Error('usage', {
       detail: `${source} is of space ${file.space}, not ${ctx.space}`,
-      help: `name it: cotal agent import ${source} --space ${file.space}`,
+      help: `name it: ${importOf(source, file.space)}`,
     });
   const known = readMeshRecord(ctx.root, ctx.space);
   const isOwnMesh = known !== undefined && isHost(ctx, known);

@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
 import { within } from '@plane3/link';
 import {
-  isActor,
   isChannelPattern,
   isPlane3Error,
   type Lifecycle,
@@ -13,7 +12,7 @@ import {
 import { ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
-import { agentFiles, type MeshContext, withAdmin } from './context.ts';
+import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { previous } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
 import { skippedText } from './missing-durables.ts';
@@ -33,15 +32,6 @@ export interface AgentFlags {
   readonly streamInfo?: boolean;
 }
 
-const who = (actor: string): { owner: string; actor: string } => {
-  if (!isActor(actor))
-    throw new Plane3Error('usage', {
-      detail: `not an agent name: ${actor}`,
-      help: 'use letters, digits and _ (at most 64)',
-    });
-  return { owner: 'local', actor };
-};
-
 const requirePatterns = (f: AgentFlags): void => {
   for (const pattern of [...(f.read ?? []), ...(f.write ?? [])])
     if (!isChannelPattern(pattern))
@@ -60,7 +50,7 @@ const agentsOf = ({ paths }: MeshContext, links: AdminLinks): Agents =>
 export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
   const request = {
-    ...who(actor),
+    ...localPrincipal(actor),
     read: f.read ?? [],
     write: f.write ?? [],
     ...(f.role === undefined ? {} : { role: f.role }),
@@ -106,7 +96,7 @@ function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgen
 
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
   const issued = await withAdmin(mesh, async (l) =>
-    proved(await agentsOf(mesh, l).renew(who(actor))),
+    proved(await agentsOf(mesh, l).renew(localPrincipal(actor))),
   );
   syncStore(mesh);
   warnOfSkipped(mesh, issued);
@@ -124,7 +114,7 @@ const CREDENTIAL_HELD_MS_MAX = 1_500;
 export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
   const issued = await revoking(mesh, (agents) =>
-    agents.set(who(actor), {
+    agents.set(localPrincipal(actor), {
       ...(f.read === undefined ? {} : { read: f.read }),
       ...(f.write === undefined ? {} : { write: f.write }),
       ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
@@ -151,7 +141,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
 
 export async function retireAgent(mesh: MeshContext, actor: string): Promise<void> {
   const nowMs = Date.now();
-  const gone = await revoking(mesh, (agents) => agents.retire(who(actor)));
+  const gone = await revoking(mesh, (agents) => agents.retire(localPrincipal(actor)));
   if (gone.length === 0) throw new Plane3Error('agent-unknown', { detail: actor });
   const isNew = gone.some((a) => (a.row.retiredAt ?? 0) >= nowMs);
   // Not by its name, which somebody may have been given meanwhile.
@@ -168,7 +158,7 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   // What fails here is made up for by the next retirement.
   await withAdmin(mesh, (links) => expireTombstones(links, revision));
   const value = {
-    principal: principalId(who(actor)),
+    principal: principalId(localPrincipal(actor)),
     retired: gone.map((a) => a.lifecycle.uid),
   };
   mesh.out.data(value, () =>

@@ -215,6 +215,15 @@ export async function openStanding(
 export const localAgent = (name: string): string =>
   principalId({ owner: 'local', actor: name.replace(/^local\./, '') }); // as lists show it
 
+export function localPrincipal(actor: string): { owner: string; actor: string } {
+  if (!isActor(actor))
+    throw new Plane3Error('usage', {
+      detail: `not an agent name: ${actor}`,
+      help: 'use letters, digits and _ (at most 64)',
+    });
+  return { owner: 'local', actor };
+}
+
 /** Credentials of agents that lie in this root. */
 export function agentFiles({
   paths: { agentsFolder },
@@ -230,14 +239,10 @@ export const knownAgents = (ctx: Context): string[] =>
 
 /** The credential file of an agent of this root; of several lifecycles the one written last. */
 export function agentFile(mesh: MeshContext, name: string): string {
-  const own = agentFiles(mesh).filter((a) => a.lifecycle.actor === name);
+  const { actor } = localPrincipal(name);
+  const own = agentFiles(mesh).filter((a) => a.lifecycle.actor === actor);
   const newest = own.sort((a, b) => statSync(a.file).mtimeMs - statSync(b.file).mtimeMs).at(-1);
   if (newest !== undefined) return newest.file;
-  if (!isActor(name))
-    throw new Plane3Error('usage', {
-      detail: `not an agent name: ${name}`,
-      help: 'of local.bob that is bob',
-    });
   throw new Plane3Error('agent-unknown', {
     detail: `no credential of ${name} in ${mesh.paths.agentsFolder}`,
     help: `add it: cotal agent add ${name} --read CH --write CH --space ${mesh.space} --root ${mesh.root}; if only its file is lost: cotal agent renew ${name}`,

@@ -1,5 +1,5 @@
 import { Plane3Error } from '@plane3/protocol';
-import { localAgent, type MeshContext, requireAuth, withAdmin } from './context.ts';
+import { localAgent, localPrincipal, type MeshContext, requireAuth, withAdmin } from './context.ts';
 import { lettersOf } from './entry-verbs.ts';
 import { lookAtSeats } from './holder.ts';
 import { ask } from './operator-verbs.ts';
@@ -11,7 +11,7 @@ import { seatText } from './seat.ts';
 
 export async function wouldRetire(mesh: MeshContext, actor: string): Promise<void> {
   const member = localAgent(actor);
-  const who = { owner: 'local', actor };
+  const who = localPrincipal(actor);
   const own = await withAdmin(mesh, async (l) => proved(await revokerOf(mesh, l).lives(who)));
   if (own.length === 0) throw new Plane3Error('agent-unknown', { detail: member });
   const living = own.filter((a) => a.row.retiredAt === undefined);

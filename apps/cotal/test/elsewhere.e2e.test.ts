@@ -48,6 +48,11 @@ describe('a mesh on a broker elsewhere', () => {
     const there = new Mesh();
     await there.ok('agent', 'import', file);
     expect((await there.run('history', 'team', '--as', 'amy')).code).toBe(0);
+    // It has no keys to look with: a monitor is told so in its own format.
+    expect(await there.run('check', 'delivery', '--format', 'nagios')).toMatchObject({
+      code: 2,
+      stdout: expect.stringContaining('CRITICAL'),
+    });
     rmSync(there.root, { recursive: true });
   });
 

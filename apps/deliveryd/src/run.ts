@@ -34,7 +34,10 @@ function parse(argv: readonly string[]): { flags: SettingsInput; file: string | 
     .configureOutput({ writeErr: (s) => process.stderr.write(s) });
   c.parse([...argv], { from: 'user' });
   const { config, ...flags } = c.opts<Record<string, unknown>>();
-  return { flags, file: typeof config === 'string' ? config : process.env['DELIVERYD_CONFIG'] };
+  return {
+    flags,
+    file: typeof config === 'string' ? config : process.env['DELIVERYD_CONFIG'] || undefined,
+  };
 }
 
 /**

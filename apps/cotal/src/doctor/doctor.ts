@@ -1,10 +1,10 @@
-import { ERRORS } from '@plane3/protocol';
+import { ERRORS, isPlane3Error } from '@plane3/protocol';
 import pc from 'picocolors';
 import { type MeshContext, requireAuth } from '../context.ts';
 import { printable } from '../output.ts';
 import { type CheckFormat, type Measures, renderCheck } from './check.ts';
 import type { Facts } from './facts.ts';
-import type { Finding } from './finding.ts';
+import { type Finding, fault } from './finding.ts';
 import { findingsOf } from './findings.ts';
 import { gather } from './gather.ts';
 
@@ -27,19 +27,28 @@ export async function doctor(mesh: MeshContext): Promise<number> {
 
 /** The same look for a monitor. */
 export async function check(mesh: MeshContext, format: CheckFormat): Promise<number> {
-  requireAuth(mesh, 'check');
-  const facts = await gather(mesh);
+  const { findings, measures, nowMs } = await measured(mesh).catch((e: unknown) => {
+    // These two have no way to tell an error, and an empty file of metrics wakes nobody.
+    if (!isPlane3Error(e) || (format !== 'nagios' && format !== 'prometheus')) throw e;
+    return { findings: [fault(e.code, e.message, null)], measures: {}, nowMs: Date.now() };
+  });
   const { text, exitCode } = renderCheck(
     {
       space: mesh.space,
-      findings: findingsOf(facts).map((f) => runnable(mesh, f)),
-      measures: measuresOf(facts),
-      as_of: new Date(facts.nowMs).toISOString(),
+      findings: findings.map((f) => runnable(mesh, f)),
+      measures,
+      as_of: new Date(nowMs).toISOString(),
     },
     format,
   );
   process.stdout.write(`${text}\n`);
   return exitCode;
+}
+
+async function measured(mesh: MeshContext) {
+  requireAuth(mesh, 'check');
+  const facts = await gather(mesh);
+  return { findings: findingsOf(facts), measures: measuresOf(facts), nowMs: facts.nowMs };
 }
 
 const runnable = (mesh: MeshContext, f: Finding): Finding => ({
