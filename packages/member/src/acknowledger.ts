@@ -31,7 +31,7 @@ export class Acknowledger {
   readonly #inbox: Inbox;
   readonly #batch: ConfirmBatch;
   readonly #direct = new DirectTokens();
-  #asking = 0;
+  readonly #asking = new Set<Promise<unknown>>();
   #goingBack: Promise<boolean> | undefined;
   #unlisten = (): void => {};
 
@@ -53,7 +53,12 @@ export class Acknowledger {
 
   /** Whether the broker has yet to answer for a copy of a durable. */
   get isAsking(): boolean {
-    return this.#asking > 0;
+    return this.#asking.size > 0;
+  }
+
+  /** Once it has answered what was asked so far, or the time for that is over. */
+  answered(): Promise<unknown> {
+    return Promise.allSettled(this.#asking);
   }
 
   /** Answered by the broker, so that a consumer that goes right afterwards has counted it. */
@@ -75,10 +80,9 @@ export class Acknowledger {
   }
 
   async #ask(token: string, body: Uint8Array): Promise<Outcome<void, ConfirmRefusal>> {
-    this.#asking++;
-    const answer = await this.#inbox
-      .ask(ackSubjectOf(token), body, ACK_TIMEOUT_MS)
-      .finally(() => this.#asking--);
+    const asking = this.#inbox.ask(ackSubjectOf(token), body, ACK_TIMEOUT_MS);
+    this.#asking.add(asking);
+    const answer = await asking.finally(() => this.#asking.delete(asking));
     if (answer.kind === 'done') return done(undefined);
     if (answer.kind === 'unknown') return answer;
     return {

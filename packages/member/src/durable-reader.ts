@@ -122,9 +122,13 @@ export class DurableReader {
   /**
    * The broker queues what is given back behind the repeats that it has. To keep their order, this takes those unread:
    * the caller gives the acknowledgement subjects back behind its own (ADR 108). One call at a time.
+   * @param confirms under way: until they are answered, the broker's count has their messages too
    */
-  async passRepeats(): Promise<readonly string[]> {
-    if (this.#repeats > PASS_REPEATS_MAX) return [];
+  async passRepeats(confirms: Promise<unknown>): Promise<readonly string[]> {
+    if (this.#repeats === 0) return [];
+    const counted = await confirms.then(() => this.elsewhere());
+    if (counted === undefined || counted > PASS_REPEATS_MAX) return [];
+    this.#repeats = Math.min(this.#repeats, counted);
     const passed: string[] = [];
     const untilMs = performance.now() + PASS_MAX_MS;
     this.#passed = passed;

@@ -122,12 +122,14 @@ export class Looks {
     const { held, acks } = this.#p;
     // One that is due has to be read, to be answered for.
     if (held.facts.count === held.posts || acks.due.length > 0) return [];
-    return (await this.#direct.passRepeats()).map((ack) => acks.directToken(ack));
+    return (await this.#direct.passRepeats(acks.answered())).map((ack) => acks.directToken(ack));
   }
 
   /** The same with the posts. */
   async passAll(): Promise<readonly string[]> {
-    const posts = this.isDirect || this.#p.held.posts === 0 ? [] : this.#handOver.passRepeats();
+    const { held, acks } = this.#p;
+    const posts =
+      this.isDirect || held.posts === 0 ? [] : this.#handOver.passRepeats(acks.answered());
     return (await Promise.all([this.passDirect(), posts])).flat();
   }
 

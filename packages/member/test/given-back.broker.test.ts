@@ -126,6 +126,21 @@ test('a peek whose post is left meanwhile does not say "no mail" of those that i
   expect(peeked).toMatchObject({ items: [], mail: 'unknown' });
 });
 
+test('a close takes no new message for a repeat that was confirmed since it was counted', async () => {
+  const other = await openAlice(link);
+  await direct('m0', '');
+  const { items } = await other.receive({ waitMs: 20_000 });
+  await direct('m1', '');
+  await expect.poll(() => ids({ peek: true })).toEqual(['m1']);
+  expect(await ids()).toEqual(['m1']);
+  await items[0]?.confirm();
+  await other.close();
+  await direct('m2', '');
+  await nextProcess();
+  expect(await ids({ maxEntries: 1 })).toEqual(['m1']);
+  expect((await alice.receive({ waitMs: 20_000 })).items).toMatchObject([{ redelivered: false }]);
+});
+
 test('a reason that is no text, as JavaScript lets a host give, is made one', async () => {
   await post('m0', '');
   const { items } = await alice.receive({ waitMs: 20_000 });
