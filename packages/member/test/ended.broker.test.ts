@@ -3,6 +3,7 @@ import type { Item, Member, MemberOptions, Notice } from '@plane3/member';
 import { handOverDurable } from '@plane3/protocol';
 import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { Receiver } from '../src/receiver.ts';
 import {
   ALICE,
   BOB,
@@ -65,12 +66,10 @@ describe('a member that is closed', () => {
 
   test('begins no handler, which would keep its process alive', async () => {
     await alice.close();
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    using reads = vi.spyOn(Receiver.prototype, 'receive');
     alice.handle(() => {});
     await alice.receive();
-    const timers = vi.getTimerCount();
-    vi.useRealTimers();
-    expect(timers).toBe(0);
+    expect(reads).toHaveBeenCalledOnce(); // a handler would read on, with a timer between
   });
 
   /** An owed post and a live one wait in the mailbox. */
