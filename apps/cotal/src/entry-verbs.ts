@@ -52,7 +52,12 @@ export async function lettersOf(
   const pages = await everyPage<'dead-letters'>(filterOf(meant), (more) =>
     ask(mesh, 'dead-letters', more),
   );
-  const letters = pages.flatMap((p) => p.letters);
+  return pages.flatMap((p) => p.letters);
+}
+
+/** For a name that was typed: a wrong one is not to look like an agent without letters. */
+async function lettersOfKnown(mesh: MeshContext, meant: LettersMeant): Promise<DeadLetterFacts[]> {
+  const letters = await lettersOf(mesh, meant);
   const { member } = filterOf(meant);
   if (letters.length > 0 || member === undefined) return letters;
   if ((await ask(mesh, 'pending', { member })).members.length > 0) return letters;
@@ -60,7 +65,7 @@ export async function lettersOf(
 }
 
 export async function deadLetters(mesh: MeshContext, meant: LettersMeant): Promise<void> {
-  const letters = await lettersOf(mesh, meant);
+  const letters = await lettersOfKnown(mesh, meant);
   mesh.out.asOf(Date.now(), DAEMON);
   mesh.out.data(letters.map(shown), () =>
     letters.length === 0
@@ -123,7 +128,8 @@ export async function onDeadLetters(
       detail: 'name letters by id, or give --all, --for or --reason',
     });
   // Named before any is touched: one that is retried and refused again is a new letter, which fits too.
-  const listed = all || isFiltered || meant.dryRun === true ? await lettersOf(mesh, meant) : [];
+  const listed =
+    all || isFiltered || meant.dryRun === true ? await lettersOfKnown(mesh, meant) : [];
   const known = new Map(listed.map((l) => [l.id, l]));
   const named = [...(all ? known.keys() : new Set(ids))];
   if (meant.dryRun === true) {

@@ -1,9 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Link } from '@plane3/link';
+import { ELECTED_WITHIN_MS, type Link } from '@plane3/link';
 import type { Outcome } from '@plane3/protocol';
 
-/** An election takes up to nine seconds, and may need a second round. */
-const ELECTED_WITHIN_MS = 20_000;
 export const LOOK_EVERY_MS = 250;
 
 export interface Time {

@@ -45,7 +45,7 @@ const API_TIMEOUT_MS = 2_000;
 /** For whoever lists consumers: a cluster that lacks the broker of one lists the others only after 4 s. */
 export const CONSUMER_LIST_TIMEOUT_MS = 10_000;
 /** An election takes up to nine seconds, and may need a second round. */
-const ELECTION_TIMEOUT_MS = 20_000;
+export const ELECTED_WITHIN_MS = 20_000;
 const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
 /** A page holds up to 100,000 subjects. */
@@ -269,7 +269,7 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
     stream: string,
     config: NamedConsumerConfig,
   ): Promise<Outcome<ConsumerInfo, ApiRefusal>> {
-    const timeoutMs = Math.max(this.#timeoutMs, this.isClustered ? ELECTION_TIMEOUT_MS : 0);
+    const timeoutMs = Math.max(this.#timeoutMs, this.isClustered ? ELECTED_WITHIN_MS : 0);
     return new JetStreamApi(this.#link, { timeoutMs }).consumerCreate(stream, config);
   }
 

@@ -4,6 +4,7 @@ export { type AccountStorage, accountStorage } from './account-storage.ts';
 export {
   type ApiRefusal,
   CONSUMER_LIST_TIMEOUT_MS,
+  ELECTED_WITHIN_MS,
   JetStreamApi,
   type NamedConsumerConfig,
 } from './api.ts';

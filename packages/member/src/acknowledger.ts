@@ -1,13 +1,11 @@
 import type { Inbox } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
-import { done, isPlane3Error, type Outcome } from '@plane3/protocol';
+import { DURABLE_ACK_WAIT_MS, done, isPlane3Error, type Outcome } from '@plane3/protocol';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { ackSubjectOf, DirectTokens, isDirectToken } from './direct-tokens.ts';
 import type { ConfirmRefusal } from './model.ts';
 
 const ACK_TIMEOUT_MS = 2_000;
-/** The durables' ack wait: then the broker has taken a message back by itself. */
-const BACK_ANYWAY_MS = 60_000;
 /** Of the reason for a refusal; the daemon keeps no more either. */
 const REASON_MAX = 160;
 
@@ -120,7 +118,7 @@ export class Acknowledger {
 
   /** As soon as can be: where only the answers were lost, it takes them from whoever has them by then. */
   #putBackOnReturn(tokens: readonly string[]): void {
-    const untilMs = performance.now() + BACK_ANYWAY_MS;
+    const untilMs = performance.now() + DURABLE_ACK_WAIT_MS; // then the broker takes them back
     this.#unlisten();
     this.#unlisten = this.#link.onRestored(() => {
       this.#unlisten();

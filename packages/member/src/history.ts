@@ -13,6 +13,7 @@ import {
   unknown,
 } from '@plane3/protocol';
 import { PullConsumer } from './pull.ts';
+import { wholeWithin } from './whole-within.ts';
 
 /** Posts of one read at most. */
 const HISTORY_POSTS_MAX = 1_000;
@@ -102,7 +103,7 @@ export class HistoryReader {
     channel: string,
     range: HistoryRange,
   ): Promise<Outcome<HistoryPosts, HistoryRefusal>> {
-    const last = Math.min(Math.max(0, Math.floor(range.last) || 0), HISTORY_POSTS_MAX);
+    const last = wholeWithin(range.last, 0, 0, HISTORY_POSTS_MAX);
     const total = await this.#begin(channel, from(1));
     if (total.kind !== 'done') return total;
     if (total.value === 0 || last === 0) return done({ posts: [], more: total.value > 0 });

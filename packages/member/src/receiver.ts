@@ -28,6 +28,7 @@ import {
 import { Overtaking } from './overtaking.ts';
 import { Read, type ReadPorts, Turns } from './read.ts';
 import { Slicer } from './slicer.ts';
+import { wholeWithin } from './whole-within.ts';
 
 const ENTRIES_DEFAULT = 64;
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
@@ -50,10 +51,6 @@ export interface ReceiverPorts extends LookedAt {
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
 }
-
-/** A host may work its numbers out, and the broker refuses a fraction. */
-const wholeWithin = (n: number | undefined, usual: number, min: number, max: number): number =>
-  n === undefined || Number.isNaN(n) ? usual : Math.min(Math.max(min, Math.floor(n)), max);
 
 export const rawOf = (m: Msg): RawCopy => ({
   subject: m.subject,

@@ -1,12 +1,9 @@
 // The broker queues what is given back behind all that was given back before (ADR 108).
 import { type Link, openLink, Publisher } from '@plane3/link';
 import type { Member, ReceiveOptions } from '@plane3/member';
-import { directSubject } from '@plane3/protocol';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
-  ALICE,
-  BOB,
   handOver,
   messageOf,
   NAMES,
@@ -14,6 +11,7 @@ import {
   openTestLink,
   provision,
   startDaemon,
+  tellAlice,
 } from './world.ts';
 
 const IDS = ['m0', 'm1', 'm2', 'm3', 'm4'];
@@ -35,10 +33,7 @@ afterEach(async () => {
 });
 
 async function direct(id: string, text: string): Promise<void> {
-  const { channel: _, ...message } = messageOf({ id, text });
-  const body = Buffer.from(JSON.stringify({ ...message, to: 'local.alice' }));
-  const subject = directSubject(NAMES.prefix, ALICE, BOB);
-  const stored = await new Publisher(link).publish(subject, body, undefined);
+  const stored = await tellAlice(new Publisher(link), id, text);
   expect(stored).toMatchObject({ kind: 'done' });
 }
 const post = (id: string, text: string) => handOver(link, messageOf({ id, text }));

@@ -1,10 +1,9 @@
 import { type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { chatSubject, directSubject } from '@plane3/protocol';
+import { chatSubject } from '@plane3/protocol';
 import { type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import {
-  ALICE,
   BOB,
   messageOf,
   NAMES,
@@ -13,6 +12,7 @@ import {
   postAs,
   provision,
   startDaemon,
+  tellAlice,
 } from './world.ts';
 
 let broker: NatsProc;
@@ -34,13 +34,10 @@ afterAll(async () => {
 });
 
 test('large direct messages are taken a few at a time, and all of them come', async () => {
-  const to = 'local.alice';
-  const { channel: _, ...message } = messageOf({ text: 'x'.repeat(900_000) });
-  const subject = directSubject(NAMES.prefix, ALICE, BOB);
-  for (let i = 0; i < 12; i++) {
-    const body = Buffer.from(JSON.stringify({ ...message, to, id: `d${i}` }));
-    expect(await publisher.publish(subject, body, undefined)).toMatchObject({ kind: 'done' });
-  }
+  for (let i = 0; i < 12; i++)
+    expect(await tellAlice(publisher, `d${i}`, 'x'.repeat(900_000))).toMatchObject({
+      kind: 'done',
+    });
   alice = await openAlice(link);
   const ids: string[] = [];
   while (ids.length < 12) {

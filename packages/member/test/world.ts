@@ -6,6 +6,7 @@ import { type Member, type MemberOptions, openMember } from '@plane3/member';
 import {
   chatSubject,
   directDurable,
+  directSubject,
   encodeFrame,
   HEADER,
   handOverDurable,
@@ -188,6 +189,13 @@ export async function handOver(
     const { delivered, num_pending } = await durableOfAlice(link);
     return delivered.stream_seq + num_pending >= stored.value.seq;
   });
+}
+
+/** Sends alice a direct message of bob's. */
+export function tellAlice(publisher: Publisher, id: string, text: string) {
+  const { channel: _, ...message } = messageOf({ id, text });
+  const body = bytes({ ...message, to: 'local.alice' });
+  return publisher.publish(directSubject(prefix, ALICE, BOB), body, undefined);
 }
 
 /** Stores a post as any sender does; gives its sequence. */

@@ -3,7 +3,7 @@ import type { SpaceNames } from './names.ts';
 import { directDurable, handOverDurable, handOverSubject, roleDurable } from './subjects.ts';
 
 /** How long the broker waits for an acknowledgement before it gives a message out again. */
-const ACK_WAIT_MS = 60_000;
+export const DURABLE_ACK_WAIT_MS = 60_000;
 const NS_PER_MS = 1_000_000;
 /** Pull requests that one durable keeps waiting. */
 const WAITING_PULLS_MAX = 512;
@@ -26,7 +26,7 @@ export interface DurableConfig {
 /** Messages that a durable has out at a time; behind them it gives out no new one. */
 export const DURABLE_UNCONFIRMED_MAX = 1_000;
 
-const durable = (name: string, filter: string, ackWaitMs = ACK_WAIT_MS): DurableConfig => ({
+const durable = (name: string, filter: string, ackWaitMs = DURABLE_ACK_WAIT_MS): DurableConfig => ({
   durable_name: name,
   filter_subject: filter,
   ack_policy: 'explicit',

@@ -10,6 +10,7 @@ export {
 } from './channels.ts';
 export { CongestionWindow } from './congestion-window.ts';
 export {
+  DURABLE_ACK_WAIT_MS,
   DURABLE_UNCONFIRMED_MAX,
   type DurableConfig,
   directDurableConfig,
