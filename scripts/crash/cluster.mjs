@@ -129,6 +129,12 @@ export class Cluster {
     }
   }
 
+  /** The broker at which a client of that name is connected. */
+  async brokerOf(client) {
+    const all = await Promise.all(this.nodes.map((node) => ask(node, 'connz')));
+    return this.nodes.find((_, i) => all[i].connections.some((c) => c.name === client));
+  }
+
   /** Cuts one broker off from the others; its clients keep their connections. */
   cutOff(node, isCut) {
     const i = this.nodes.indexOf(node);

@@ -1,5 +1,5 @@
 import type { JetStreamApi, Link, Msg } from '@plane3/link';
-import { done, spaceNames } from '@plane3/protocol';
+import { done, spaceNames, unknown } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NatsPostSource } from '../src/nats/post-source.ts';
 
@@ -15,6 +15,7 @@ async function runOf({ movedBy = 0, runs = 1, isClustered = true }) {
   let hear: (m: Msg) => void = () => {};
   let consumer = '';
   const link = {
+    isClustered,
     guard: (_: string, fn: () => void) => fn(),
     onLost: () => () => {},
     onDenied: () => () => {},
@@ -51,7 +52,7 @@ async function runOf({ movedBy = 0, runs = 1, isClustered = true }) {
       _msg: { hdr: -1 },
     } as unknown as Msg);
   };
-  return { api, sink, handOut, cluster };
+  return { api, sink, handOut, cluster, source };
 }
 
 test('a consumer on a broker that gets each post later than the leader has leapt over none', async () => {
@@ -112,4 +113,19 @@ test('a post that is held behind a leap is not missed', async () => {
   handOut();
   await vi.advanceTimersByTimeAsync(2 * CHECK_MS);
   expect(sink.broken.mock.calls).toEqual([]);
+});
+
+test.each([
+  { isClustered: true, lost: 3, draws: 4, kind: 'done' },
+  { isClustered: true, lost: 9, draws: 4, kind: 'unknown' },
+  { isClustered: false, lost: 1, draws: 1, kind: 'unknown' },
+])('a consumer that a dead broker is to lead gives way to another: %o', async (c) => {
+  const { api, sink, source } = await runOf({ ...c, runs: 0 });
+  const [made, deleted] = [vi.spyOn(api, 'consumerCreate'), vi.spyOn(api, 'consumerDelete')];
+  for (let n = 0; n < c.lost; n++) made.mockResolvedValueOnce(unknown('timeout'));
+  deleted.mockResolvedValueOnce(done(false)).mockReturnValue(new Promise(() => {}));
+  expect(await source.open(1, sink)).toMatchObject({ kind: c.kind });
+  const names = made.mock.calls.map(([, config]) => config.durable_name);
+  expect(new Set(names).size).toBe(c.draws);
+  expect(deleted.mock.calls.slice(1).map(([, name]) => name)).toEqual(names.slice(0, -1));
 });

@@ -22,7 +22,7 @@ import type { ApiRefusal } from './api-codes.ts';
 import { batchRoomOf } from './batch-room.ts';
 import { type ConsumerPage, consumerPageOf } from './consumer-page.ts';
 import { type BatchRead, DirectBatch } from './direct-batch.ts';
-import { inTurns, leaderBatch } from './leader-batch.ts';
+import { clusterBatch } from './leader-batch.ts';
 import type { LeaderReads, Read } from './leader-reads.ts';
 import type { Link } from './link.ts';
 import { deletedDespite, type PurgeRange, purgedAnyway } from './removals.ts';
@@ -201,14 +201,16 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
       const seq = Math.max(fromSeq, 1);
       const payload = { seq, next_by_subj: subject, batch: batchMax, max_bytes: bytesMax };
       const request = { ...this.#request(`DIRECT.GET.${stream}`, payload), order: room.order };
-      const batch = await new Promise<Outcome<BatchRead, ApiRefusal>>((ok) =>
-        this.#replies.send(request, undefined, new DirectBatch(ok), undefined),
-      );
-      if (batch.kind !== 'done') return batch;
-      onCome?.();
-      if (!this.#link.isClustered) return batch;
-      const nextOf = inTurns(this.#link, (from) => this.nextOf(stream, subject, from));
-      return leaderBatch(batch.value, { fromSeq, batchMax, bytesMax }, nextOf);
+      const direct = async () => {
+        const batch = await new Promise<Outcome<BatchRead, ApiRefusal>>((ok) =>
+          this.#replies.send(request, undefined, new DirectBatch(ok), undefined),
+        );
+        if (batch.kind === 'done') onCome?.();
+        return batch;
+      };
+      if (!this.#link.isClustered) return direct();
+      const nextOf = (from: number) => this.nextOf(stream, subject, from);
+      return clusterBatch(this.#link, { fromSeq, batchMax, bytesMax }, direct, nextOf);
     });
   }
 

@@ -21,6 +21,8 @@ export interface ViewOptions<T> {
   readonly backOffMaxMs?: number;
   /** For a bucket that may outgrow what a broker keeps for a slow reader. Needs `$JS.FC.<stream>.>`. */
   readonly flowControl?: boolean;
+  /** It is stopped once loaded, so its consumer need not outlive a broker: that spares an election. */
+  readonly isBrief?: boolean;
 }
 
 /** For status and metrics; taking them costs nothing and asks nobody. */
@@ -115,12 +117,13 @@ export class BucketView<T> {
     const prefix = bucketSubject(bucket, '');
     const filter = o.keyFilter ?? '>';
     this.#subjects = `${prefix}${filter}`;
-    const { flowControl = false } = o;
+    const { flowControl = false, isBrief = false } = o;
     this.#feed = new ViewFeed(link, this.#api, {
       stream: this.#stream,
       prefix,
       filter,
       flowControl,
+      isBrief,
     });
     const call = <A>(fn: (x: A) => void, x: A): void => link.guard(`view of ${bucket}`, fn, x);
     this.#rows = new ViewRows(o.parse, call);
@@ -357,8 +360,8 @@ export class BucketView<T> {
     for (let tries = 1; ; tries++) {
       const loaded = await this.#load();
       if (!('answer' in loaded) || tries === FIRST_LOADS_MAX || this.#stopped) return loaded;
-      const mayBeReplica = OF_REPLICA.includes(loaded.reason) && this.#link.isClustered;
-      if (!mayBeReplica && !this.#feed.leaveUnanswered()) return loaded;
+      const mayBeReplica = OF_REPLICA.includes(loaded.reason) || this.#feed.takeUnanswered();
+      if (!mayBeReplica || !this.#link.isClustered) return loaded;
     }
   }
 

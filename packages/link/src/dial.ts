@@ -5,6 +5,7 @@ import {
   ConnectionError,
   InvalidArgumentError,
   type NatsConnection,
+  type Server,
   UserAuthenticationExpiredError,
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
@@ -104,6 +105,8 @@ export class Dialler {
   trouble: Plane3Error | undefined;
   readonly #source: CredentialSource | undefined;
   #nc: NatsConnection | undefined;
+  /** The broker of the last connection, until the next dial. */
+  #last: string | undefined;
   #failures = 0;
   #reported = '';
   readonly #tlsFailures = new Set<string>();
@@ -116,6 +119,7 @@ export class Dialler {
   /** From now on a dial is abandoned where before the connect had failed as a whole. */
   adopt(nc: NatsConnection): void {
     this.#nc = nc;
+    this.#last = nc.getServer();
     dialOnWhenRefused(nc);
     onDialFailed(nc, (why) => {
       this.#lookAgain();
@@ -126,10 +130,16 @@ export class Dialler {
     });
   }
 
-  /** `null` leaves it to the client, which takes one after the other. */
-  choose<S extends { readonly listen: string }>(pool: readonly S[]): S | null {
-    const { preferred } = this;
+  /**
+   * `null` leaves it to the client, which takes one after the other; its pick is the pool's last. After a loss
+   * that may be the same broker, and a silent one costs a whole dial: another that was given comes first.
+   */
+  choose(pool: readonly Server[]): Server | null {
+    const [preferred, last] = [this.preferred, this.#last];
     this.preferred = undefined;
+    this.#last = undefined;
+    if (preferred === undefined && last !== undefined)
+      return pool.findLast((s) => s.listen !== last && !s.gossiped) ?? null;
     return pool.find((s) => s.listen === preferred) ?? null;
   }
 
@@ -199,6 +209,7 @@ export class Dialler {
   }
 
   accepted(): void {
+    this.#last = this.#nc?.getServer();
     this.trouble = undefined;
     this.#failures = 0;
     this.#reported = '';

@@ -11,7 +11,16 @@ const OPEN_MAX = 128;
 /** Of their answers, if each were of the largest size: a broker cuts off a connection for which 64 MiB wait. */
 const OPEN_BYTES_MAX = 48 * 2 ** 20;
 const BASE64_GROWTH = 4 / 3;
+/** So long no replica is asked after one was silent: the brokers go on drawing it until they give it up. */
+const WITHOUT_REPLICAS_MS = 10_000;
 
+interface Asked {
+  readonly fromSeq: number;
+  readonly batchMax: number;
+  readonly bytesMax: number;
+}
+
+const withoutReplicasUntilMs = new WeakMap<Link, number>();
 const perLink = new WeakMap<Link, OpenWindow>();
 
 /** The one window for a link's questions to the leader, made at the first use. */
@@ -25,8 +34,43 @@ function questionsOf(link: Link): OpenWindow {
 /** The leader's first message at or above `fromSeq`; `undefined` if it has none. */
 type NextOf<R extends string> = (fromSeq: number) => Promise<Outcome<StoredMessage | undefined, R>>;
 
+/** A batch of a cluster: the leader's, found by a replica's where one answers. */
+export async function clusterBatch<R extends string>(
+  link: Link,
+  asked: Asked,
+  ofReplica: () => Promise<Outcome<BatchRead, R>>,
+  ofLeader: NextOf<R>,
+): Promise<Outcome<BatchRead, R>> {
+  const nextOf = inTurns(link, ofLeader);
+  if (performance.now() >= (withoutReplicasUntilMs.get(link) ?? 0)) {
+    const batch = await ofReplica();
+    if (batch.kind === 'done') return leaderBatch(batch.value, asked, nextOf);
+    if (batch.kind === 'refused' || batch.cause !== 'timeout') return batch;
+    withoutReplicasUntilMs.set(link, performance.now() + WITHOUT_REPLICAS_MS);
+  }
+  return oneByOne(asked, nextOf);
+}
+
+/** Each question waits for the one before, so the batch is short. */
+async function oneByOne<R extends string>(
+  { fromSeq, batchMax, bytesMax }: Asked,
+  nextOf: NextOf<R>,
+): Promise<Outcome<BatchRead, R>> {
+  const messages: StoredMessage[] = [];
+  let nextSeq = fromSeq;
+  for (let bytes = 0; bytes < bytesMax && messages.length < Math.min(batchMax, QUESTIONS_MAX); ) {
+    const next = await nextOf(nextSeq);
+    if (next.kind !== 'done') return next;
+    if (next.value === undefined) return done({ messages, complete: true });
+    messages.push(next.value);
+    bytes += next.value.body.length;
+    nextSeq = next.value.seq + 1;
+  }
+  return done({ messages, complete: false });
+}
+
 /** Asks within the link's window. After the first failure no more is asked. */
-export function inTurns<R extends string>(link: Link, nextOf: NextOf<R>): NextOf<R> {
+function inTurns<R extends string>(link: Link, nextOf: NextOf<R>): NextOf<R> {
   let failed: Outcome<never, R> | undefined;
   return (fromSeq) =>
     questionsOf(link).run(async () => {
@@ -43,7 +87,7 @@ export function inTurns<R extends string>(link: Link, nextOf: NextOf<R>): NextOf
  */
 export async function leaderBatch<R extends string>(
   batch: BatchRead,
-  asked: { readonly fromSeq: number; readonly batchMax: number; readonly bytesMax: number },
+  asked: Asked,
   nextOf: NextOf<R>,
 ): Promise<Outcome<BatchRead, R>> {
   const messages: StoredMessage[] = [];

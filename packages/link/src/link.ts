@@ -223,7 +223,7 @@ export class Link {
     return this.#redial(timeoutMs, this.nc.getServer());
   }
 
-  /** As `redial`, with another broker if one answers. The client's first pick may be the same. */
+  /** As `redial`, with another broker if one answers. The first address may be another of the same. */
   async dialAnother(): Promise<Outcome<void>> {
     const { brokerRun } = this;
     const dialled = await this.#redial(REDIAL_MAX_MS);

@@ -10,7 +10,7 @@ export async function readBucket<T>(
   bucket: string,
   o: Pick<ViewOptions<T>, 'parse' | 'keyFilter'>,
 ): Promise<Outcome<ReadonlyMap<string, ViewRow<T>>, ApiRefusal>> {
-  const view = new BucketView(link, bucket, o);
+  const view = new BucketView(link, bucket, { ...o, isBrief: true });
   const started = await view.start();
   const rows = new Map(view.entries());
   await view.stop();

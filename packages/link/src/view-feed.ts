@@ -11,8 +11,6 @@ import type { LinkSubscription } from './link-types.ts';
 
 /** The broker removes the consumer of a view that is gone after this time. */
 const ABANDONED_AFTER_MS = 30_000;
-/** Deletions in a row without an answer after which the consumer is left to the broker. */
-const DELETIONS_MAX = 3;
 /** The broker has no flow control without heartbeats. None is needed: the checks find a consumer that stalls. */
 const FLOW_CONTROL = { flow_control: true, idle_heartbeat: nanos(3_600_000) };
 
@@ -51,15 +49,14 @@ export interface Progress {
 
 /**
  * The ordered consumer of one view: pushed, in memory, unacknowledged. It is deleted before it is
- * made again, so there is never a second one. But one that lies on a broker of a cluster which is
- * gone cannot be deleted: that one is left behind for the broker to forget, and another name taken.
+ * made again, so there is never a second one. But a cluster does not answer for one that a dead broker
+ * leads: there nobody waits for the deletion, and the next one has another name.
  *
  * Rights needed: on the bucket's stream `CONSUMER.CREATE.<stream>.<name>.<filter>`,
  * `CONSUMER.DELETE`, `CONSUMER.INFO` and `STREAM.INFO`, and the own reply inbox.
  */
 export class ViewFeed {
   #name = newName();
-  #deletionsUnanswered = 0;
   #isCreationUnanswered = false;
   readonly #link: Link;
   readonly #api: JetStreamApi;
@@ -67,6 +64,7 @@ export class ViewFeed {
   readonly #filter: string;
   readonly #keyAt: number;
   readonly #flowControl: boolean;
+  readonly #isBrief: boolean;
   #subscription: LinkSubscription | undefined;
   #leaps: Leaps<Delivery> | undefined;
   #opened = 0;
@@ -79,7 +77,13 @@ export class ViewFeed {
   constructor(
     link: Link,
     api: JetStreamApi,
-    bucket: { stream: string; prefix: string; filter: string; flowControl: boolean },
+    bucket: {
+      stream: string;
+      prefix: string;
+      filter: string;
+      flowControl: boolean;
+      isBrief: boolean;
+    },
   ) {
     this.#link = link;
     this.#api = api;
@@ -87,6 +91,7 @@ export class ViewFeed {
     this.#filter = `${bucket.prefix}${bucket.filter}`;
     this.#keyAt = bucket.prefix.length;
     this.#flowControl = bucket.flowControl;
+    this.#isBrief = bucket.isBrief;
   }
 
   get name(): string {
@@ -122,8 +127,12 @@ export class ViewFeed {
     onDelivery: (d: Delivery) => void,
     onGap: () => void,
   ): Promise<Outcome<number, ApiRefusal>> {
-    const closed = await this.close();
-    if (closed.kind !== 'done') return closed;
+    const closing = this.close();
+    if (this.#link.isClustered) this.#name = newName();
+    else {
+      const closed = await closing;
+      if (closed.kind !== 'done') return closed;
+    }
     this.#arrived = 0;
     this.#received = 0;
     let creating: Promise<Outcome<ConsumerInfo, ApiRefusal>> | undefined;
@@ -155,7 +164,7 @@ export class ViewFeed {
       filter_subject: this.#filter,
       ack_policy: 'none',
       mem_storage: true,
-      num_replicas: replicas,
+      num_replicas: this.#isBrief ? 1 : replicas,
       inactive_threshold: nanos(ABANDONED_AFTER_MS),
       ...(this.#flowControl && FLOW_CONTROL),
     });
@@ -168,14 +177,13 @@ export class ViewFeed {
   }
 
   /**
-   * For a minute or so a cluster still gives new consumers to a broker that was killed. If the last one
-   * may have met that fate it is left behind; answers whether, and so whether another try is worth it.
+   * For some minutes a cluster still gives new consumers to a broker that was killed. Says once that the
+   * last one may have met that fate, so that another try is worth it.
    */
-  leaveUnanswered(): boolean {
-    if (!this.#isCreationUnanswered || !this.#link.isClustered) return false;
+  takeUnanswered(): boolean {
+    const was = this.#isCreationUnanswered;
     this.#isCreationUnanswered = false;
-    this.#name = newName();
-    return true;
+    return was;
   }
 
   /** How far the consumer is; `not-found`: it is gone. */
@@ -204,13 +212,7 @@ export class ViewFeed {
     this.silence();
     if (this.#opened === 0) return done(undefined);
     const deleted = await this.#api.consumerDelete(this.#stream, this.name);
-    const unanswered = deleted.kind === 'unknown' && deleted.cause === 'timeout';
-    this.#deletionsUnanswered = unanswered ? this.#deletionsUnanswered + 1 : 0;
-    if (deleted.kind === 'done') return done(undefined);
-    if (this.#deletionsUnanswered < DELETIONS_MAX) return deleted;
-    this.#deletionsUnanswered = 0;
-    this.#name = newName();
-    return done(undefined);
+    return deleted.kind === 'done' ? done(undefined) : deleted;
   }
 
   #onMessage(m: Msg, release: (d: Delivery) => void, onGap: () => void): void {

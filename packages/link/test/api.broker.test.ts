@@ -181,6 +181,28 @@ test('on a cluster the answers that are under way to one connection fit its room
   expect((openMost * l.maxPayload * 4) / 3).toBeLessThan(64 * 2 ** 20);
 });
 
+test('on a cluster the leader gives a batch that a replica leaves unanswered, and the next ones', async () => {
+  const subjects = Array.from({ length: 80 }, (_, i) => (i % 2 === 0 ? 's.a' : 's.b'));
+  const { l, api } = await withMessages(subjects, { allow_direct: false });
+  const silentReplica = vi.fn();
+  await l.subscribe('$JS.API.DIRECT.GET.S', silentReplica);
+  vi.spyOn(l, 'isClustered', 'get').mockReturnValue(true);
+  const read = async (fromSeq: number, batchMax: number, bytes?: number) => {
+    const batch = found(await api.batchOf('S', 's.a', fromSeq, batchMax, bytes));
+    return [batch.messages.map((m) => m.seq), batch.complete];
+  };
+  expect(await read(2, 2)).toEqual([[3, 5], false]);
+  expect(await read(1, 9, 3)).toEqual([[1, 3, 5], false]);
+  expect(await read(76, 9)).toEqual([[77, 79], true]);
+  expect((await read(1, 99))[0]).toHaveLength(32);
+  expect(silentReplica).toHaveBeenCalledTimes(1);
+
+  found(await api.call('STREAM.UPDATE.S', { name: 'S', subjects: ['s.>'], allow_direct: true }));
+  const now = performance.now.bind(performance);
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000);
+  expect((await read(1, 99))[0]).toHaveLength(40);
+});
+
 test('batches give every message once, and say when the end is proved', async () => {
   const { api } = await withMessages(['s.a', 's.b', 's.a', 's.a', 's.b']);
   const first = found(await api.batchOf('S', 's.a', 1, 2));

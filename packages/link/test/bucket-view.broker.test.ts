@@ -280,6 +280,23 @@ test.each([
   },
 );
 
+test('on a cluster a load does not wait for the end of the last consumer, which nobody may lead', async () => {
+  const w = await viewWorld(LONG_FRESH);
+  vi.spyOn(w.l, 'isClustered', 'get').mockReturnValue(true);
+  await w.view.start();
+  const { consumerDelete } = JetStreamApi.prototype;
+  using _ = vi.spyOn(JetStreamApi.prototype, 'consumerDelete').mockImplementationOnce(function (
+    this: JetStreamApi,
+    ...which
+  ) {
+    return consumerDelete.apply(this, which).then(() => unknown('timeout'));
+  });
+  w.relay.cut();
+  await eventually(() => w.view.facts().rebuilds === 1);
+  expect(w.view.loads).toBe(2);
+  await expect.poll(() => w.consumers()).toHaveLength(1);
+});
+
 test.each([
   ['has not got to it', 0, { keyFilter: 'k.>' }],
   ['has passed it over', 1, { keyFilter: 'k.>' }],

@@ -379,3 +379,18 @@ test('a redial stays with the broker that answers: the next one may be silent', 
   for (let i = 0; i < 3; i++)
     expect([(await l.redial()).kind, l.nc.getServer()]).toEqual(['done', first]);
 });
+
+test('a broker that has gone silent is not the first to be dialled again', async () => {
+  const m = await mesh();
+  const { creds } = await m.mint();
+  const relays = [await relayTo(m.nats.port), await relayTo(m.nats.port)];
+  const servers = relays.map((r) => r.url);
+  const l = await link('', { servers, credentials: () => creds, pingIntervalMs: 500 });
+  for (let dials = 2; dials <= 3; dials++) {
+    const silent = relays.find((r) => l.nc.getServer().endsWith(`:${r.port}`));
+    silent?.hold();
+    await new Promise<void>((ok) => l.onRestored(ok));
+    expect(relays.reduce((sum, r) => sum + r.accepted, 0)).toBe(dials);
+    silent?.release();
+  }
+});

@@ -41,6 +41,8 @@ const READ_WAIT_MS = 5_000;
 const READ_INACTIVE_MS = 30_000;
 /** So does one with a name of its own, after a daemon that was killed. */
 const RUN_INACTIVE_MS = 300_000;
+/** For some minutes a cluster draws a dead broker to lead every third consumer. */
+const DRAWS_MAX = 4;
 /** Some 15,000 senders, read with each page of a catch-up; some 100,000 senders and channels. */
 const LIST_BYTES_MAX = { ofChannel: 1 << 20, ofAll: 8 << 20 };
 
@@ -98,11 +100,18 @@ export class NatsPostSource implements PostSource {
   }
 
   async open(fromSeq: number, sink: PostSink): Promise<Outcome<PostRun, ReadRefusal>> {
-    const { durable, consumer: last } = this;
     // The first one follows that of an earlier daemon.
-    const gone = await this.api.consumerDelete(this.stream, last ?? durable);
-    if (gone.kind !== 'done') return toRead(gone);
-    const isFirst = last === undefined;
+    const gone = await this.api.consumerDelete(this.stream, this.consumer ?? this.durable);
+    return gone.kind === 'done' ? this.openAnew(fromSeq, sink, DRAWS_MAX) : toRead(gone);
+  }
+
+  private async openAnew(
+    fromSeq: number,
+    sink: PostSink,
+    draws: number,
+  ): Promise<Outcome<PostRun, ReadRefusal>> {
+    const { durable } = this;
+    const isFirst = this.consumer === undefined;
     const consumer = isFirst ? durable : `${durable}_${crypto.randomUUID().replaceAll('-', '')}`;
     this.consumer = consumer;
     const made = await this.api.consumerCreate(this.stream, {
@@ -116,6 +125,12 @@ export class NatsPostSource implements PostSource {
       replay_policy: 'instant',
       ...(isFirst ? {} : { inactive_threshold: RUN_INACTIVE_MS * NS_PER_MS }),
     });
+    const mayBeLeaderless =
+      this.link.isClustered && made.kind === 'unknown' && made.cause === 'timeout';
+    if (mayBeLeaderless && draws > 1 && this.consumer === consumer) {
+      void this.api.consumerDelete(this.stream, consumer); // carried out, and not answered either
+      return this.openAnew(fromSeq, sink, draws - 1);
+    }
     if (made.kind !== 'done') return toRead(made);
     const { config, created } = made.value;
     if (config.opt_start_seq !== fromSeq || config.ack_policy !== 'all')
