@@ -49,7 +49,10 @@ export const MUTANTS = [
   ...of('reader', 'machine.ts', [
     ['no second look when rights change', "judge(h.facts).kind !== 'allow'", 'false'],
     ['order is lost behind a doubt', 'if (s.blocked.has(channel)) {', 'if (false) {'],
+  ]),
+  ...of('reader', 'ageing.ts', [
     ['copies never get old', 'ageMs >= s.limits.copyAgeMs', 'false'],
+    ['silence costs an attempt', ' || h.refusedLate === undefined', ''],
   ]),
   ...of('reader', 'issuing.ts', [
     ['a refused repeat of a direct copy is waited for', 'hasId && ', ''],

@@ -1,4 +1,4 @@
-import { charge } from './attempts.ts';
+import { charge, chargeRefusal } from './attempts.ts';
 import { noteLeft, passOver, planRetry, restart, unqueue } from './backlog.ts';
 import type {
   AckSaid,
@@ -130,11 +130,8 @@ function settle(
     leave(s, storeSeq, h.facts, h.handOver, 'confirmed', h.copySeq, out);
     return;
   }
-  s.held.delete(storeSeq);
-  out.push({ kind: 'count', what: 'refused-by-member' });
   out.push({ kind: 'remove-refused', copySeq: h.copySeq });
-  const why = { reason: 'refused', detail: said.detail ?? '', copySeq: h.copySeq } as const;
-  charge(s, h.facts, why, h.handOver, nowMs, out);
+  chargeRefusal(s, h, said.detail ?? '', nowMs, out);
 }
 
 const saidOf = ({ storedNs, meaning, detail }: AckSaid): AckSaid => ({

@@ -1,5 +1,12 @@
 import { passOver, restart, unqueue } from './backlog.ts';
-import type { Decision, EntryFacts, FailureReason, Limits, MemberState } from './model.ts';
+import type {
+  Decision,
+  EntryFacts,
+  FailureReason,
+  HandedOver,
+  Limits,
+  MemberState,
+} from './model.ts';
 import { isOfOlderEntry } from './stored-since.ts';
 import { leave } from './window.ts';
 
@@ -43,6 +50,19 @@ export function charge(
   const dueMs = nowMs + attemptDelayMs(s.limits, attempts);
   s.charges.set(entryId, { attempts, dueMs, handOver, storedAt: facts.storedAt });
   wait(s, storeSeq, dueMs);
+}
+
+/** Its copy has left the window already. */
+export function chargeRefusal(
+  s: MemberState,
+  { facts, copySeq, handOver }: HandedOver,
+  detail: string,
+  nowMs: number,
+  out: Decision[],
+): void {
+  s.held.delete(facts.storeSeq);
+  out.push({ kind: 'count', what: 'refused-by-member' });
+  charge(s, facts, { reason: 'refused', detail, copySeq }, handOver, nowMs, out);
 }
 
 /** Whether the entry may be tried now, as far as its own failures go; if not it is dealt with. */

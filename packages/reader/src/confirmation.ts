@@ -19,6 +19,8 @@ export interface AckSeen {
   readonly payload: AckPayload;
   /** Behind a TERM: why, in the member's own words. */
   readonly detail?: string;
+  /** Of `+NXT`, which is a pull too: how long that waits. */
+  readonly pullsForMs?: number;
 }
 
 export type AckMeaning =

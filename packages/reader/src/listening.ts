@@ -82,13 +82,14 @@ export class Listener {
     const desk = this.#term.desks.get(member);
     if (meaning === 'busy') {
       this.#term.counters.busy++;
-      if (desk !== undefined && this.#leaver.noteGivenBack(desk, ack.seq))
-        this.#handOverAnew(member, ack.seq);
+      if (desk === undefined) return;
+      term.tell(desk, { kind: 'given-back', copySeq: ack.seq });
+      if (this.#leaver.noteGivenBack(desk, ack.seq)) this.#handOverAnew(member, ack.seq);
       return;
     }
     const nowMs = this.#term.nowMs();
     if (desk?.state.byCopy.has(ack.seq) !== true && this.#late.get(ack.seq) !== undefined) {
-      if (meaning === 'confirm') this.#lateAck(member, ack);
+      if (meaning !== 'working') this.#lateAck(member, ack);
       return;
     }
     if (desk === undefined) {
@@ -121,9 +122,14 @@ export class Listener {
       add(this.#term.counters.acksIgnored, 'another-copy');
       return;
     }
+    const desk = this.#term.desks.get(member);
+    if (meaningOf(ack) === 'refuse') {
+      const refusal = { storeSeq: copy.facts.storeSeq, detail: ack.detail ?? '' };
+      if (desk !== undefined) this.#term.tell(desk, { kind: 'refused-late', ...refusal });
+      return;
+    }
     this.#late.delete(ack.seq);
     this.#term.counters.pulledBefore++;
-    const desk = this.#term.desks.get(member);
     if (desk !== undefined)
       this.#term.tell(desk, { kind: 'late', facts: copy.facts, nowMs: this.#term.nowMs() });
     else this.#leaver.leave({ facts: copy.facts, cause: 'confirmed', copySeq: undefined });

@@ -1,4 +1,5 @@
 import { type LifecycleKey, SeqMap } from '@plane3/protocol';
+import { aged, expired, givenBack, recallOld, refusedLate } from './ageing.ts';
 import { acked, burnt, late, learnt, leaving, left, notPublished, published } from './answers.ts';
 import { condemn, mayTry, released, wakeAtMs } from './attempts.ts';
 import {
@@ -11,7 +12,6 @@ import {
   wantRead,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
-import { copyTtlMs } from './settings.ts';
 import { factsOf, fits, hold, issue, leave, takenBack } from './window.ts';
 
 /**
@@ -168,11 +168,17 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
     case 'working':
       working(s, e, out);
       return;
+    case 'given-back':
+      givenBack(s, e.copySeq);
+      return;
     case 'learnt':
       learnt(s, e, out);
       return;
     case 'late':
       late(s, e.facts, out);
+      return;
+    case 'refused-late':
+      refusedLate(s, e.storeSeq, e.detail);
       return;
     case 'leaving':
       leaving(s, e.facts, e.cause);
@@ -197,6 +203,9 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       return;
     case 'taken-back':
       takenBack(s, e.storeSeqs);
+      return;
+    case 'expired':
+      expired(s, e.storeSeqs, e.nowMs, out);
       return;
     case 'aged':
       aged(s, e.storeSeqs, e.nowMs);
@@ -286,26 +295,6 @@ function tick(s: MemberState, nowMs: number, out: Decision[]): void {
     if (s.watching) s.repairs = 0; // the last one has found nothing
     s.watching = s.atEnd;
     restart(s, 1);
-  }
-}
-
-/** Not while a retraction is under way: in an outage one more would wait behind it with each sweep. */
-function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
-  if (s.holds > 0) return;
-  // Within the grace pulled ones stay, and are not asked for again once the stream has let them go.
-  const ageMsMax = s.attachment === 'attached' ? Number.POSITIVE_INFINITY : copyTtlMs(s.limits);
-  const isOld = (ageMs: number): boolean => ageMs >= s.limits.copyAgeMs && ageMs <= ageMsMax;
-  const old: number[] = [];
-  for (const h of s.held.values())
-    if (h.state === 'handed-over' && isOld(nowMs - h.sinceMs)) old.push(h.facts.storeSeq);
-  if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
-}
-
-function aged(s: MemberState, storeSeqs: readonly number[], nowMs: number): void {
-  for (const storeSeq of storeSeqs) {
-    const h = s.held.get(storeSeq);
-    if (h?.state === 'handed-over')
-      s.held.set(storeSeq, { ...h, sinceMs: Math.min(h.sinceMs, nowMs - s.limits.copyAgeMs) });
   }
 }
 

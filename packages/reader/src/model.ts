@@ -76,6 +76,8 @@ export interface HandedOver extends HeldBase {
   readonly storedNs: string | undefined;
   /** What an ack said the timestamp is, while it is being learnt. */
   readonly claim: AckSaid | undefined;
+  /** Why its member has refused an earlier copy meanwhile. That is charged if this one expires unanswered. */
+  readonly refusedLate?: string;
 }
 
 /** Confirmed or to be disposed of, and still in the store until it may leave it. */
@@ -266,6 +268,8 @@ export type Event =
       readonly storedNs: string;
       readonly nowMs: number;
     }
+  /** The member says that it is busy, and works on that copy no more. */
+  | { readonly kind: 'given-back'; readonly copySeq: number }
   /** The stored time of a copy, or that it provably is not stored any more. */
   | {
       readonly kind: 'learnt';
@@ -275,6 +279,8 @@ export type Event =
     }
   /** A copy that was taken back was confirmed all the same. */
   | { readonly kind: 'late'; readonly facts: EntryFacts; readonly nowMs: number }
+  /** Or refused. */
+  | { readonly kind: 'refused-late'; readonly storeSeq: number; readonly detail: string }
   /** On its way out of the store already, by a decision of before this machine. */
   | { readonly kind: 'leaving'; readonly facts: EntryFacts; readonly cause: LeaveCause }
   /** No further try can end otherwise. What the member has in hand is left to it. */
@@ -286,8 +292,12 @@ export type Event =
   | { readonly kind: 'left'; readonly storeSeq: number; readonly entryId: string }
   | { readonly kind: 'hold' }
   | { readonly kind: 'resume' }
-  /** These copies are proved gone from the hand-over stream. */
-  | { readonly kind: 'taken-back'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
+  /** These copies are proved gone from the hand-over stream; `expired`: for their age. */
+  | {
+      readonly kind: 'taken-back' | 'expired';
+      readonly storeSeqs: readonly number[];
+      readonly nowMs: number;
+    }
   /** Their renewal has failed: they may be gone, so they count as old. */
   | { readonly kind: 'aged'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
   /** Rights or memberships changed. */

@@ -11,6 +11,7 @@ import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
 import { isLaden } from './backlog.ts';
 import { Charges } from './charges.ts';
+import type { AckSeen } from './confirmation.ts';
 import { add, type Counters, count } from './counters.ts';
 import { CrashWatch } from './crashes.ts';
 import { type Desk, LateAcks, type ReaderEvent, type Term } from './desk.ts';
@@ -165,7 +166,7 @@ export class ReaderTerm implements Term {
 
   /** Listens first, then looks at what lies there, then begins. */
   async open(): Promise<Outcome<void, StoreRefusal>> {
-    const acks = await this.ports.confirmations.open((a) => this.listener.hear(a));
+    const acks = await this.ports.confirmations.open((a) => this.#hear(a));
     if (acks.kind !== 'done') return acks;
     this.#keep(acks.value);
     const created = await this.ports.handOver.incarnation();
@@ -278,6 +279,14 @@ export class ReaderTerm implements Term {
   tellIfThere(member: LifecycleKey, event: Event): void {
     const desk = this.desks.get(member);
     if (desk !== undefined) this.tell(desk, event);
+  }
+
+  #hear(ack: AckSeen): void {
+    this.listener.hear(ack);
+    const { durable, pullsForMs: forMs } = ack;
+    if (forMs === undefined) return;
+    const member = this.ports.confirmations.memberOf(durable);
+    if (member !== undefined) this.attachmentNews({ kind: 'present', member, forMs });
   }
 
   attachmentNews(n: AttachmentNews): void {

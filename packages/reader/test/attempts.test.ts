@@ -414,3 +414,35 @@ test.each([
     expect(ids(bob)).toHaveLength(1 - letters);
   },
 );
+
+/** Bob answers each copy only when it has been renewed; `andNewer`: what he says of the new one then. */
+async function refuseLate(andNewer?: 'term' | 'ack', storedNs?: string): Promise<void> {
+  const old = w.handOver.of(bob);
+  await w.time.advance(120_000);
+  for (const c of old)
+    w.handOver.ack(c, { payload: 'term', detail: 'slowly', ...(storedNs && { storedNs }) });
+  if (andNewer) for (const c of w.handOver.of(bob)) w.handOver.ack(c, { payload: andNewer });
+  await w.time.advance(5_000);
+}
+
+test('a post that its member always refuses too late becomes a dead letter', async () => {
+  await start({ attemptsMax: 3 });
+  const bad = w.post(bob);
+  await w.attach(bob, 3_600_000);
+  for (let i = 0; i < 5; i++) await refuseLate();
+  expect(w.dead.of(bob)).toMatchObject([{ entry: bad, charge: { attempts: 3, detail: 'slowly' } }]);
+  expect([ids(bob), w.store.of(bob)]).toEqual([[], []]);
+});
+
+test.each([
+  ['counts once', [], 1],
+  ['is one with that of the newer copy', ['term'], 1],
+  ['gives way to a confirm of the newer copy', ['ack'], undefined],
+  ['that names another time counts not', [undefined, '1'], undefined],
+] as const)('a late refusal %s', async (_, [andNewer, storedNs], attempts) => {
+  w.post(bob);
+  await w.attach(bob, 3_600_000);
+  await refuseLate(andNewer, storedNs);
+  await w.time.advance(600_000);
+  expect(w.charges.rows.get(bob)?.[0]?.attempts).toBe(attempts);
+});

@@ -135,6 +135,22 @@ test.each(['+ACK', '+OK', '+NXT'])(
   },
 );
 
+test.each(['+NXT', '+NXT 2', '+NXT {"batch":1,"expires":20000000000}'])(
+  'an ack that asks for the next one attaches as a pull does: %s',
+  async (body) => {
+    const { reader } = await s.boot();
+    await s.put(BOB);
+    const t = first(await s.pull(BOB, 1));
+    must(await reader.detach(BOB));
+    const { entryId } = await s.put(BOB);
+    const reply = `${s.link.inboxPrefix}.next`;
+    const got: unknown[] = [];
+    must(await s.link.subscribe(reply, (m) => got.push(m.headers?.get(HEADER.entry))));
+    s.link.nc.publish(t.ackSubject, body, { reply });
+    await expect.poll(() => got).toEqual([entryId]);
+  },
+);
+
 test('of the kept acks of a copy the last one counts, with its time and a word, however many and long they are', async () => {
   const dlv = s.handOver();
   const copy = {

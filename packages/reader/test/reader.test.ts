@@ -793,6 +793,19 @@ test('a member that says it is still at it keeps its copy, whatever else is hear
   expect(ids(bob)).toEqual([next]);
 });
 
+test('what is given back after long work comes again soon, although the stream has let that copy go', async () => {
+  const { entryId } = w.post(bob);
+  await w.attach(bob);
+  const copies = w.handOver.of(bob);
+  for (const payload of ['progress', 'progress', 'nak'] as const) {
+    await w.time.advance(50_000);
+    for (const copy of copies) w.handOver.ack(copy, { payload });
+  }
+  w.handOver.copies.clear();
+  await w.time.advance(3_000);
+  expect(ids(bob)).toEqual([entryId]);
+});
+
 test('a word of being still at it that was under way at a good-bye brings nobody back', async () => {
   w.post(bob);
   await w.attach(bob);

@@ -1,24 +1,16 @@
-import { type Link, type Msg, statusOf } from '@plane3/link';
+import { type Link, statusOf } from '@plane3/link';
 import {
   done,
   lifecycleKey,
   type Outcome,
   PRESENCE_TTL_MS,
   type Presence,
-  parseJson,
   parseLifecycle,
   type SpaceNames,
 } from '@plane3/protocol';
 import type { AttachmentNews, Attachments } from '../ports.ts';
 import { memberOfDurable } from './confirmations.ts';
-
-/** A pull that is answered at once counts for this long: its sender is polling. */
-const POLL_HOLD_MS = 5_000;
-/** However long a pull says that it waits. */
-const PULL_HOLD_MS_MAX = 600_000;
-/** Every field of a pull fits twice. A longer one is not read, and counts as a poll (ADR 70). */
-const PULL_BYTES_MAX = 512;
-const NS_PER_MS = 1_000_000;
+import { pullHoldMs } from './pulls.ts';
 
 /** What is needed of a presence record. */
 export interface PresenceSeen extends Pick<Presence, 'status' | 'lifecycleUid' | 'handOver'> {
@@ -56,7 +48,8 @@ export class NatsAttachments implements Attachments {
     const head = `$JS.API.CONSUMER.MSG.NEXT.${this.#stream}.`;
     const pulls = await this.#link.subscribe(`${head}*`, (m) => {
       const member = memberOfDurable(m.subject.slice(head.length));
-      const forMs = m.subject.startsWith(head) ? pullHoldMs(m) : undefined;
+      const forMs =
+        m.subject.startsWith(head) && statusOf(m) === 0 ? pullHoldMs(m.data) : undefined;
       if (member !== undefined && forMs !== undefined) onNews({ kind: 'present', member, forMs });
     });
     if (pulls.kind !== 'done') return pulls;
@@ -76,19 +69,4 @@ export class NatsAttachments implements Attachments {
       undo?.();
     });
   }
-}
-
-/** How long a pull waits; `undefined` for what is no pull. */
-function pullHoldMs(m: Msg): number | undefined {
-  if (statusOf(m) !== 0) return undefined;
-  if (m.data.length > PULL_BYTES_MAX) return POLL_HOLD_MS;
-  if (m.data.length === 0) return PULL_HOLD_MS_MAX;
-  const json = parseJson(m.data);
-  if (!json.ok) return undefined;
-  if (typeof json.value === 'number') return PULL_HOLD_MS_MAX;
-  if (typeof json.value !== 'object' || json.value === null) return undefined;
-  const { expires, no_wait } = json.value as { expires?: unknown; no_wait?: unknown };
-  const waits = typeof expires === 'number' && expires > 0 ? expires / NS_PER_MS : undefined;
-  if (waits === undefined) return no_wait === true ? POLL_HOLD_MS : PULL_HOLD_MS_MAX;
-  return Math.min(PULL_HOLD_MS_MAX, Math.max(POLL_HOLD_MS, Math.ceil(waits)));
 }

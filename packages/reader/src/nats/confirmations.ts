@@ -10,6 +10,7 @@ import {
 import { type AckPayload, type AckSeen, detailOf, payloadOf } from '../confirmation.ts';
 import type { Confirmations } from '../ports.ts';
 import { type MemberIn, membersIn } from './members-in.ts';
+import { nextHoldMs } from './pulls.ts';
 
 const PREFIX = 'dlv_';
 
@@ -38,11 +39,14 @@ export class NatsConfirmations implements Confirmations {
       // A pull consumer's delivery would have the broker's own ack subject to reply to.
       const made = m.reply?.startsWith('$JS.') === true;
       const detail = detailOf(m.data);
+      const payload = isBrokers(m) ? brokersOwn(m) : made ? 'other' : payloadOf(m.data);
+      const pullsForMs = payload === 'ack' && m.reply ? nextHoldMs(m.data) : undefined;
       onAck({
         durable: at.consumer,
         seq: at.seq,
         storedNs: at.storedNs,
-        payload: isBrokers(m) ? brokersOwn(m) : made ? 'other' : payloadOf(m.data),
+        payload,
+        ...(pullsForMs === undefined ? {} : { pullsForMs }),
         ...(detail === undefined ? {} : { detail }),
       });
     });

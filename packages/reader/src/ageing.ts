@@ -1,0 +1,54 @@
+import { chargeRefusal } from './attempts.ts';
+import type { Decision, MemberState } from './model.ts';
+import { copyTtlMs } from './settings.ts';
+import { release, takenBack } from './window.ts';
+
+/** Copies that stay unanswered for long are taken back, for new ones. Part of the machine. */
+
+/** Not while a retraction is under way: in an outage one more would wait behind it with each sweep. */
+export function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
+  if (s.holds > 0) return;
+  // Within the grace pulled ones stay, and are not asked for again once the stream has let them go.
+  const ageMsMax = s.attachment === 'attached' ? Number.POSITIVE_INFINITY : copyTtlMs(s.limits);
+  const isOld = (ageMs: number): boolean => ageMs >= s.limits.copyAgeMs && ageMs <= ageMsMax;
+  const old: number[] = [];
+  for (const h of s.held.values())
+    if (h.state === 'handed-over' && isOld(nowMs - h.sinceMs)) old.push(h.facts.storeSeq);
+  if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
+}
+
+export function aged(s: MemberState, storeSeqs: readonly number[], nowMs: number): void {
+  for (const storeSeq of storeSeqs) {
+    const h = s.held.get(storeSeq);
+    if (h?.state === 'handed-over')
+      s.held.set(storeSeq, { ...h, sinceMs: Math.min(h.sinceMs, nowMs - s.limits.copyAgeMs) });
+  }
+}
+
+/** It is as old again as the stream takes it to be, which may have let it go. */
+export function givenBack(s: MemberState, copySeq: number): void {
+  const h = s.held.get(s.byCopy.get(copySeq) ?? 0);
+  if (h?.state === 'handed-over' && h.firstMs !== undefined)
+    s.held.set(h.facts.storeSeq, { ...h, sinceMs: h.firstMs });
+}
+
+/** Not charged yet: the member may have the newer copy in hand, and its answer to that one decides. */
+export function refusedLate(s: MemberState, storeSeq: number, detail: string): void {
+  const h = s.held.get(storeSeq);
+  if (h?.state === 'handed-over') s.held.set(storeSeq, { ...h, refusedLate: detail });
+}
+
+export function expired(
+  s: MemberState,
+  storeSeqs: readonly number[],
+  nowMs: number,
+  out: Decision[],
+): void {
+  for (const storeSeq of storeSeqs) {
+    const h = s.held.get(storeSeq);
+    if (h?.state !== 'handed-over' || h.refusedLate === undefined) continue;
+    release(s, h);
+    chargeRefusal(s, h, h.refusedLate, nowMs, out);
+  }
+  takenBack(s, storeSeqs);
+}
