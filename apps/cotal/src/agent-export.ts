@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { credentialFacts } from '@plane3/link';
-import { Plane3Error, parseLifecycle, principalId } from '@plane3/protocol';
+import { type Lifecycle, Plane3Error, parseLifecycle, principalId } from '@plane3/protocol';
 import {
   ensureSecretFolder,
   LEASE_TTL_MS_DEFAULT,
@@ -115,6 +115,7 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
       detail: `${ctx.root} has a space of that name at ${known.server}`,
       help: 'use another folder: add --root DIR',
     });
+  await requireNewest(ctx, file, lifecycle);
   makeFolder(ctx);
   ensureSecretFolder(ctx.paths.credentialsFolder);
   // The newest file knows best where the mesh is, and whom to trust there.
@@ -125,6 +126,23 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
   ctx.out.data(value, () =>
     ctx.out.runnable(`${value.principal} can act from here: cotal inbox --as ${lifecycle.actor}`),
   );
+}
+
+/** The credential that was written last counts: an old file would put a revoked key before the living one. */
+async function requireNewest(
+  ctx: Context,
+  { creds }: AgentFile,
+  { actor }: Lifecycle,
+): Promise<void> {
+  const { issuer, userKey, issuedAtMs } = await credentialFacts(new TextEncoder().encode(creds));
+  for (const { file } of agentFiles(ctx).filter((a) => a.lifecycle.actor === actor)) {
+    const has = await credentialFacts(readFileSync(file)).catch(() => undefined);
+    if (has?.issuer === issuer && has.userKey !== userKey && has.issuedAtMs > issuedAtMs)
+      throw new Plane3Error('already-exists', {
+        detail: `a newer credential of ${actor}: ${file}`,
+        help: 'export the agent anew; to go back to the older one, remove that file first',
+      });
+  }
 }
 
 /** Whether agents of another mesh act from here. */

@@ -46,8 +46,14 @@ describe('a mesh on a broker elsewhere', () => {
     const file = path.join(mesh.root, 'amy.json');
     await mesh.ok('agent', 'export', 'amy', '--server', address, '--to', file);
     const there = new Mesh();
+    const exportedAt = Date.now();
     await there.ok('agent', 'import', file);
-    expect((await there.run('history', 'team', '--as', 'amy')).code).toBe(0);
+    await mesh.ok('agent', 'set', 'amy', '--read', 'team.b');
+    await expect.poll(() => Date.now() - exportedAt).toBeGreaterThan(1_000); // tokens count seconds
+    await mesh.ok('agent', 'export', 'amy', '--server', address, '--to', `${file}.2`);
+    await there.ok('agent', 'import', `${file}.2`);
+    expect((await there.run('agent', 'import', file)).stderr).toContain('a newer credential');
+    expect((await there.run('history', 'team.b', '--as', 'amy')).code).toBe(0);
     // It has no keys to look with: a monitor is told so in its own format.
     expect(await there.run('check', 'delivery', '--format', 'nagios')).toMatchObject({
       code: 2,
