@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: Nobody answers where the delivery daemon was
       - alert: DeliveryNotServing
-        expr: deliveryd_serving == 0
+        expr: deliveryd_serving == 0 unless deliveryd_standing_by == 1
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -64,8 +64,11 @@ export async function daemonProcess(
 export const followedDaemon = (ctx: Pick<Context, 'paths'>): Promise<DaemonProcess> =>
   daemonProcess(ctx, (daemon) => daemon.isAside !== true);
 
-const wantedDaemon = (mesh: MeshContext, o: DaemonWishes): Promise<DaemonProcess> =>
-  o.follows === true ? followedDaemon(mesh) : daemonProcess(mesh);
+async function wantedDaemon(mesh: MeshContext, o: DaemonWishes): Promise<DaemonProcess> {
+  const recorded = o.follows === true ? undefined : await daemonProcess(mesh);
+  // One that was aside may have taken the root's record, and gone with it.
+  return recorded === undefined || recorded.kind === 'none' ? followedDaemon(mesh) : recorded;
+}
 
 async function startingDaemon(paths: Context['paths']): Promise<DaemonProcess> {
   const pid = (await runningOf(paths.deliveryStartingPid))?.pid;

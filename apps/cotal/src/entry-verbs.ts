@@ -319,7 +319,12 @@ export async function pause(
 }
 
 export async function drain(mesh: MeshContext, waitMs: number): Promise<void> {
-  const { unconfirmed } = await ask(mesh, 'drain', { waitMs }, waitMs + DRAIN_SLACK_MS);
+  const asked = ask(mesh, 'drain', { waitMs }, waitMs + DRAIN_SLACK_MS);
+  const { unconfirmed } = await asked.catch((e: unknown) => {
+    if (isPlane3Error(e) && 'shard' in e.context)
+      mesh.out.warn('the daemons of other shards may be stopping: cotal status');
+    throw e;
+  });
   mesh.out.data({ unconfirmed }, () =>
     unconfirmed === 0
       ? mesh.out.runnable('drained; the daemon stops. “cotal up” starts it again')

@@ -6,7 +6,7 @@ import { Holder } from './holder.ts';
 import { requireChannel } from './member-verbs.ts';
 import { ago, printable } from './output.ts';
 import { refusalOf } from './refusal.ts';
-import { askEach, everyPage, merged } from './shards.ts';
+import { askEach, everyPage, merged, unservedShard } from './shards.ts';
 import { table } from './table.ts';
 
 const ASK_DEADLINE_MS = 5_000;
@@ -38,6 +38,7 @@ export async function ask<C extends DeliveryCommand>(
     const answer = await (command === 'dead-letters' && !('member' in args)
       ? holder.callAny(command, args, deadlineMs)
       : holder.call(command, args, deadlineMs, shard));
+    if (answer === undefined && count > 1) throw unservedShard(shard);
     if (answer === undefined)
       throw new Plane3Error('not-serving', { detail: 'nobody holds the lease' });
     if (answer.ok) return answer.data;

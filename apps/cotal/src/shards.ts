@@ -1,4 +1,4 @@
-import type { DeliveryCalls, DeliveryCommand } from '@plane3/endpoint';
+import type { DeliveryCalls, DeliveryCommand, StatusData, StatusPart } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
 import type { Holder, SeatLook } from './holder.ts';
 import { isoOf } from './output.ts';
@@ -54,6 +54,14 @@ export async function everyPage<C extends DeliveryCommand>(
   }
 }
 
+/** Of a space with several: `cotal up` starts no daemon beside one that runs. */
+export const unservedShard = (shard: number, context = {}): Plane3Error =>
+  new Plane3Error('not-serving', {
+    detail: `nobody serves shard ${shard}`,
+    context,
+    help: `where no daemon runs: cotal up; beside others: cotal deliver --shard ${shard}`,
+  });
+
 /**
  * Asks the daemon of every shard; one that does not answer fails the whole, as `context.shard`. Side by side: in the time that
  * one needs to drain, another one would take over what a third has given back.
@@ -71,17 +79,26 @@ export async function askEach<C extends DeliveryCommand>(
   const ofShard = (shard: number): Promise<readonly Data<C>[]> =>
     everyPage<C>(args, async (more) => {
       const answer = await holder.call(command, more, deadlineMs, shard);
-      if (answer === undefined)
-        throw new Plane3Error('not-serving', {
-          detail: `nobody serves shard ${shard}`,
-          context: { shard },
-        });
+      if (answer === undefined) throw unservedShard(shard, { shard });
       if (!answer.ok)
         throw refusalOf({ ...answer, message: `shard ${shard}: ${answer.message}` }, { shard });
       return answer.data;
     });
   const parts = await Promise.all(Array.from({ length: count }, (_, shard) => ofShard(shard)));
   return merged(command, parts.flat());
+}
+
+/** That of the first shard, unless another has worse to tell, which is named then. */
+export function worstPart(
+  statuses: readonly (StatusData | undefined)[],
+  name: string,
+): StatusPart | undefined {
+  const parts = statuses.map((status) => status?.parts[name]);
+  const worst =
+    parts.find((p) => p !== undefined && p.state !== 'serving') ??
+    parts.find((p) => p?.reason !== undefined);
+  if (worst === undefined || worst === parts[0]) return parts[0];
+  return { ...worst, reason: `shard ${parts.indexOf(worst)}: ${worst.reason ?? worst.state}` };
 }
 
 export interface ShardReport {

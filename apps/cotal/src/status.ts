@@ -16,7 +16,7 @@ import { peerStatus, soleAgent } from './peer-status.ts';
 import { lastReport } from './renewal.ts';
 import { type Seat, seatText } from './seat.ts';
 import { type Supervision, supervision } from './service.ts';
-import { type ShardReport, shardReport } from './shards.ts';
+import { type ShardReport, shardReport, worstPart } from './shards.ts';
 import { fullnessText, isFull, roomsOf, type StoreRoom } from './store-room.ts';
 import { table } from './table.ts';
 import { unconfirmedLines, undelivered, undeliveredLines } from './undelivered.ts';
@@ -53,15 +53,15 @@ export async function status(mesh: MeshContext): Promise<number> {
       ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }
       : alive;
   const daemon = daemonPart(mesh, process, answer, broker.state);
-  const credentials = withInForce(files, answer.data?.parts['credentials']);
+  const statuses = answer.looks?.map((l) => l.status) ?? [];
+  const credentials = withInForce(files, worstPart(statuses, 'credentials'));
   const states = [broker.state, ...answer.shards.map((s) => s.state)];
   if (mesh.record.mode === 'auth') {
     states.push(daemon.state, credentials.state);
     // That of another machine is looked at there.
     if (manager.state !== 'unknown') states.push(manager.state);
   }
-  const parts = { ...partsOf(mesh, answer.data), credentials };
-  const statuses = answer.looks?.map((l) => l.status) ?? [];
+  const parts = { ...partsOf(mesh, statuses), credentials };
   const value = {
     space: mesh.space,
     state: overall(states),
@@ -159,7 +159,7 @@ export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
 function daemonPart(
   mesh: MeshContext,
   process: Awaited<ReturnType<typeof daemonProcess>>,
-  { data, seat, account }: Answer,
+  { data, seat, account, shards }: Answer,
   brokerState: string,
 ) {
   const pid = process.kind === 'running' ? process.pid : (data?.pid ?? null);
@@ -176,8 +176,9 @@ function daemonPart(
     };
   if (data === undefined) {
     const isAlive = process.kind === 'running';
+    const which = shards.length > 1 ? ' shard 0' : '';
     const end = isAlive
-      ? { since: null, reason: `alive, not serving (${seatText(seat)})` }
+      ? { since: null, reason: `alive, not serving${which} (${seatText(seat)})` }
       : notHere(seat, howItEnded('delivery', mesh));
     const incarnation = isAlive ? (process.incarnation ?? null) : null;
     return {
@@ -294,11 +295,14 @@ const PARTS = [
   'membership_feed',
 ] as const;
 
-function partsOf(mesh: MeshContext, data: StatusData | undefined): Record<string, PartReport> {
+function partsOf(
+  mesh: MeshContext,
+  statuses: readonly (StatusData | undefined)[],
+): Record<string, PartReport> {
   const why = mesh.record.mode === 'open' ? 'open mode' : 'the daemon did not answer';
   return Object.fromEntries(
     PARTS.map((name) => {
-      const part: StatusPart | undefined = data?.parts[name];
+      const part = worstPart(LODGERS.includes(name) ? statuses.slice(0, 1) : statuses, name);
       return [
         name,
         part === undefined

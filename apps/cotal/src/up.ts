@@ -37,7 +37,12 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
       const wanted = decideRecord(ctx, isFirst ? flags : {});
       if (wanted.mode === 'open') return upOpen(ctx, wanted);
       const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
-      const whole = await ensureMesh(ctx, wanted, asked);
+      const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+      const whole = await ensureMesh(ctx, wanted, asked).catch((e: unknown) => {
+        if (isNew && flags.shards !== undefined)
+          ctx.out.warn(`say --shards ${flags.shards} again: only a daemon's start records that`);
+        throw e;
+      });
       if (isFirst && !whole.daemon.started) await warnOfUnread(ctx);
       if (isFirst && flags.sync === 'always' && wanted.broker === 'external')
         ctx.out.warn(

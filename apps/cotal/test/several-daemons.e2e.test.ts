@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { identify } from '@plane3/broker';
 import { spacePaths } from '@plane3/space';
@@ -10,7 +10,11 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   onTestFinished(() => mesh.end());
   const records = () =>
     readdirSync(path.join(mesh.root, '.cotal')).filter((f) => /^delivery.*\.pid$/.test(f));
+  const mistyped = mesh.startAfter(`process.env.DELIVERYD_SHARD = '9';`, 'up', '--shards', '2');
+  await mistyped.waitFor(/say --shards 2 again/);
+  await mistyped.exit();
   await mesh.ok('up', '--shards', '2');
+  expect(await mesh.ok('status')).toMatchObject({ warnings: [] });
   await killRecorded(spacePaths(mesh.root, 'main').deliveryPid);
   const daemons = [mesh.start('deliver', '--shard', '0')];
   await daemons[0]?.waitFor(/daemon\.ready/);
@@ -40,5 +44,7 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
 
   // The first of several machines: the daemons of the others come afterwards.
   expect(await mesh.type(`DELIVERYD_SHARD=0 cotal up --root ${mesh.root}`)).toBe(0);
+  rmSync(spacePaths(mesh.root, 'main').deliveryPid); // as a standby that has come and gone leaves it
   expect((await mesh.run('up')).code).toBe(3);
+  expect((await mesh.run('drain')).stderr).toMatch(/may be stopping.*deliver --shard 1/s);
 });

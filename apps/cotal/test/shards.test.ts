@@ -1,6 +1,7 @@
+import type { StatusData } from '@plane3/endpoint';
 import { expect, test } from 'vitest';
 import type { Holder } from '../src/holder.ts';
-import { askEach } from '../src/shards.ts';
+import { askEach, worstPart } from '../src/shards.ts';
 
 test('all shards are asked at once, and what they answer is told in their order', async () => {
   const asked: (() => void)[] = [];
@@ -16,4 +17,22 @@ test('all shards are asked at once, and what they answer is told in their order'
     members: ['of 0', 'of 1', 'of 2'],
     asOf: 8,
   });
+});
+
+const [well, warns, ill] = [
+  { state: 'serving' },
+  { state: 'serving', reason: 'look' },
+  { state: 'degraded', reason: 'stuck' },
+];
+test.each([
+  [[well, well], well],
+  [[ill, ill], ill],
+  [[undefined, well], undefined],
+  [[well, undefined, warns], { ...warns, reason: 'shard 2: look' }],
+  [[warns, ill], { ...ill, reason: 'shard 1: stuck' }],
+])('a part is shown of the shard that has the worst to tell: %j', (parts, shown) => {
+  const statuses = parts.map(
+    (reader) => reader && ({ parts: { reader } } as unknown as StatusData),
+  );
+  expect(worstPart(statuses, 'reader')).toEqual(shown);
 });

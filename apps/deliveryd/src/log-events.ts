@@ -17,7 +17,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'lease.regained': 'the lease is held again',
   'lease.left': 'the row could not be released and ends by itself',
   'fence.refused': 'the broker refused a write for its fence: a successor, or something planted',
-  'shard.standby': 'others serve all of its shards; it takes over what they leave',
+  'shard.standby': 'it serves no shard, and takes over what others leave',
   'shard.taken': 'a shard that nobody served was taken over',
   'shard.not-taken': 'that failed and is tried again',
   'shard.lost': 'another daemon took a shard over',

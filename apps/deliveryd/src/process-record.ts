@@ -9,7 +9,7 @@ import {
   writePidRecord,
 } from '@plane3/broker';
 import type { SpacePaths } from '@plane3/space';
-import type { Settings } from './settings.ts';
+import { type Settings, sharesSpace } from './settings.ts';
 
 interface DaemonFacts {
   /** Empty: it stands by, as others serve all of its shards. */
@@ -78,7 +78,7 @@ export class ProcessRecord {
   }
 
   async #isAside(): Promise<boolean> {
-    if (this.#shards.shard === undefined) return false;
+    if (!sharesSpace(this.#shards)) return false;
     return (await runningOf(this.#startingFile))?.pid !== process.pid;
   }
 

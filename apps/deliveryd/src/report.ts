@@ -8,6 +8,8 @@ export interface DeliveryReport {
   readonly state: 'starting' | 'serving' | 'degraded' | 'in-doubt' | 'closing';
   /** Why it is not serving. */
   readonly reason: string | null;
+  /** With `starting`: others hold all of its shards, so nothing is wrong. */
+  readonly stands_by?: true;
   readonly incarnation: string | null;
   readonly pid: number;
   /** ISO time at which this state was read. */
@@ -39,4 +41,10 @@ export const startingReport = (space: string): DeliveryReport => ({
   as_of: new Date().toISOString(),
   lease: null,
   parts: {},
+});
+
+export const standbyReport = (space: string): DeliveryReport => ({
+  ...startingReport(space),
+  reason: 'it stands by: others hold all of its shards',
+  stands_by: true,
 });

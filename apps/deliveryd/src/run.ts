@@ -7,7 +7,7 @@ import { keepSmall } from './idle-collection.ts';
 import { createFileLogger, createLogger, type Logger } from './log.ts';
 import { resolveMesh } from './mesh.ts';
 import { ProcessRecord } from './process-record.ts';
-import { resolveSettings, type Settings, type SettingsInput } from './settings.ts';
+import { resolveSettings, type Settings, type SettingsInput, sharesSpace } from './settings.ts';
 
 /** After the first signal the daemon has this long; then it goes without asking further. */
 const SHUTDOWN_MAX_MS = 5_000;
@@ -24,7 +24,7 @@ function parse(argv: readonly string[]): { flags: SettingsInput; file: string | 
     .option('--vault-creds <file>', 'credential for the vault account')
     .option('--root <dir>', 'folder that holds .cotal')
     .option('--shards <n>', 'how many shards the space has; its first daemon fixes it')
-    .option('--shard <list>', 'those to serve, such as 0,2 (default: all)')
+    .option('--shard <list>', 'those to serve, such as 0,2 (default: all but --standby)')
     .option('--standby <list>', 'those to take over when nobody serves them')
     .option('--http <host:port>', 'live, ready, status, metrics and a status page')
     .option('--on-recreated <what>', 'a channel stream made anew: refuse or restart')
@@ -67,15 +67,19 @@ export async function runDeliveryd(
   try {
     return await serve(settings, log);
   } catch (e) {
-    return logFailure(log, e);
+    return logFailure(log, e, sharesSpace(settings));
   } finally {
     log.flush();
   }
 }
 
 /** The last line; answers the exit code. */
-function logFailure(log: Logger, e: unknown): number {
+function logFailure(log: Logger, e: unknown, isOneOfSeveral = false): number {
   const error = failureOf(e);
+  const also =
+    isOneOfSeveral && (error.code === 'store-recreated' || error.code === 'rights-lost')
+      ? '; start each further daemon once with --on-recreated restart'
+      : '';
   log.fatal(
     {
       event: 'daemon.exit',
@@ -85,7 +89,7 @@ function logFailure(log: Logger, e: unknown): number {
       context: error.context,
       ...(error.code === 'defect' ? { stack: e instanceof Error ? e.stack : String(e) } : {}),
     },
-    `${error.message}; repair: ${error.help}`,
+    `${error.message}; repair: ${error.help}${also}`,
   );
   return error.exitCode;
 }

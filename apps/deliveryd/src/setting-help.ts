@@ -17,7 +17,7 @@ export const SETTING_HELP: Readonly<Record<keyof Settings, string>> = {
   vaultCreds: 'credential file for the vault; unset: the one of the root',
   brokers: 'names of all brokers of a cluster: without them nobody can be proved gone from it',
   shards: 'how many shards the space has: its first daemon fixes it; unset: what it fixed, else 1',
-  shard: 'the shards that this daemon serves; unset: all of them',
+  shard: 'the shards that this daemon serves; unset: all that it does not stand by for',
   standby: 'those that it takes over when nobody has held them for `standbyMs`',
   standbyMs: 'see `standby`',
   logLevel: 'the least that is logged',

@@ -146,3 +146,7 @@ export function resolveSettings(sources: {
   );
   return invalid([...empty, ...wrong].join('; '));
 }
+
+/** Who is told shards, to serve or to stand by for, is one of several daemons. */
+export const sharesSpace = ({ shard, standby }: Pick<Settings, 'shard' | 'standby'>): boolean =>
+  shard !== undefined || standby.length > 0;

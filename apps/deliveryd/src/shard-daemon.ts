@@ -30,7 +30,7 @@ import { whyNot } from './must.ts';
 import { Observation } from './observation.ts';
 import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
-import type { Settings } from './settings.ts';
+import { type Settings, sharesSpace } from './settings.ts';
 import type { Shard } from './shard.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
@@ -392,9 +392,7 @@ export class ShardDaemon {
   async #restart(doubts: number): Promise<void> {
     if (!this.#served) return; // the start has failed, and gives the lease back
     const { connections, log, settings } = this.#p;
-    // Who was told its shards shares the space with others.
-    const isShared = settings.shard !== undefined;
-    const unansweredMsMax = isShared ? IN_THE_WAY_MS_MAX : settings.brokerGoneMs;
+    const unansweredMsMax = sharesSpace(settings) ? IN_THE_WAY_MS_MAX : settings.brokerGoneMs;
     let told = '';
     for (;;) {
       await connections.allStand();

@@ -9,7 +9,8 @@ import { clock } from './host.ts';
 import type { HttpSurface } from './http/server.ts';
 import { Identity } from './identity.ts';
 import { DRAIN_WAIT_MS } from './pausing.ts';
-import { type DeliveryReport, startingReport } from './report.ts';
+import { type DeliveryReport, standbyReport, startingReport } from './report.ts';
+import { sharesSpace } from './settings.ts';
 import { makeShard } from './shard.ts';
 import {
   type Closed,
@@ -57,6 +58,8 @@ export class ShardSet {
   readonly #starting = new Map<number, Promise<void>>();
   /** Since when nobody was seen to hold a shard that this process waits for. */
   readonly #freeSinceMs = new Map<number, number>();
+  /** Shards that somebody else held at the last look. */
+  readonly #elsewhere = new Set<number>();
   readonly #identity: Identity;
   /** For take-overs, which nobody waits for but `close`. */
   readonly #orClosed: OrStopped;
@@ -75,7 +78,8 @@ export class ShardSet {
     const { settings, count, connections, names } = p;
     this.#p = p;
     this.http = p.http;
-    this.#serve = settings.shard ?? Array.from({ length: count }, (_, i) => i);
+    const all = Array.from({ length: count }, (_, i) => i);
+    this.#serve = settings.shard ?? all.filter((i) => !settings.standby.includes(i));
     this.#standby = settings.standby.filter((i) => !this.#serve.includes(i));
     this.#identity = new Identity(async (incarnation) => p.onHeld?.(incarnation));
     this.#brokerWatch = new BrokerWatch({ everyMs: LOOK_MS, goneMs: settings.brokerGoneMs });
@@ -115,7 +119,7 @@ export class ShardSet {
     }
     if (this.#daemons.size === 0) {
       const at = { event: 'shard.standby', component: 'shards' };
-      this.#p.log.info(at, 'all of its shards are served elsewhere');
+      this.#p.log.info(at, 'it serves no shard, and stands by');
       await this.#identity.standsBy();
     }
     this.#disconnects.start();
@@ -134,7 +138,9 @@ export class ShardSet {
   }
 
   status(): DeliveryReport {
-    return reportOfAll(this.reports()) ?? startingReport(this.#p.settings.space);
+    const { space } = this.#p.settings;
+    const standsBy = [...this.#serve, ...this.#standby].every((i) => this.#elsewhere.has(i));
+    return reportOfAll(this.reports()) ?? (standsBy ? standbyReport : startingReport)(space);
   }
 
   /** Of each shard by itself. */
@@ -228,9 +234,8 @@ export class ShardSet {
   #lookAtBroker(): void {
     const { connections, log, mesh, settings } = this.#p;
     const { broken } = connections;
-    // Who was told its shards shares the space with others.
     const isInTheWay =
-      settings.shard !== undefined && this.#daemons.size > 0 && connections.lease.connected;
+      sharesSpace(settings) && this.#daemons.size > 0 && connections.lease.connected;
     const seen = this.#brokerWatch.look({ nowMs: clock.monotonicMs(), broken, isInTheWay });
     if (seen.kind === 'starved')
       log.warn(
@@ -262,6 +267,8 @@ export class ShardSet {
       if (this.#daemons.has(index) || this.#starting.has(index)) continue;
       const isVacant = await this.#vacancies.isVacant(index);
       if (this.#closing !== undefined || this.#isDraining) return;
+      if (isVacant === false) this.#elsewhere.add(index);
+      else this.#elsewhere.delete(index);
       if (!isVacant) {
         this.#freeSinceMs.delete(index);
         continue;

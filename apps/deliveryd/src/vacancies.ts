@@ -17,11 +17,11 @@ export class Vacancies {
 
   /**
    * It has no row, or one that nobody has renewed for a whole TTL: a broker whose clock was set back
-   * keeps that. False while the broker does not say.
+   * keeps that. `undefined` while the broker does not say.
    */
-  async isVacant(shard: number): Promise<boolean> {
+  async isVacant(shard: number): Promise<boolean | undefined> {
     const row = await this.#rows.get(leaseKey(shard));
-    if (row.kind !== 'done') return false;
+    if (row.kind !== 'done') return undefined;
     if (row.value === undefined) return true;
     const { revision } = row.value;
     const seen = this.#seen.get(shard);

@@ -182,6 +182,21 @@ test('a daemon whose shards are all served elsewhere says that it is there, and 
   await eventually(() => delivery.status().incarnation === delivery.incarnation);
 });
 
+test('a spare says that it stands by only while it sees all shards held, and takes them over', async () => {
+  await nobody();
+  const first = await daemon();
+  const { delivery, relay } = await daemon({ standby: '0,1', standbyMs: 0 });
+  const standsBy = () => delivery.status().stands_by;
+  await expect.poll(standsBy).toBe(true);
+  relay.refuse(true);
+  relay.cut();
+  await expect.poll(standsBy).toBeUndefined();
+  relay.refuse(false);
+  await first.stop();
+  await delivery.ready();
+  expect(standsBy()).toBeUndefined();
+});
+
 test('a process that only stands by ends as well when its broker stays away', async () => {
   await nobody();
   await daemon();

@@ -67,6 +67,9 @@ export const CATALOGUE: readonly Metric[] = [
   gauge('deliveryd_serving', '1 while the daemon serves as holder of the lease', ({ report }) =>
     report.state === 'serving' ? 1 : 0,
   ),
+  gauge('deliveryd_standing_by', '1 while others hold all of its shards', ({ report }) =>
+    report.stands_by ? 1 : 0,
+  ),
   gauge('deliveryd_lease_trusted_seconds', 'How long the lease holds without a renewal', (f) =>
     seconds(f.report.lease?.trusted_for_ms),
   ),
