@@ -65,9 +65,11 @@ export const followedDaemon = (ctx: Pick<Context, 'paths'>): Promise<DaemonProce
   daemonProcess(ctx, (daemon) => daemon.isAside !== true);
 
 async function wantedDaemon(mesh: MeshContext, o: DaemonWishes): Promise<DaemonProcess> {
-  const recorded = o.follows === true ? undefined : await daemonProcess(mesh);
-  // One that was aside may have taken the root's record, and gone with it.
-  return recorded === undefined || recorded.kind === 'none' ? followedDaemon(mesh) : recorded;
+  if (o.follows === true) return followedDaemon(mesh);
+  const recorded = await daemonProcess(mesh);
+  // One that is aside may have gone with the root's record, or have it and only stand by.
+  const isIdle = recorded.kind === 'running' && recorded.incarnation === '';
+  return recorded.kind === 'none' || isIdle ? followedDaemon(mesh) : recorded;
 }
 
 async function startingDaemon(paths: Context['paths']): Promise<DaemonProcess> {

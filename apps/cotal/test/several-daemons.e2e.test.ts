@@ -42,6 +42,11 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   expect.soft(await mesh.ok('creds', 'renew')).toMatchObject({ adopted: true });
   await mesh.ok('down', '--keep-broker');
 
+  const patient = `process.env.DELIVERYD_STANDBY_MS = '60000';`;
+  const spare = mesh.startAfter(patient, 'deliver', '--standby', '0,1');
+  await spare.waitFor(/shard\.standby/);
+  await expect.poll(records).toHaveLength(2); // `up` is not to take it for a daemon that serves
+
   // The first of several machines: the daemons of the others come afterwards.
   expect(await mesh.type(`DELIVERYD_SHARD=0 cotal up --root ${mesh.root}`)).toBe(0);
   rmSync(spacePaths(mesh.root, 'main').deliveryPid); // as a standby that has come and gone leaves it

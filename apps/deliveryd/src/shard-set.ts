@@ -291,8 +291,8 @@ export class ShardSet {
           if (this.#closing !== undefined) return;
           void this.#identity.lost(index);
           // The next start repairs that. Who only stands in for another goes on with its own shards.
-          if (isPlane3Error(e) && FOR_A_START.includes(e.code) && this.#serve.includes(index))
-            this.#end(e);
+          const isOwn = this.#serve.length === 0 || this.#serve.includes(index);
+          if (isPlane3Error(e) && FOR_A_START.includes(e.code) && isOwn) this.#end(e);
           else if (!isHeld(e))
             log.warn({ event: 'shard.not-taken', ...at, why: String(e) }, 'tried again');
         },

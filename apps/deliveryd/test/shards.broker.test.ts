@@ -220,21 +220,31 @@ test('a stop does not wait for a shard that is just being taken over', async () 
   expect(await rows.get(leaseKey(0))).toEqual({ kind: 'done', value: undefined });
 });
 
-test('a process that finds the channel stream without its end when it takes over a shard of its own ends', async () => {
-  await nobody();
-  const one = await daemon({ shard: '0' });
-  const other = await daemon();
-  const chat = new JetStreamApi(await world.links.get('delivery'));
-  const info = must(await chat.streamInfo(NAMES.streams.chat));
-  const changes = [{ was: 'live', throughSeq: info.state.last_seq + 1 }] as const;
-  const row = encodeClassRow({ incarnation: incarnationOf(info), now: null, changes });
-  const state = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.state);
-  must(await state.put('class.lost', row));
-  await one.stop();
-  expect(await other.delivery.ended).toMatchObject({ code: 'end-lost' });
-  await other.stop();
-  must(await state.remove('class.lost'));
-});
+test.each([
+  ['a shard of its own', { shard: '0' }, {}],
+  ['as a spare', {}, { standby: '0,1', standbyMs: 0 }],
+])(
+  'a process that finds the channel stream without its end when it takes over %s ends',
+  async (_, ofOne, ofOther) => {
+    await nobody();
+    const one = await daemon(ofOne);
+    const other = await daemon(ofOther);
+    const chat = new JetStreamApi(await world.links.get('delivery'));
+    const info = must(await chat.streamInfo(NAMES.streams.chat));
+    const changes = [{ was: 'live', throughSeq: info.state.last_seq + 1 }] as const;
+    const row = encodeClassRow({ incarnation: incarnationOf(info), now: null, changes });
+    const state = new Bucket(
+      await world.links.get('delivery-vault'),
+      undefined,
+      NAMES.buckets.state,
+    );
+    must(await state.put('class.lost', row));
+    await one.stop();
+    expect(await other.delivery.ended).toMatchObject({ code: 'end-lost' });
+    await other.stop();
+    must(await state.remove('class.lost'));
+  },
+);
 
 test('where the number of shards is lost no daemon makes up another one', async () => {
   await nobody();

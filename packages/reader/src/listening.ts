@@ -1,7 +1,15 @@
 import type { LifecycleKey } from '@plane3/protocol';
 import { type AckSeen, meaningOf } from './confirmation.ts';
 import { add } from './counters.ts';
-import { type Desk, type LateAcks, pause, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
+import {
+  type Desk,
+  type LateAcks,
+  type LateCopy,
+  pause,
+  readCopyOf,
+  repeatDelayMs,
+  type Term,
+} from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
@@ -16,6 +24,8 @@ export class Listener {
   readonly #leaver: Leaver;
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
+  /** A copy is refused once. It may still be confirmed. */
+  readonly #refusedLate = new WeakSet<LateCopy>();
   #before: AckSeen[] | undefined = [];
   #keptBefore: (() => void)[] = [];
 
@@ -124,8 +134,10 @@ export class Listener {
     }
     const desk = this.#term.desks.get(member);
     if (meaningOf(ack) === 'refuse') {
+      if (desk === undefined || this.#refusedLate.has(copy)) return;
+      this.#refusedLate.add(copy);
       const refusal = { storeSeq: copy.facts.storeSeq, detail: ack.detail ?? '' };
-      if (desk !== undefined) this.#term.tell(desk, { kind: 'refused-late', ...refusal });
+      this.#term.tell(desk, { kind: 'refused-late', ...refusal });
       return;
     }
     this.#late.delete(ack.seq);

@@ -446,3 +446,14 @@ test.each([
   await w.time.advance(600_000);
   expect(w.charges.rows.get(bob)?.[0]?.attempts).toBe(attempts);
 });
+
+test('a late refusal that is sent again and again counts once', async () => {
+  w.post(bob);
+  await w.attach(bob, 3_600_000);
+  const first = w.handOver.of(bob);
+  for (let i = 0; i < 4; i++) {
+    await w.time.advance(125_000);
+    for (const c of first) w.handOver.ack(c, { payload: 'term' });
+  }
+  expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
+});
