@@ -1,6 +1,7 @@
 // How long delivery stands when the daemon's broker, one of three, goes and stays away. The agents are at another one.
 // `kill` ends its process; `freeze` stops it, so that its connections stay and are silent, as those of a machine that is gone.
-//   node scripts/bench/failover.mjs [--fault kill|freeze] [--rounds 3] [--keep]
+// `cut` parts it from the other two; then the readers are at that one too.
+//   node scripts/bench/failover.mjs [--fault kill|freeze|cut] [--rounds 3] [--keep]
 // Build first (scripts/bootstrap.mjs). `--keep` leaves each root, for its logs.
 import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
@@ -14,7 +15,11 @@ import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Cluster } from '../crash/cluster.mjs';
 import { Mesh } from '../crash/mesh.mjs';
 
-const SIGNALS = { kill: 'SIGKILL', freeze: 'SIGSTOP' };
+const FAULTS = {
+  kill: (node) => node.child.kill('SIGKILL'),
+  freeze: (node) => node.child.kill('SIGSTOP'),
+  cut: (node, cluster) => cluster.cutOff(node, true),
+};
 const WAYS = ['direct', 'dlv'];
 /** The daemon's connections may be at different brokers: those are hit in turn. */
 const LINKS = ['space', 'vault'];
@@ -32,9 +37,10 @@ const { values: flags } = parseArgs({
     keep: { type: 'boolean', default: false },
   },
 });
-if (!(flags.fault in SIGNALS)) throw new Error('--fault is kill or freeze');
+if (!(flags.fault in FAULTS)) throw new Error('--fault is kill, freeze or cut');
+const isCut = flags.fault === 'cut';
 
-async function agentAt(server, mesh, actor) {
+async function agentAt(servers, mesh, actor) {
   const admin = new AdminLinks(mesh.adminOptions());
   const rights = { read: ['team'], write: ['team'] };
   const added = await new Agents(admin).add({ owner: 'local', actor, ...rights });
@@ -42,7 +48,7 @@ async function agentAt(server, mesh, actor) {
   if (added.kind !== 'done') throw new Error(JSON.stringify(added));
   const { lifecycle, minted } = added.value;
   const credentials = () => Buffer.from(minted.creds);
-  const link = { name: actor, servers: [server], transport: { kind: 'plain' }, credentials };
+  const link = { name: actor, servers, transport: { kind: 'plain' }, credentials };
   return { space: mesh.space, lifecycle, link };
 }
 
@@ -59,11 +65,11 @@ class Stage {
 
 async function round(mesh, linkName) {
   const { cluster } = mesh;
-  await cluster.start({ hasRelays: false });
+  await cluster.start({ hasRelays: isCut });
   await mesh.up();
   const victim = await cluster.brokerOf(`deliveryd-${linkName}`);
   const server = mesh.servers[cluster.nodes.findIndex((node) => node !== victim)];
-  const poster = await openMember(await agentAt(server, mesh, 'poster'));
+  const poster = await openMember(await agentAt([server], mesh, 'poster'));
   const stages = Object.fromEntries(['stored', ...WAYS].map((name) => [name, new Stage()]));
   const loops = [];
   let isOver = false;
@@ -94,15 +100,18 @@ async function round(mesh, linkName) {
   };
 
   for (const way of WAYS) {
-    const agent = await agentAt(server, mesh, way);
-    const joiner = await openMember(agent);
-    await joiner.join('team');
-    await joiner.close(); // it would hear the posts live
-    loops.push(read(await openMember({ ...agent, handOver: way }), stages[way]));
+    const agent = await agentAt(isCut ? mesh.servers : [server], mesh, way);
+    let member = await openMember(agent);
+    await member.join('team');
+    do {
+      await member.close(); // the one that has joined would hear the posts live
+      member = await openMember({ ...agent, handOver: way });
+    } while (isCut && (await cluster.brokerOf(way)) !== victim);
+    loops.push(read(member, stages[way]));
   }
   if (!(await postUntilSteady())) throw new Error('nothing flows before the fault');
   const [at, faultMs] = [new Date(), performance.now()];
-  victim.child.kill(SIGNALS[flags.fault]);
+  FAULTS[flags.fault](victim, cluster);
   const flows = await postUntilSteady();
   isOver = true;
   await Promise.all(loops);

@@ -16,6 +16,7 @@ import { Channels, requireChannel } from './channels.ts';
 import { CLOSED } from './closed.ts';
 import { judgeLive } from './copies.ts';
 import { watchCredential } from './credential-watch.ts';
+import { leaveIfCutOff } from './cut-off.ts';
 import type { DirectReceiver } from './direct-hand-over.ts';
 import { type HandleOptions, type Handler, Handling } from './handling.ts';
 import { HistoryReader, type HistoryRefusal } from './history.ts';
@@ -160,7 +161,10 @@ export class Member {
       role,
       waiting: () => this.#channels.waiting,
       takesDirect: () => this.#attachment.wantsDirect,
-      onFailure: () => mailbox.counts.presenceFailed++,
+      onWritten: (written) => {
+        if (written.kind !== 'done') mailbox.counts.presenceFailed++;
+        if (this.#closing === undefined) leaveIfCutOff(link, written);
+      },
       nowMs: Date.now,
     });
     this.#pulse = new Pulse(link, () => this.#channels.reports.length > 0);

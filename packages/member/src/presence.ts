@@ -2,6 +2,7 @@ import type { Publisher } from '@plane3/link';
 import {
   bucketSubject,
   type Lifecycle,
+  type Outcome,
   PRESENCE_HEARTBEAT_MS,
   PRESENCE_WAITING_MAX,
   type Presence,
@@ -25,7 +26,7 @@ export interface PresenceOptions {
   readonly waiting: () => readonly WaitingBackstop[];
   /** Whether it takes direct copies only, so that this record attaches it to no durable. */
   readonly takesDirect: () => boolean;
-  readonly onFailure: () => void;
+  readonly onWritten: (written: Outcome<unknown>) => void;
   readonly nowMs: () => number;
 }
 
@@ -64,7 +65,7 @@ export class PresenceBeat {
   }
 
   async #write(): Promise<void> {
-    const { bucket, member, name, role, publisher, nowMs, onFailure } = this.#o;
+    const { bucket, member, name, role, publisher, nowMs, onWritten } = this.#o;
     const id = principalId(member);
     const waiting = this.#o.waiting().slice(0, PRESENCE_WAITING_MAX);
     const record: Presence = {
@@ -76,7 +77,6 @@ export class PresenceBeat {
       ...(waiting.length === 0 ? {} : { backstop: { waiting } }),
     };
     const body = new TextEncoder().encode(JSON.stringify(record));
-    const written = await publisher.publish(bucketSubject(bucket, id), body, undefined);
-    if (written.kind !== 'done') onFailure();
+    onWritten(await publisher.publish(bucketSubject(bucket, id), body, undefined));
   }
 }

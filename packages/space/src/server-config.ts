@@ -90,9 +90,6 @@ export async function serverConfig(
   return `${lines.join('\n')}\n`;
 }
 
-/** The others give up a silent broker after 10 to 15 s, as our clients do; by default they send it requests for up to 90 s. */
-const ROUTE_PING_EVERY_S = 5;
-
 function clusterLines({ listen, routes, password }: ClusterNode, key: string): string[] {
   return [
     'cluster {',
@@ -100,7 +97,6 @@ function clusterLines({ listen, routes, password }: ClusterNode, key: string): s
     `  listen: ${quoted(listen)}`,
     `  authorization { user: node, password: ${quoted(password)} }`,
     `  routes: [${routes.map((r) => quoted(`nats-route://node:${password}@${r}`)).join(', ')}]`,
-    `  ping_interval: "${ROUTE_PING_EVERY_S}s"`,
     '}',
   ];
 }

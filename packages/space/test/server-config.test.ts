@@ -29,11 +29,10 @@ test('the broker is told to take no call with fields that it does not know', asy
   expect(text).toMatch(/^ {2}strict: true$/m);
 });
 
-test('a broker of a cluster asks each second for the revocations that it has missed, and notices a silent one soon', async () => {
+test('a broker of a cluster asks each second for the revocations that it has missed', async () => {
   const node = { name: 'a', listen: 'a:6222', routes: ['b:6222'], password: 'p' };
   const text = await serverConfig(spacePaths(root, 'main'), trust, { port: 4222, node });
   expect(text).toMatch(/^resolver \{[^}]*^ {2}interval: "1s"$/m);
-  expect(text).toMatch(/^ {2}routes: .*\n {2}ping_interval: "5s"$/m);
 });
 
 test('an open broker names no operator', async () => {
