@@ -56,8 +56,10 @@ async function agentAt(servers, mesh, actor) {
 class Stage {
   awaited = new Map();
   stoodAtMs = 0;
+  longestMs = 0;
   look(nowMs) {
     const [oldestMs = nowMs] = this.awaited.values();
+    this.longestMs = Math.max(this.longestMs, nowMs - oldestMs);
     if (nowMs - oldestMs > PROMPT_MS) this.stoodAtMs = nowMs;
     return this.stoodAtMs;
   }
@@ -116,9 +118,10 @@ async function round(mesh, linkName) {
   isOver = true;
   await Promise.all(loops);
   await poster.close();
-  const stood = Object.entries(stages).map(([name, { stoodAtMs }]) => [
-    `${name}_s`,
-    Math.round(Math.max(0, stoodAtMs - faultMs) / 1_000),
+  const seconds = (ms) => Math.round(Math.max(0, ms) / 1_000);
+  const stood = Object.entries(stages).map(([name, { stoodAtMs, longestMs }]) => [
+    name,
+    { slowest_post_s: seconds(longestMs), prompt_after_s: seconds(stoodAtMs - faultMs) },
   ]);
   return { flows, ...Object.fromEntries(stood), ...(flags.keep && { at, root: mesh.root }) };
 }
