@@ -35,9 +35,9 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
     inTurn(ctx, async () => {
       // Started again as recorded: what the flags of the first start said is in the record by now.
       const wanted = decideRecord(ctx, isFirst ? flags : {});
-      if (wanted.mode === 'open') return upOpen(ctx, wanted);
-      const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
       const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+      if (wanted.mode === 'open') return upOpen(ctx, wanted, isNew);
+      const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
       const whole = await ensureMesh(ctx, wanted, asked).catch((e: unknown) => {
         if (isNew && flags.shards !== undefined)
           ctx.out.warn(`say --shards ${flags.shards} again: only a daemon's start records that`);
@@ -75,8 +75,7 @@ async function warnOfUnread(ctx: Context): Promise<void> {
   );
 }
 
-async function upOpen(ctx: Context, wanted: MeshRecord): Promise<void> {
-  const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
+async function upOpen(ctx: Context, wanted: MeshRecord, isNew: boolean): Promise<void> {
   if (isNew) await requireToldAgain(ctx, wanted);
   const { record, started } = await ensureBroker(ctx, wanted, undefined);
   const mesh = openMeshContext(ctx);
