@@ -57,6 +57,9 @@ const ABOUT_ALL: ReadonlySet<string> = new Set([
   'store-identity',
 ]);
 
+/** Of the others, those that any shard answers for itself. */
+const ABOUT_THE_SHARD: ReadonlySet<string> = new Set(['describe', 'health', 'receipt']);
+
 interface Asked {
   readonly command: string;
   readonly caller: Lifecycle;
@@ -77,15 +80,28 @@ function shardToAnswer({ command, caller, args }: Asked, count: number): number 
 /** The same for the commands of operators and host programs, which are about others. */
 export function shardAskedAbout(command: string, args: unknown, count: number): number | 'each' {
   if (count === 1) return 0;
-  const { member, entry } = (args ?? {}) as { readonly member?: unknown; readonly entry?: unknown };
-  if (typeof member === 'string') return shardOfMember(member, count);
-  if (ABOUT_ALL.has(command)) return 'each';
-  const owner = typeof entry === 'string' ? parseEntryId(entry)?.member : undefined;
-  return owner === undefined ? 0 : shardOfMember(owner, count);
+  const member = memberNamedIn(args);
+  if (member !== undefined) return shardOfMember(member, count);
+  return ABOUT_ALL.has(command) ? 'each' : 0;
 }
 
-/** How the endpoint of a shard's daemon listens on the class rail: every shard hears each request. */
-export function railOf({ index, count }: Shard): Pick<ServeOptions, 'queue' | 'answers'> {
+function memberNamedIn(args: unknown): string | undefined {
+  const { member, entry } = (args ?? {}) as { readonly member?: unknown; readonly entry?: unknown };
+  if (typeof member === 'string') return member;
+  return typeof entry === 'string' ? parseEntryId(entry)?.member : undefined;
+}
+
+const isAboutOneMember = ({ command, args }: Asked): boolean =>
+  ABOUT_OTHERS.has(command) ? memberNamedIn(args) !== undefined : !ABOUT_THE_SHARD.has(command);
+
+/**
+ * How the endpoint of a shard's daemon listens: on the class rail every shard hears each request. On its own it
+ * must not act for a member of another shard, of whose leave it would never hear (ADR 110).
+ */
+export function railOf({
+  index,
+  count,
+}: Shard): Pick<ServeOptions, 'queue' | 'answers' | 'isMisdirected'> {
   if (count === 1) return {};
   return {
     queue: index === 0 ? DELIVERY_ENDPOINT : `${DELIVERY_ENDPOINT}.${index}`,
@@ -94,5 +110,7 @@ export function railOf({ index, count }: Shard): Pick<ServeOptions, 'queue' | 'a
       if (shard === 'each') return index === 0 ? shard : 'another';
       return shard === index ? 'this' : 'another';
     },
+    isMisdirected: (request) =>
+      isAboutOneMember(request) && shardToAnswer(request, count) !== index,
   };
 }

@@ -1,6 +1,7 @@
 import { DELIVERY_COMMANDS } from '@plane3/endpoint';
 import type { CopyStore, ScannedCopy } from '@plane3/fan-out';
 import { done, type Lifecycle, lifecycleKey, principalId, spaceNames } from '@plane3/protocol';
+import { MEMBER_COMMANDS, OPERATOR_COMMANDS } from '@plane3/space';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limitsOfShard } from '../src/fan-out-part.ts';
@@ -29,6 +30,27 @@ test('each request on the class rail is answered by one shard, whatever it says'
       const rails = Array.from({ length: count }, (_, i) => railOf(makeShard(i, count, names)));
       expect(new Set(rails.map((rail) => rail.queue)).size).toBe(count);
       expect(rails.filter((rail) => rail.answers?.(r) !== 'another')).toHaveLength(1);
+    }),
+  );
+});
+
+test('whatever is about one member is carried out by its shard alone, on any rail', () => {
+  fc.assert(
+    fc.property(lifecycle, lifecycle, fc.integer({ min: 2, max: 8 }), (who, operator, count) => {
+      const member = lifecycleKey(who);
+      const shards = Array.from({ length: count }, (_, i) => makeShard(i, count, names));
+      const own = shards.filter((s) => s.serves(member));
+      const taking = (command: string, caller: typeof who, args: object) =>
+        shards.filter((s) => !railOf(s).isMisdirected?.({ command, caller, args }));
+      const ofAll = ['describe', 'health', 'receipt'];
+      for (const c of MEMBER_COMMANDS)
+        expect(taking(c, who, { member: lifecycleKey(operator) })).toEqual(
+          ofAll.includes(c) ? shards : own,
+        );
+      for (const c of OPERATOR_COMMANDS.filter((c) => !ofAll.includes(c))) {
+        expect(taking(c, operator, { member })).toEqual(own);
+        expect(taking(c, operator, {})).toEqual(shards);
+      }
     }),
   );
 });

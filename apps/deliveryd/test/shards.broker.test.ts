@@ -1,3 +1,4 @@
+import { Caller } from '@plane3/endpoint/nats';
 import { Bucket, incarnationOf, JetStreamApi } from '@plane3/link';
 import { isPlane3Error, leaseKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
@@ -46,6 +47,32 @@ test('however many copies a shard clears away, it takes none of another shard al
   await eventually(async () => (await copies()) <= 1);
   expect(await copies()).toBe(1);
   await inHand?.ack();
+});
+
+test('on its own rail a daemon does nothing for a member of another shard', async () => {
+  const agent = await world.agent(namesIn(0, 'stray').next().value, { read: ['astray'] });
+  const at = { link: await world.link(agent), prefix: NAMES.prefix, caller: agent.lifecycle };
+  const caller = must(await Caller.open(at));
+  const instanceId = String(right.log.find((l) => l.event === 'daemon.ready')?.['incarnation']);
+  const channel = 'astray';
+  const joined = await caller.call('join', { channel }, { instanceId });
+  await world.joinAs(agent, channel);
+  await world.callAs(agent, 'leave', { channel });
+  const attached = await caller.call(
+    'attach',
+    { mode: 'dlv', window: 64, bytes: 1 << 20 },
+    { instanceId },
+  );
+  const poster = await world.foreign(await world.agent('behind', { read: [channel] }));
+  await poster.post(channel, 'behind the leave');
+  expect(texts(await (await world.foreign(agent)).pull(1, 1_000))).toEqual([]);
+  const refusal = {
+    code: 'failed-precondition',
+    outcome: 'not-executed',
+    details: [{ kind: 'plane3.other-shard' }],
+  };
+  expect([joined, attached]).toMatchObject([refusal, refusal]);
+  expect(await caller.call('health', {}, { instanceId })).toMatchObject({ ok: true });
 });
 
 test('two daemons serve one space, and one takes the shard of the other over without a loss', async () => {

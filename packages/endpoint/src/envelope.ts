@@ -21,6 +21,8 @@ export const DEADLINE_INSTANT_FROM_MS = 1e12;
 export const BIND_REFUSED_KIND = 'ai.cotal.ep.bind-refused';
 /** Kind of the detail that tells a caller to ask every instance on its own rail. */
 export const ASK_EACH_KIND = 'plane3.ask-each-instance';
+/** Kind of the detail that sends a caller to the class rail: the instance does not serve that member. */
+export const OTHER_SHARD_KIND = 'plane3.other-shard';
 /** Detail whose `code` is the catalogue's own, where the endpoint's codes are too coarse. */
 export const CAUSE_KIND = 'plane3.cause';
 

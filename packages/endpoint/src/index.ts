@@ -46,6 +46,7 @@ export {
   type Effect,
   type EndpointCode,
   encodeEnvelope,
+  OTHER_SHARD_KIND,
   REQUEST_BYTES_MAX,
   type Reply,
   type Request,

@@ -91,6 +91,8 @@ interface Open {
 
 /** Detail of a refusal that the broker itself gave: nobody listens. Silence never bears it. */
 export const NO_RESPONDERS_KIND = 'no-responders';
+/** The same where the credential may not publish the `subject` of that detail. */
+export const DENIED_KIND = 'subject';
 
 const fail = (
   code: EndpointCode,
@@ -253,7 +255,7 @@ export class Caller {
       case 'denied':
         end(
           fail('permission-denied', `permission denied: ${event.subject}`, 'not-executed', [
-            { kind: 'subject', subject: event.subject },
+            { kind: DENIED_KIND, subject: event.subject },
           ]),
         );
         return;

@@ -5,6 +5,7 @@ export {
   type CallFailure,
   type CallOptions,
   type CallResult,
+  DENIED_KIND,
   NO_RESPONDERS_KIND,
 } from './call.ts';
 export { type ConnectionListener, watchConnection } from './connection-watch.ts';

@@ -23,7 +23,13 @@ import {
   describeDocument,
   type Identity,
 } from '../contract.ts';
-import { ASK_EACH_KIND, encodeEnvelope, type Reply, type ReplyError } from '../envelope.ts';
+import {
+  ASK_EACH_KIND,
+  encodeEnvelope,
+  OTHER_SHARD_KIND,
+  type Reply,
+  type ReplyError,
+} from '../envelope.ts';
 import { NonceCache } from '../nonces.ts';
 import {
   type Call,
@@ -61,6 +67,8 @@ export interface ServeOptions extends Identity {
    * own rail; this one says so. What cannot be read goes by its caller alone.
    */
   readonly answers?: (r: ClassRequest) => 'this' | 'another' | 'each';
+  /** Whether only another instance may carry it out. Such a request is refused: any caller can choose this one's rail. */
+  readonly isMisdirected?: (r: ClassRequest) => boolean;
   /** For callers that cannot look it up: whom to ask then. `null`: a part that nobody serves now. */
   readonly instances?: () => Promise<readonly (string | null)[] | undefined>;
   /**
@@ -124,6 +132,19 @@ const askEach = (instances: readonly (string | null)[] | undefined): HandlerResu
   outcome: 'not-executed',
   details: [{ kind: ASK_EACH_KIND, ...(instances === undefined ? {} : { instances }) }],
 });
+
+const MISDIRECTED = {
+  kind: 'refusal',
+  code: 'failed-precondition',
+  message: 'that member is of another shard: ask on the class rail',
+  outcome: 'not-executed',
+  details: [{ kind: OTHER_SHARD_KIND }],
+} as const;
+
+const requestOf = (v: Call | Refusal): ClassRequest =>
+  v.kind === 'call'
+    ? { command: v.command.name, args: v.args, caller: v.caller }
+    : { command: '', args: undefined, caller: v.caller };
 
 /** A served endpoint: its class rail as a member of the queue group and its own instance rail. */
 export class EndpointServer {
@@ -226,9 +247,12 @@ export class EndpointServer {
     if (admitted !== 'read') this.#counts.unread++;
     if (admitted === 'drop') return;
     const verdict = admitted === 'read' ? this.#judge(m) : this.#unread(m, onClassRail);
-    const who = verdict.kind !== 'ignore' && onClassRail ? this.#toAnswer(verdict) : 'this';
+    const who =
+      verdict.kind !== 'ignore' && onClassRail ? this.#o.answers?.(requestOf(verdict)) : 'this';
     if (verdict.kind === 'ignore' || who === 'another') this.#counts.ignored++;
     else if (verdict.kind === 'refusal') this.#refuse(verdict);
+    else if (this.#o.isMisdirected?.(requestOf(verdict)))
+      this.#refuse({ ...verdict, ...MISDIRECTED });
     else this.#enqueue(verdict, who === 'each');
   }
 
@@ -245,12 +269,6 @@ export class EndpointServer {
     // An instance of another group counts for itself, and may be the one that was meant.
     const isHeardByOthers = onClassRail && this.#o.answers !== undefined;
     return refuseUnread(this.#settings, m.subject, isHeardByOthers ? 'unknown' : 'not-executed');
-  }
-
-  #toAnswer(v: Call | Refusal): 'this' | 'another' | 'each' {
-    const asked = v.kind === 'call' ? { command: v.command.name, args: v.args } : {};
-    const request = { command: '', args: undefined, caller: v.caller, ...asked };
-    return this.#o.answers?.(request) ?? 'this';
   }
 
   #enqueue(call: Call, isForEach: boolean): void {
