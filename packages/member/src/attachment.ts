@@ -1,8 +1,9 @@
 import type { AttachData, AttachMode } from '@plane3/endpoint';
-import type { Caller, CallFailure, CallOptions, CallResult } from '@plane3/endpoint/nats';
+import type { CallFailure, CallResult } from '@plane3/endpoint/nats';
 import { within } from '@plane3/link';
 import type { DirectReceiver } from './direct-hand-over.ts';
 import { FrameVerifier } from './frame-signature.ts';
+import type { OwnDaemon } from './own-daemon.ts';
 
 /** The unconfirmed copies that this client takes. */
 export const WINDOW = 64;
@@ -51,7 +52,7 @@ const SILENT: Asked = { answered: false, reason: 'attach: the daemon does not an
 const CANNOT_TELL = 'the daemon cannot tell now what is owed';
 
 export interface AttachmentPorts {
-  readonly caller: Caller;
+  readonly daemon: OwnDaemon;
   /** Absent: by the durable only. */
   readonly direct: DirectReceiver | undefined;
   readonly connected: () => boolean;
@@ -90,12 +91,6 @@ export class Attachment {
   /** Halved for each answer that is late behind direct copies, doubled for each in time. */
   #directBytes = WINDOW_BYTES;
   #strangerAtMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The endpoint to ask: the one that called or answered last. On the class rail a daemon that is
-   * stopped may take the question; without an answer it is left.
-   */
-  #instanceId: string | undefined;
-  #called: string | undefined;
   #closed = false;
 
   constructor(ports: AttachmentPorts) {
@@ -175,7 +170,7 @@ export class Attachment {
 
   /** Another daemon speaks, or this one has forgotten the member. */
   stranger(instanceId: string | undefined): void {
-    if (instanceId !== undefined) this.#called = instanceId;
+    if (instanceId !== undefined) this.#p.daemon.heard(instanceId);
     const nowMs = performance.now();
     if (nowMs - this.#strangerAtMs < STRANGER_EVERY_MS) return;
     this.#strangerAtMs = nowMs;
@@ -192,7 +187,7 @@ export class Attachment {
     this.#mode = 'none';
     this.#p.direct?.close();
     if (mode === 'none') return;
-    await this.#p.caller.call('detach', { mode }, this.#at(DETACH_DEADLINE_MS));
+    await this.#p.daemon.call('detach', { mode }, { deadlineMs: DETACH_DEADLINE_MS });
   }
 
   #again(): void {
@@ -202,8 +197,6 @@ export class Attachment {
 
   async #attach(): Promise<Asked> {
     clearTimeout(this.#timer);
-    if (this.#called !== undefined) this.#instanceId = this.#called;
-    this.#called = undefined;
     const asked = this.wantsDirect ? await this.#attachDirect() : await this.#attachDlv();
     if (this.#closed) return asked;
     if (this.#mode === 'none') this.#retryLater();
@@ -211,7 +204,7 @@ export class Attachment {
   }
 
   async #attachDirect(): Promise<Asked> {
-    const { direct, caller } = this.#p;
+    const { direct, daemon } = this.#p;
     if (direct === undefined) return this.#attachDlv();
     const opened = await direct.open();
     if (opened.kind === 'refused') return this.#fallBack('permission-denied: own hand subject');
@@ -219,7 +212,11 @@ export class Attachment {
     const key = await this.#describe();
     if (key !== undefined) return key;
     if (this.#leftovers !== 'none') {
-      const back = await caller.call('detach', { mode: 'direct' }, this.#at(ATTACH_DEADLINE_MS));
+      const back = await daemon.call(
+        'detach',
+        { mode: 'direct' },
+        { deadlineMs: ATTACH_DEADLINE_MS },
+      );
       if (!back.ok) return this.#refusedBy(back);
       this.#leftovers = 'none';
       direct.detach(); // what came early was taken back with the rest
@@ -239,7 +236,6 @@ export class Attachment {
     const unknownKey = answer.ok && this.#key?.of !== of ? await this.#describe(of) : undefined;
     if (answer.ok && answer.data.mode === 'direct' && this.#key?.of === of && this.#key.verifier) {
       direct.accept({ epoch: answer.epoch, verifier: this.#key.verifier });
-      this.#instanceId = answer.instanceId;
       return this.#attached('direct', answer.epoch, answer.data);
     }
     if (!answer.ok) return this.#refusedBy(answer);
@@ -252,7 +248,7 @@ export class Attachment {
     // Only then: copies that nobody has pulled would come marked as repeats.
     const leftovers = this.#leftovers;
     if (leftovers === 'certain' || (leftovers === 'possible' && (await this.#p.hasLeftovers())))
-      await this.#p.caller.call('detach', { mode: 'dlv' }, this.#at(ATTACH_DEADLINE_MS));
+      await this.#p.daemon.call('detach', { mode: 'dlv' }, { deadlineMs: ATTACH_DEADLINE_MS });
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#unanswered(answer);
     this.#leftovers = 'none';
@@ -269,18 +265,13 @@ export class Attachment {
     return asked;
   }
 
-  #at(deadlineMs: number): CallOptions {
-    const instanceId = this.#instanceId;
-    return instanceId === undefined ? { deadlineMs } : { deadlineMs, instanceId };
-  }
-
   #call(mode: AttachMode): Promise<CallResult<AttachData>> {
     const args = {
       mode,
       window: WINDOW,
       bytes: mode === 'direct' ? this.#directBytes : WINDOW_BYTES,
     };
-    return this.#p.caller.call('attach', args, this.#at(ATTACH_DEADLINE_MS));
+    return this.#p.daemon.call('attach', args, { deadlineMs: ATTACH_DEADLINE_MS });
   }
 
   /** `undefined`: the key of the daemon that serves is known. */
@@ -292,7 +283,7 @@ export class Attachment {
 
   async #learnKey(of: string | undefined, deadlineMs: number): Promise<CallFailure | undefined> {
     if (of !== undefined && this.#key?.of === of) return undefined;
-    const answer = await this.#p.caller.describe(this.#at(deadlineMs));
+    const answer = await this.#p.daemon.describe({ deadlineMs });
     if (!answer.ok) return answer;
     const { serveKey } = answer.data as { readonly serveKey?: unknown };
     const verifier = typeof serveKey === 'string' ? FrameVerifier.of(serveKey) : undefined;
@@ -301,7 +292,7 @@ export class Attachment {
   }
 
   get #serving(): string | undefined {
-    const { pinned } = this.#p.caller;
+    const { pinned } = this.#p.daemon;
     return pinned === undefined ? undefined : `${pinned.instanceId}.${pinned.epoch}`;
   }
 
@@ -334,7 +325,7 @@ export class Attachment {
 
   /** Direct hand-over is not to be had: the durable serves. */
   #fallBack(reason: string): Promise<Asked> {
-    this.#without = { epoch: this.#p.caller.pinned?.epoch, reason };
+    this.#without = { epoch: this.#p.daemon.pinned?.epoch, reason };
     this.#p.direct?.detach();
     this.#mode = 'none';
     this.#p.onChange();
@@ -343,7 +334,6 @@ export class Attachment {
 
   #failed(reason: string, isSilent = false): Asked {
     this.#isSilent = isSilent;
-    this.#instanceId = undefined;
     this.#reason = reason;
     this.#mode = 'none';
     return { answered: false, reason };

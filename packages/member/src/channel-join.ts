@@ -1,5 +1,5 @@
 import type { JoinData, LeaveData, ListData } from '@plane3/endpoint';
-import type { Caller, CallFailure, CallResult } from '@plane3/endpoint/nats';
+import type { CallFailure, CallResult } from '@plane3/endpoint/nats';
 import type { Link, LinkSubscription, Msg } from '@plane3/link';
 import { chatFilter, type Outcome } from '@plane3/protocol';
 import { CLOSED } from './closed.ts';
@@ -12,6 +12,7 @@ import {
   reportOf,
   stepJoin,
 } from './join-machine.ts';
+import type { OwnDaemon } from './own-daemon.ts';
 
 /** Of a join or a leave. */
 const JOIN_DEADLINE_MS = 10_000;
@@ -21,7 +22,7 @@ const JITTER_PART = 0.25;
 export interface ChannelJoinPorts {
   readonly link: Link;
   readonly prefix: string;
-  readonly caller: Caller;
+  readonly daemon: OwnDaemon;
   readonly list: () => Promise<CallResult<ListData>>;
   /** Where the channel stream ends, by the broker. */
   readonly frontier: (channel: string) => Promise<Outcome<number>>;
@@ -217,7 +218,7 @@ export class ChannelJoin {
   async #join(joinCursor: number | undefined): Promise<JoinEvent> {
     const { channel } = this.#state;
     const args = { channel, ...(joinCursor === undefined ? {} : { joinCursor }) };
-    const answer: CallResult<JoinData> = await this.#ports.caller.call('join', args, {
+    const answer: CallResult<JoinData> = await this.#ports.daemon.call('join', args, {
       deadlineMs: JOIN_DEADLINE_MS,
     });
     if (!answer.ok) {
@@ -233,7 +234,7 @@ export class ChannelJoin {
   async #leave(generation: number | undefined): Promise<JoinEvent> {
     const { channel } = this.#state;
     const call = (args: { readonly generation?: number }): Promise<CallResult<LeaveData>> =>
-      this.#ports.caller.call('leave', { channel, ...args }, { deadlineMs: JOIN_DEADLINE_MS });
+      this.#ports.daemon.call('leave', { channel, ...args }, { deadlineMs: JOIN_DEADLINE_MS });
     let answer = await call(generation === undefined ? {} : { generation });
     // The daemon has made the membership anew, as after a loss of the channel stream: it is that one.
     if (!answer.ok && answer.code === 'conflict') answer = await call({});

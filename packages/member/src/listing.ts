@@ -1,5 +1,6 @@
 import type { ListData } from '@plane3/endpoint';
-import type { Caller, CallResult } from '@plane3/endpoint/nats';
+import type { CallResult } from '@plane3/endpoint/nats';
+import type { OwnDaemon } from './own-daemon.ts';
 
 const LIST_DEADLINE_MS = 2_000;
 /** What `list` said is taken for the class of a channel this long. */
@@ -9,13 +10,13 @@ const FAILED_FRESH_MS = 1_000;
 
 /** Asks the daemon for memberships, losses and channels; one question at a time serves all. */
 export class Listing {
-  readonly #caller: Caller;
+  readonly #daemon: OwnDaemon;
   readonly #onData: (data: ListData, askedAtMs: number) => void;
   #last: { readonly answer: CallResult<ListData>; readonly atMs: number } | undefined;
   #asking: Promise<CallResult<ListData>> | undefined;
 
-  constructor(caller: Caller, onData: (data: ListData, askedAtMs: number) => void) {
-    this.#caller = caller;
+  constructor(daemon: OwnDaemon, onData: (data: ListData, askedAtMs: number) => void) {
+    this.#daemon = daemon;
     this.#onData = onData;
   }
 
@@ -45,7 +46,7 @@ export class Listing {
 
   async #ask(): Promise<CallResult<ListData>> {
     const askedAtMs = performance.now();
-    const answer = await this.#caller.call('list', {}, { deadlineMs: LIST_DEADLINE_MS });
+    const answer = await this.#daemon.call('list', {}, { deadlineMs: LIST_DEADLINE_MS });
     this.#asking = undefined;
     this.#last = { answer, atMs: performance.now() };
     if (answer.ok) this.#onData(answer.data, askedAtMs);

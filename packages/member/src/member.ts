@@ -1,6 +1,13 @@
 import type { ListData, ReceiptData } from '@plane3/endpoint';
 import { Caller, type CallResult, Inbox, watchConnection } from '@plane3/endpoint/nats';
-import { type Link, type LinkOptions, openLink, Publisher, paced } from '@plane3/link';
+import {
+  type Link,
+  type LinkOptions,
+  leaveIfCutOff,
+  openLink,
+  Publisher,
+  paced,
+} from '@plane3/link';
 import {
   done,
   mentionedNames,
@@ -16,7 +23,6 @@ import { Channels, requireChannel } from './channels.ts';
 import { CLOSED } from './closed.ts';
 import { judgeLive } from './copies.ts';
 import { watchCredential } from './credential-watch.ts';
-import { leaveIfCutOff } from './cut-off.ts';
 import type { DirectReceiver } from './direct-hand-over.ts';
 import { type HandleOptions, type Handler, Handling } from './handling.ts';
 import { HistoryReader, type HistoryRefusal } from './history.ts';
@@ -38,6 +44,7 @@ import type {
   ReceiveOptions,
 } from './model.ts';
 import type { Notice } from './notices.ts';
+import { OwnDaemon } from './own-daemon.ts';
 import { Past } from './past.ts';
 import type { PostRefusal } from './post.ts';
 import { Posting } from './posting.ts';
@@ -62,6 +69,7 @@ export class Member {
   readonly #mentionedAs: string;
   readonly #link: Link;
   readonly #caller: Caller;
+  readonly #daemon: OwnDaemon;
   readonly #inbox: Inbox;
   readonly #publisher: Publisher;
   readonly #mailbox = new Mailbox({
@@ -90,6 +98,8 @@ export class Member {
     this.#o = o;
     this.#link = link;
     this.#caller = caller;
+    const daemon = new OwnDaemon(caller);
+    this.#daemon = daemon;
     this.#inbox = inbox;
     this.#publisher = new Publisher(link, { isHeard: true });
     const names = spaceNames(o.space);
@@ -105,10 +115,10 @@ export class Member {
     this.#losses = new Losses({
       tell,
       hearList: () => this.#paced(this.#listing.latest()).then(wasAnswered),
-      acknowledge: (upTo) => caller.call('ack-gaps', { upTo }).then(wasAnswered),
+      acknowledge: (upTo) => daemon.call('ack-gaps', { upTo }).then(wasAnswered),
       isClosed: () => this.#isClosed,
     });
-    this.#listing = new Listing(caller, (data, askedAtMs) => {
+    this.#listing = new Listing(daemon, (data, askedAtMs) => {
       this.#losses.listed(data.gaps);
       this.#channels.listed(data, askedAtMs);
     });
@@ -117,7 +127,7 @@ export class Member {
       prefix,
       streams,
       member: lifecycle,
-      caller,
+      daemon,
       inbox,
       mailbox,
       isSeen: o.presence !== false,
@@ -142,7 +152,7 @@ export class Member {
     this.#channels = new Channels({
       link,
       names,
-      caller,
+      daemon,
       mailbox,
       drop: (c) => receiver.left(c, this.#handling?.idle ?? []),
       onListening: () => receiver.overtaking.listens(),
@@ -300,7 +310,7 @@ export class Member {
 
   /** Asks the daemon now; what it does not answer within a second is `unknown`. */
   health(): Promise<Health> {
-    return this.#paced(askHealth(this.#caller));
+    return this.#paced(askHealth(this.#daemon));
   }
 
   /** Asks now whether posts of the channel are held for this member; answers within two seconds. */

@@ -1,8 +1,8 @@
 import type { AttachData } from '@plane3/endpoint';
-import type { Caller } from '@plane3/endpoint/nats';
 import { Attachment } from './attachment.ts';
 import { ConfirmBatch } from './confirm-batch.ts';
 import { DirectReceiver } from './direct-hand-over.ts';
+import type { OwnDaemon } from './own-daemon.ts';
 import { Receiver, type ReceiverPorts } from './receiver.ts';
 
 /** What receives: by the durable, directly, and what decides between the two. */
@@ -14,14 +14,14 @@ export interface Receiving {
 
 export function receiving(
   o: Omit<ReceiverPorts, 'attachment' | 'confirms'> & {
-    readonly caller: Caller;
+    readonly daemon: OwnDaemon;
     /** Whether direct hand-over is tried. */
     readonly directly: boolean;
     readonly onChange: () => void;
     readonly onAnswer: (data: AttachData) => void;
   },
 ): Receiving {
-  const { link, prefix, member, inbox, caller, onChange } = o;
+  const { link, prefix, member, inbox, daemon, onChange } = o;
   const direct: DirectReceiver | undefined = o.directly
     ? new DirectReceiver({
         link,
@@ -39,7 +39,7 @@ export function receiving(
   };
   const hasLeftovers = (): Promise<boolean> => receiver.hasLeftovers();
   const attachment = new Attachment({
-    caller,
+    daemon,
     direct,
     connected,
     hasLeftovers,

@@ -1,4 +1,4 @@
-import { type Caller, NO_RESPONDERS_KIND } from '@plane3/endpoint/nats';
+import { NO_RESPONDERS_KIND } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
 import type { Attachment } from './attachment.ts';
 import type { Channels } from './channels.ts';
@@ -9,6 +9,7 @@ import type { Handling } from './handling.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { MemberState } from './member-model.ts';
 import type { Health } from './model.ts';
+import type { OwnDaemon } from './own-daemon.ts';
 import type { Receiver } from './receiver.ts';
 import { receivingState } from './standing.ts';
 
@@ -58,8 +59,8 @@ export function stateOf(p: MemberParts): MemberState {
   };
 }
 
-export async function askHealth(caller: Caller): Promise<Health> {
-  const answer = await caller.call('health', {}, { deadlineMs: HEALTH_DEADLINE_MS });
+export async function askHealth(daemon: OwnDaemon): Promise<Health> {
+  const answer = await daemon.call('health', {}, { deadlineMs: HEALTH_DEADLINE_MS });
   const askedAt = Date.now();
   if (!answer.ok) {
     const detail = `${answer.code}: ${answer.message}`;

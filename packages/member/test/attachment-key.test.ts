@@ -1,8 +1,8 @@
 import { generateKeyPairSync, hash, sign } from 'node:crypto';
-import type { Caller } from '@plane3/endpoint/nats';
 import { signedText } from '@plane3/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { Attachment } from '../src/attachment.ts';
+import type { OwnDaemon } from '../src/own-daemon.ts';
 
 const POST = { channel: 'team', seq: 1, body: Buffer.from('post') };
 
@@ -27,7 +27,7 @@ async function attached() {
       : mesh.silentTo === command
         ? { ok: false, outcome: 'unknown', code: 'deadline-exceeded' }
         : { ok: true, instanceId: 'd', epoch: mesh.serving.epoch, data };
-  const caller = {
+  const daemon = {
     call: (command: string) => {
       mesh.called.push(command);
       return answer(command, { mode: 'dlv', renewMs: 60_000 });
@@ -36,10 +36,10 @@ async function attached() {
       mesh.describes++;
       return answer('describe', { serveKey: mesh.serving.serveKey });
     },
-  } as unknown as Caller;
+  } as unknown as OwnDaemon;
   const ignored = { onChange: () => {}, onAnswer: () => {} };
   const attachment = new Attachment({
-    caller,
+    daemon,
     direct: undefined,
     connected: () => true,
     hasLeftovers: async () => false,

@@ -69,8 +69,8 @@ test('a subscription that the broker refuses, at once or late, leaves no members
 });
 
 test('S31 a join whose request the broker refuses says so at once, and not at its deadline', async () => {
-  const join = `${prefix}.ep.one.delivery.join.>`;
-  const broker = await startNats({ config: config(['team'], [join]) });
+  const joins = ['one.delivery', 'inst.delivery.*'].map((rail) => `${prefix}.ep.${rail}.join.>`);
+  const broker = await startNats({ config: config(['team'], joins) });
   const link = await openTestLink(broker, 'everybody');
   const daemon = await startDaemon(link);
   const alice = await openMember({ space: 'main', lifecycle: ALICE, link, presence: false });

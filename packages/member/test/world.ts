@@ -81,7 +81,11 @@ export interface Daemon {
 
 export async function startDaemon(
   link: Link,
-  over: { readonly frontier?: number; readonly handlers?: DeliveryHandlers } = {},
+  over: {
+    readonly frontier?: number;
+    readonly instanceId?: string;
+    readonly handlers?: DeliveryHandlers;
+  } = {},
 ): Promise<Daemon> {
   const joins: JoinArgs[] = [];
   const leaves: LeaveArgs[] = [];
@@ -135,7 +139,7 @@ export async function startDaemon(
     link,
     prefix,
     endpoint: 'delivery',
-    instanceId: 'i3'.repeat(13),
+    instanceId: over.instanceId ?? 'i3'.repeat(13),
     epoch: '1',
     commands,
   });

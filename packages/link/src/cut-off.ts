@@ -1,5 +1,6 @@
-import { ELECTED_WITHIN_MS, type Link } from '@plane3/link';
 import type { Outcome } from '@plane3/protocol';
+import { ELECTED_WITHIN_MS } from './api.ts';
+import type { Link } from './link.ts';
 
 /** Since when nothing was stored over that connection. By link: members may share one. */
 const doubts = new WeakMap<Link, { generation: number; sinceMs: number; patienceMs: number }>();
