@@ -28,11 +28,19 @@ export class Calls {
   readonly #client: WireClient;
   readonly #caller: Lifecycle;
   readonly #prefix: string;
+  readonly #instanceToAsk: (() => string | undefined) | undefined;
   readonly #open = new Map<string, (r: Reply) => void>();
   /** With which the subject of the last call ends. */
   lastNonce = '';
 
-  constructor(client: WireClient, prefix: string, caller: Lifecycle) {
+  /** `instanceToAsk`: for each call that names none; `undefined` is the class rail. */
+  constructor(
+    client: WireClient,
+    prefix: string,
+    caller: Lifecycle,
+    instanceToAsk?: () => string | undefined,
+  ) {
+    this.#instanceToAsk = instanceToAsk;
     this.#client = client;
     this.#prefix = prefix;
     this.#caller = caller;
@@ -46,7 +54,7 @@ export class Calls {
     command: C,
     args: DeliveryCalls[C]['args'],
     deadlineMs = 3_000,
-    instanceId?: string,
+    instanceId = this.#instanceToAsk?.(),
   ): Promise<Answered<DeliveryCalls[C]['data']>> {
     const known = DELIVERY_COMMANDS.get(command);
     const nonce = randomBytes(18).toString('base64url');

@@ -50,7 +50,7 @@ export class Person implements Inhabitant {
   readonly #wishes = new Map<string, boolean>();
   /** Frontier at which a membership was first asked for, until it is answered. */
   readonly #claims = new Map<string, number>();
-  /** Claims any cursor, and asks to leave memberships that it does not have. */
+  /** Claims any cursor, turns to the daemon of any shard, and asks to leave memberships that it does not have. */
   readonly #lies: boolean;
   /** By channel, the leaves that were not answered: they may end a membership behind any claim. */
   readonly #leavesInDoubt = new Map<string, number>();
@@ -114,12 +114,18 @@ export class Person implements Inhabitant {
       userKey,
       connect: this.#world.network.connect,
     });
-    const calls = new Calls(client, this.#world.names.prefix, lifecycle);
+    const calls = new Calls(client, this.#world.names.prefix, lifecycle, () => this.#anyHolder());
     await sleep(5);
     for (const channel of DURABLE) void this.#follow(process, calls, channel);
     void this.#hearLosses(calls);
     if (this.#leavesLive) void this.#leaveLive(calls);
     await this.#receive(process, client);
+  }
+
+  #anyHolder(): string | undefined {
+    const { shards } = this.#world;
+    if (!this.#lies || shards === 1 || this.#chance.often(0.5)) return undefined;
+    return this.#world.holderOf(this.#chance.below(shards));
   }
 
   /** Makes the membership what is wanted, one request at a time, until it is answered. */
