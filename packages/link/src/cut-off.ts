@@ -2,18 +2,20 @@ import type { Outcome } from '@plane3/protocol';
 import { ELECTED_WITHIN_MS } from './api.ts';
 import type { Link } from './link.ts';
 
-/** Since when nothing was stored over that connection. By link: members may share one. */
+/** Since when no stream has answered over that connection. By link: members may share one. */
 const doubts = new WeakMap<Link, { generation: number; sinceMs: number; patienceMs: number }>();
 
 /**
- * A broker that is cut off from its cluster answers pings, and stores nothing. Told what became of each
- * heartbeat, this leaves such a one; half as often each time, for the others may be no better (ADR 109).
+ * A broker that is cut off from its cluster answers pings, and reaches no stream. Told what became of each read or write,
+ * this leaves such a one; half as often each time, for the others may be no better (ADR 109).
  */
-export function leaveIfCutOff(link: Link, written: Outcome<unknown>): void {
-  if (written.kind === 'done' || (written.kind === 'refused' && written.reason !== 'no-stream')) {
+export function leaveIfCutOff(link: Link, outcome: Outcome<unknown>): void {
+  if (outcome.kind === 'done') {
     doubts.delete(link);
     return;
   }
+  // Any other refusal may be that broker's own, or ours.
+  if (outcome.kind === 'refused' && outcome.reason !== 'no-stream') return;
   if (!link.connected || link.nc.getServers().filter((s) => !s.gossiped).length < 2) return;
   const doubt = doubts.get(link);
   const patienceMs = doubt?.patienceMs ?? ELECTED_WITHIN_MS;

@@ -12,9 +12,15 @@ test.each([
   ['are stored once', (s: number) => (s === 30 ? done(1) : late()), {}, [20, 52, 94, 176]],
   ['wait for elections', (s: number) => (s % 18 === 0 ? done(1) : late()), {}, []],
   ['are refused by the stream', () => refused('store-full', ''), {}, []],
+  [
+    'are denied in between',
+    (s: number) => (s === 10 ? refused('permission-denied', '') : late()),
+    {},
+    [20, 62, 144],
+  ],
   ['have no connection', late, { connected: false }, []],
   ['go to the only broker that was given', late, ALONE, []],
-])('when a broker is left where heartbeats %s', (_, writtenAt, facts, expected) => {
+])('when a broker is left where writes %s', (_, writtenAt, facts, expected) => {
   let s = 0;
   using _now = vi.spyOn(performance, 'now').mockImplementation(() => s * 1_000);
   const leftAt: number[] = [];

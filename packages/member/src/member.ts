@@ -148,7 +148,10 @@ export class Member {
     this.#past = new Past({ reader, mailbox, prefix, lifecycle });
     const listing = this.#listing;
     const publisher = this.#publisher;
-    this.#posting = new Posting({ ...o, link, publisher, names, name, role, listing });
+    const onWritten = (written: Outcome<unknown>): void => {
+      if (this.#closing === undefined) leaveIfCutOff(link, written);
+    };
+    this.#posting = new Posting({ ...o, link, publisher, names, name, role, listing, onWritten });
     this.#channels = new Channels({
       link,
       names,
@@ -173,7 +176,7 @@ export class Member {
       takesDirect: () => this.#attachment.wantsDirect,
       onWritten: (written) => {
         if (written.kind !== 'done') mailbox.counts.presenceFailed++;
-        if (this.#closing === undefined) leaveIfCutOff(link, written);
+        onWritten(written);
       },
       nowMs: Date.now,
     });

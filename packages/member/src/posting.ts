@@ -27,6 +27,7 @@ export interface PostingPorts {
   readonly name: string;
   readonly role: string | undefined;
   readonly listing: Listing;
+  readonly onWritten: (written: Outcome<unknown>) => void;
 }
 
 /** Stores messages and says which guarantee each got. */
@@ -99,6 +100,7 @@ export class Posting {
     const madeAt = this.#unanswered.get(o.id);
     const ts = o.ts ?? madeAt ?? Date.now();
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
+    this.#p.onWritten(stored);
     if (stored.kind === 'done') this.#unanswered.delete(o.id);
     if (stored.kind === 'unknown') this.#unanswered.set(o.id, ts);
     const [oldest = ''] = this.#unanswered.keys();

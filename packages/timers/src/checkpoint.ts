@@ -1,4 +1,4 @@
-import { Bucket, type Link, type PublishRefusal, paced } from '@plane3/link';
+import { Bucket, type Link, leaveIfCutOff, type PublishRefusal, paced } from '@plane3/link';
 import {
   checkpointStatusKey,
   checkpointStatusSchema,
@@ -17,11 +17,13 @@ export interface StoredCheckpoint {
 
 /** The status rows of one endpoint: leader reads and compare-and-set. */
 export class Checkpoints {
+  readonly #link: Link;
   readonly #bucket: Bucket;
   readonly #endpoint: string;
 
   constructor(link: Link, bucket: string, endpoint: string) {
     this.#bucket = new Bucket(link, undefined, bucket, { mayCount: false });
+    this.#link = link;
     this.#endpoint = endpoint;
   }
 
@@ -29,6 +31,7 @@ export class Checkpoints {
   async read(timerId: string): Promise<Outcome<StoredCheckpoint | undefined, TimerRefusal>> {
     const key = checkpointStatusKey(this.#endpoint, timerId);
     const row = await paced(this.#bucket.get(key), (o) => o.kind !== 'done');
+    leaveIfCutOff(this.#link, row);
     if (row.kind === 'unknown') return row;
     if (row.kind === 'refused') return translated(row.reason, row.detail);
     if (row.value === undefined) return done(undefined);

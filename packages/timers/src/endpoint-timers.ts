@@ -1,4 +1,4 @@
-import { type Link, Publisher } from '@plane3/link';
+import { type Link, leaveIfCutOff, Publisher } from '@plane3/link';
 import {
   causeOf,
   done,
@@ -186,6 +186,7 @@ export class EndpointTimers {
     const at = { endpoint, instanceId, epoch, timerId, verb: 'schedule' as const };
     const body = new TextEncoder().encode(JSON.stringify({ v: 1, timerId, generation, deadline }));
     const stored = await this.#publisher.publish(timerSubject(names.prefix, at), body, undefined);
+    leaveIfCutOff(this.#o.space, stored);
     if (stored.kind === 'refused') return translated(stored.reason, stored.detail);
     return stored.kind === 'done' ? done(timer) : stored;
   }

@@ -1,4 +1,4 @@
-import { headerOf, JetStreamApi, type Link, type Msg, Puller } from '@plane3/link';
+import { headerOf, JetStreamApi, type Link, leaveIfCutOff, type Msg, Puller } from '@plane3/link';
 import {
   type AckSubject,
   fireDurable,
@@ -134,6 +134,7 @@ export class FireLoop {
     // Of an earlier release, or forgotten a moment ago and not gone yet.
     if (made.kind === 'refused' && made.reason === 'conflict')
       made = await api.consumerUpdate(stream, durable_name, config);
+    leaveIfCutOff(space, made);
     return made.kind === 'done' ? { kind: 'done', value: undefined } : made;
   }
 
@@ -145,7 +146,9 @@ export class FireLoop {
         continue;
       }
       const pulled = await puller.pull(room, PULL_WAIT_MS, (m, from) => this.#take(m, from));
-      if (pulled.kind === 'done' || this.#closed) continue;
+      if (this.#closed) return;
+      leaveIfCutOff(this.#p.space, pulled);
+      if (pulled.kind === 'done') continue;
       // The broker or the connection is gone, or the durable is; only the last needs an act.
       await this.#pause(RETRY_MS);
       if (!this.#closed && this.#p.space.connected) await this.#ensureDurable();
