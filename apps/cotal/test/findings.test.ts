@@ -518,6 +518,7 @@ test.each<Seat>([{ kind: 'nobody' }, { kind: 'dead', ...held }])(
     const further = [{ seat: serves, status: WELL.status }];
     const [found] = findingsOf({ ...WELL, ...silent, seat, further });
     expect(found?.what).toMatch(/daemon serves shard 0/);
+    expect(found?.note).toContain('cotal deliver --shard 0');
   },
 );
 

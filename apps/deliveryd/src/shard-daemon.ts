@@ -32,6 +32,7 @@ import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
 import { type Settings, sharesSpace } from './settings.ts';
 import type { Shard } from './shard.ts';
+import { WITH_SHARD_0 } from './shard-report.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Recollection } from './witness.ts';
@@ -355,7 +356,7 @@ export class ShardDaemon {
 
   #ofSpace(part: () => StatusPart): StatusPart {
     if (this.#p.shard.index === 0) return part();
-    return { state: 'serving', since: this.#sinceMs, reason: 'goes with shard 0' };
+    return { state: 'serving', since: this.#sinceMs, reason: WITH_SHARD_0 };
   }
 
   /** Called by the lease before it asks anything: nothing is consumed, written or answered after. */

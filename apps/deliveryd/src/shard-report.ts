@@ -1,6 +1,9 @@
 import type { StatusPart } from '@plane3/endpoint';
 import type { DeliveryReport } from './report.ts';
 
+/** What the other shards say of a part that the space has once: no warning. */
+export const WITH_SHARD_0 = 'goes with shard 0';
+
 const WORST_FIRST = ['closing', 'in-doubt', 'starting', 'degraded', 'serving'] as const;
 
 /** What one process says of all the shards that it serves: the worst state, time and age, and sums. */
@@ -26,7 +29,9 @@ function together(name: string, n: number, before: number | undefined): number {
 }
 
 function sum(a: StatusPart, b: StatusPart): StatusPart {
-  const bad = [a, b].find((p) => p.state !== 'serving');
+  const bad =
+    [a, b].find((p) => p.state !== 'serving') ??
+    [a, b].find((p) => p.reason !== undefined && p.reason !== WITH_SHARD_0);
   const counters: Record<string, number> = { ...a.counters };
   for (const [name, n] of Object.entries(b.counters ?? {}))
     counters[name] = together(name, n, counters[name]);

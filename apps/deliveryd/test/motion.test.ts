@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Motion, STANDSTILL_MS } from '../src/http/motion.ts';
 import { type DeliveryReport, startingReport } from '../src/report.ts';
-import { reportOfAll } from '../src/shard-report.ts';
+import { reportOfAll, WITH_SHARD_0 } from '../src/shard-report.ts';
 
 const part = (counters: Record<string, number>) => ({ state: 'serving', since: 0, counters });
 const report = (posts: number, lag: number, handedOver: number, open: number): DeliveryReport => ({
@@ -40,6 +40,17 @@ test('the shard that moves does not hide the one beside it that stands still', (
   ];
   expect(motion.look(both(1), 0)).toEqual([]);
   expect(motion.look(both(2), STANDSTILL_MS)).toEqual(['fan-out']);
+});
+
+test.each([
+  ['nearly full', 'nearly full'],
+  [WITH_SHARD_0, undefined],
+])('where a later shard serves and says "%s", their sum says %s', (reason, said) => {
+  const reports = [part({}), { ...part({}), reason }].map((any) => ({
+    ...startingReport('main'),
+    parts: { any },
+  }));
+  expect(reportOfAll(reports)?.parts['any']?.reason).toBe(said);
 });
 
 test('of several shards what is counted is added, and times are those of the worst', () => {

@@ -366,6 +366,7 @@ function seatFindings(f: Facts): Finding[] {
   if (seat === undefined) return [];
   const isPartly = f.further.some((shard) => shard.seat.kind === 'serves');
   const none = isPartly ? 'no daemon serves shard 0' : 'no daemon serves';
+  const beside = isPartly ? 'beside a daemon of this root: cotal deliver --shard 0' : undefined;
   switch (seat.kind) {
     case 'serves':
       return f.status?.state === 'starting' ? [starting(f, seat.since)] : [];
@@ -378,10 +379,17 @@ function seatFindings(f: Facts): Finding[] {
       if (ended !== undefined)
         return [ofCatalogue(ended.code, `${none}; the last one ended itself: ${ended.text}`)];
       return [
-        fault('no-daemon', isPartly ? none : 'no delivery daemon serves this space', 'cotal up'),
+        fault(
+          'no-daemon',
+          isPartly ? none : 'no delivery daemon serves this space',
+          'cotal up',
+          beside,
+        ),
       ];
     case 'dead':
-      return [fault('lease-of-dead', `${none}; the lease is that of a dead process`, 'cotal up')];
+      return [
+        fault('lease-of-dead', `${none}; the lease is that of a dead process`, 'cotal up', beside),
+      ];
     case 'not-ready':
     case 'refuses':
     case 'mute':
