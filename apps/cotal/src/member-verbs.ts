@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type JoinReport, Member } from '@plane3/member';
-import { ERRORS, isChannel, type Outcome, Plane3Error } from '@plane3/protocol';
+import { causeOf, ERRORS, isChannel, type Outcome, Plane3Error, unknown } from '@plane3/protocol';
 import { newUid } from '@plane3/space';
 import { agentFile, type Identity, identityOf, type MeshContext, requireAuth } from './context.ts';
 import { parseData } from './data-flag.ts';
@@ -149,7 +149,9 @@ export async function post(
     ...(flags.data === undefined ? {} : { data: parseData(flags.data) }),
   };
   const posted = await withMember(mesh, name, false, (m) =>
-    untilTold((id) => m.post(channel, text, { ...options, id })),
+    untilTold((id) => m.post(channel, text, { ...options, id }), {
+      isClustered: mesh.servers.length > 1,
+    }),
   );
   if (posted.kind === 'unknown')
     throw new Plane3Error('timed-out', {
@@ -169,15 +171,23 @@ export async function post(
   );
 }
 
-/** An unanswered post may be stored. Under the same id it is stored once, however often it is sent. */
+/**
+ * An unanswered post may be stored, whatever a later try is told. Under the same id it is stored once, however often it is sent.
+ * A cluster has no stream for it during an election, or at a broker that is cut off.
+ */
 export async function untilTold<T>(
   send: (id: string) => Promise<Outcome<T, string>>,
+  { isClustered = false } = {},
 ): Promise<Outcome<T, string>> {
   const id = randomUUID();
   const untilMs = performance.now() + POST_MAX_MS;
+  let mayBeStored = false;
   for (;;) {
     const told = await send(id);
-    if (told.kind !== 'unknown' || performance.now() > untilMs) return told;
+    if (told.kind === 'done') return told;
+    mayBeStored ||= told.kind === 'unknown';
+    const mayPass = told.kind === 'unknown' || (isClustered && told.reason === 'no-stream');
+    if (!mayPass || performance.now() > untilMs) return mayBeStored ? unknown(causeOf(told)) : told;
     await sleep(POST_AGAIN_MS);
   }
 }

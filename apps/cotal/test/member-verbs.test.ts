@@ -1,5 +1,5 @@
 import { type Item, Member } from '@plane3/member';
-import { done, type Outcome, unknown } from '@plane3/protocol';
+import { done, type Outcome, refused, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
 import { drain } from '../src/inbox-verbs.ts';
@@ -119,4 +119,28 @@ test.each([
     code,
     help: expect.stringContaining(hint),
   });
+});
+
+const NO_STREAM = refused('no-stream', '');
+test.each([
+  ['a single broker lacks the stream', false, [NO_STREAM], 'refused'],
+  ['a cluster elects', true, [NO_STREAM, NO_STREAM, done(1)], 'done'],
+  ['a cluster never has a leader', true, [NO_STREAM], 'refused'],
+  [
+    'the stream goes behind a try that may be stored',
+    false,
+    [unknown('timeout'), NO_STREAM],
+    'unknown',
+  ],
+  [
+    'the right goes behind such a try',
+    false,
+    [unknown('timeout'), refused('permission-denied', '')],
+    'unknown',
+  ],
+])('what becomes of a post where %s', async (_, isClustered, answers, kind) => {
+  let tries = 0;
+  using _now = vi.spyOn(performance, 'now').mockImplementation(() => tries * 11_000);
+  const send = async () => answers[Math.min(tries++, answers.length - 1)] as Outcome<number>;
+  expect(await untilTold(send, { isClustered })).toMatchObject({ kind });
 });
