@@ -2,6 +2,7 @@ import { causeOf, type TimerSubject } from '@plane3/protocol';
 import { decide, mayHaveFired, OVERDUE_MS } from './decide.ts';
 import type {
   ArmedSeen,
+  ArmOrder,
   CheckpointSeen,
   DecideLimits,
   Decision,
@@ -45,6 +46,8 @@ export interface ArmingDeps {
   readonly session: Session;
   readonly clock: Clock;
   readonly limits: DecideLimits;
+  /** A schedule has replaced one that was due. The broker's fire of that one can take it along (ADR 110). */
+  readonly onRaced: (order: ArmOrder) => void;
 }
 
 const reviewed = (s: Settled): Settled =>
@@ -136,11 +139,13 @@ export class Arming {
     let why = 'lost every compare-and-set';
     let checkpoint = known?.checkpoint;
     for (let attempt = 1; attempt <= ARM_ATTEMPTS_MAX; attempt++) {
-      const decision = await this.#look(judged, checkpoint, known?.isLastLook ?? false);
+      const armed = await this.#d.session.schedules.armed(judged.timer);
+      const decision = await this.#look(judged, armed, checkpoint, known?.isLastLook ?? false);
       checkpoint = undefined; // read anew
       if (decision.kind === 'settled') return this.#disarm(judged.timer, decision.disarmSeq);
       if (decision.kind !== 'arm' && decision.kind !== 'fire-now') return decision;
       const stored = await this.#d.session.schedules.arm(decision.order);
+      if (this.#isAboutDue(armed)) this.#d.onRaced(decision.order);
       if (stored.kind === 'done') return decision.kind === 'arm' ? ARMED : { kind: 'fired-now' };
       // Unknown: perhaps it is stored. Reading it back decides, as after a lost compare-and-set.
       if (stored.kind === 'unknown') why = `arm: ${stored.cause}`;
@@ -159,17 +164,17 @@ export class Arming {
   }
 
   /**
-   * The armed subject before the last fire: what fires in between then shows in one of them. And
+   * `armed` is read before the last fire: what fires in between then shows in one of them. And
    * before the checkpoint, which is then never older than what was armed for it.
    */
   async #look(
     judged: JudgedRequest | ReviewedTimer,
+    armed: ArmedSeen,
     known: CheckpointSeen | undefined,
     isLastLook: boolean,
   ): Promise<Decision> {
     const { checkpoints, schedules } = this.#d.session;
     const { timer } = judged;
-    const armed = await schedules.armed(timer);
     const checkpoint = known ?? (await checkpoints.status(timer.endpoint, timer.timerId));
     // Whatever our clock says where nothing stands: one that is behind would arm it again at each review.
     const isInDoubt =
@@ -187,6 +192,13 @@ export class Arming {
     const { clock, limits } = this.#d;
     const nowMs = clock.wallMs();
     return decide({ judged, checkpoint, armed, fired, isLastLook, nowMs, limits });
+  }
+
+  #isAboutDue(seen: ArmedSeen): boolean {
+    return (
+      seen.kind === 'schedule' &&
+      Math.abs(seen.armed.deadlineMs - this.#d.clock.wallMs()) < OVERDUE_MS
+    );
   }
 
   #mayHaveFired(checkpoint: CheckpointSeen): boolean {

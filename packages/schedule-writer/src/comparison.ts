@@ -1,5 +1,5 @@
-import { isId, isUid, TIMER_AHEAD_MS_MAX, type TimerSubject } from '@plane3/protocol';
-import { OVERDUE_MS } from './decide.ts';
+import { TIMER_AHEAD_MS_MAX, type TimerSubject } from '@plane3/protocol';
+import { OVERDUE_MS, runOf } from './decide.ts';
 import { fingerprint } from './fingerprint.ts';
 import type {
   Armed,
@@ -46,6 +46,8 @@ export type SuspectReason =
 export interface Suspect {
   readonly timer: TimerSubject;
   readonly why: SuspectReason;
+  /** As of a `ReviewedTimer`. */
+  readonly generation?: number | undefined;
   /** With `missing`: for {@link ComparisonInput.unanswered}, if it turns out to have fired. */
   readonly mark?: number;
 }
@@ -99,7 +101,7 @@ const markOf = (generation: number, deadlineMs: number): number | undefined =>
  * in this order: fires, checkpoints, armed, notes, requests. What does not fit together becomes a
  * suspect, at which somebody looks closely; nothing is concluded here.
  *
- * Per timer it holds two or three numbers, and the name of one that has waited for some seconds until
+ * Per timer it holds a few numbers, and the name of one that has waited for some seconds until
  * its note comes; nothing once the pass is over.
  */
 export class Comparison {
@@ -135,6 +137,8 @@ export class Comparison {
   /** Checkpoints that fired since the last pass. */
   readonly #firedNow = new Map<number, FireRow>();
   readonly #waiting = new Map<number, number>();
+  /** Of those that wait, and name their run. */
+  readonly #runs = new Map<number, { readonly key: number; readonly generation: number }>();
   readonly #armed = new Map<number, number>();
   readonly #noted = new Map<number, number>();
   /** Those that no request may tell of any more, and no note has named yet. */
@@ -163,14 +167,17 @@ export class Comparison {
       status?.state === 'waiting' ? markOf(status.deadlineGeneration, status.deadline) : undefined;
     if (mark === undefined) this.#waiting.delete(key);
     else this.#waiting.set(key, mark);
+    const timer = mark === undefined ? undefined : askedBy(r);
+    if (timer === undefined || status === undefined) this.#runs.delete(key);
+    else this.#runs.set(key, { key: this.keyOf(timer), generation: status.deadlineGeneration });
     const { beganMs, hasBacklog = false } = this.#i;
     if (r.storedMs < beganMs - ON_DISK_AFTER_MS) this.onDiskUpTo = r.seq;
     // After a month nobody can say whether it has fired.
     if (mark !== undefined && (status?.deadline ?? 0) > beganMs - TIMER_AHEAD_MS_MAX) {
       this.settledBelow ??= r.seq - 1;
       const afterMs = hasBacklog ? UNASKED_IN_BACKLOG_AFTER_MS : UNASKED_AFTER_MS;
-      const timer = r.storedMs < beganMs - afterMs ? askedBy(r) : undefined;
-      if (timer !== undefined) this.#unnamed.set(this.keyOf(timer), timer);
+      if (timer !== undefined && r.storedMs < beganMs - afterMs)
+        this.#unnamed.set(this.keyOf(timer), timer);
     }
     const fire = this.#firedNow.get(key);
     if (fire === undefined) return;
@@ -198,21 +205,23 @@ export class Comparison {
     if (mark !== undefined) this.#armed.set(this.keyOf(timer), mark);
     const waiting = this.#waiting.get(this.#checkpointKey(timer));
     const isOverdue = Math.max(deadlineMs, r.storedMs) < this.#i.beganMs - OVERDUE_MS;
-    if (isOverdue && waiting !== undefined) this.#overdue(timer, deadlineMs);
+    if (isOverdue && waiting !== undefined) this.#overdue(timer, armed);
     // Armed after the checkpoints were read: the next pass compares it.
     else if (r.storedMs < this.#i.beganMs && waiting !== mark)
-      this.#suspect(timer, waiting === undefined ? 'settled' : 'changed');
+      this.#suspect({ timer, why: waiting === undefined ? 'settled' : 'changed', generation });
   }
 
   noted(r: NoteRow): void {
     const key = this.keyOf(r.timer);
     const waiting = this.#waiting.get(this.#checkpointKey(r.timer));
-    if (waiting === undefined) {
+    const mark = markOf(r.generation, r.deadlineMs) ?? 0;
+    // A note has only a part of its generation.
+    if (waiting === undefined || (mark !== waiting && this.#isSuperseded(r.timer, r.generation))) {
       const isOld = r.storedMs < this.#i.beganMs;
       if (isOld && this.toForget.length < NOTES_MAX) this.toForget.push(r.timer);
       return;
     }
-    this.#noted.set(key, markOf(r.generation, r.deadlineMs) ?? 0);
+    this.#noted.set(key, mark);
     this.#unnamed.delete(key);
     this.#expect(r.timer, key, waiting);
   }
@@ -221,7 +230,7 @@ export class Comparison {
   notesEnd(): void {
     for (const [key, timer] of this.#unnamed) {
       const waiting = this.#waiting.get(this.#checkpointKey(timer));
-      if (waiting === undefined || this.isCut) continue;
+      if (waiting === undefined || this.isCut || this.#isSuperseded(timer, 0)) continue;
       this.#expect(timer, key, waiting);
       this.#note(timer, key, waiting);
     }
@@ -234,7 +243,7 @@ export class Comparison {
     if (request === undefined) return;
     const { timer } = request;
     const waiting = this.#waiting.get(this.#checkpointKey(timer));
-    if (waiting === undefined) return;
+    if (waiting === undefined || this.#isSuperseded(timer, request.request.generation)) return;
     const key = this.keyOf(timer);
     if (!this.#noted.has(key)) this.#expect(timer, key, waiting);
     if (!this.#note(timer, key, waiting)) this.askedUpTo ??= r.seq - 1;
@@ -249,12 +258,19 @@ export class Comparison {
     return fingerprint(`${t.endpoint}.${t.timerId}`, this.#i.seed);
   }
 
+  /** Its checkpoint names another run, which waits in a later generation. */
+  #isSuperseded(timer: TimerSubject, generation: number): boolean {
+    const run = this.#runs.get(this.#checkpointKey(timer));
+    return run !== undefined && generation < run.generation && run.key !== this.keyOf(timer);
+  }
+
   /** It was asked for and waits, so it is armed, or has fired and its run did not answer yet. */
   #expect(timer: TimerSubject, key: number, waiting: number): void {
     // One that is armed otherwise is a suspect already.
     if (this.#armed.has(key)) return;
+    const generation = this.#runs.get(this.#checkpointKey(timer))?.generation;
     if (this.#i.unanswered().get(key) === waiting) this.unanswered.set(key, waiting);
-    else this.#suspect(timer, 'missing', waiting);
+    else this.#suspect({ timer, why: 'missing', generation, mark: waiting });
   }
 
   /** False: it has no note and gets none. */
@@ -269,23 +285,21 @@ export class Comparison {
     return true;
   }
 
-  #overdue(timer: TimerSubject, dueMs: number): void {
+  #overdue(timer: TimerSubject, { deadlineMs: dueMs, generation }: Armed): void {
     this.overdueCount++;
     if (this.overdue.length < OVERDUE_NAMED_MAX) this.overdue.push({ timer, dueMs });
-    this.#suspect(timer, 'overdue');
+    this.#suspect({ timer, why: 'overdue', generation });
   }
 
-  #suspect(timer: TimerSubject, why: SuspectReason, mark?: number): void {
+  #suspect(suspect: Suspect): void {
     if (this.suspects.length >= SUSPECTS_MAX) this.isCut = true;
-    else this.suspects.push({ timer, why, ...(mark === undefined ? {} : { mark }) });
+    else this.suspects.push(suspect);
   }
 }
 
-/** The run that waits, where its checkpoint says it. */
 function askedBy({ endpoint, timerId, status }: CheckpointRow): TimerSubject | undefined {
-  const [instanceId, epoch] = [String(status?.['instanceId']), String(status?.['epoch'])];
-  if (!isUid(instanceId) || !isId(epoch)) return undefined;
-  return { endpoint, instanceId, epoch, timerId, verb: 'schedule' };
+  const run = status && runOf(status);
+  return run && { endpoint, ...run, timerId, verb: 'schedule' };
 }
 
 const nameOf = (t: TimerSubject): string => `${t.endpoint}.${t.instanceId}.${t.epoch}.${t.timerId}`;

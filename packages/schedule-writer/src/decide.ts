@@ -1,5 +1,5 @@
-import type { CheckpointStatus, TimerSubject } from '@plane3/protocol';
-import type { Armed, ArmedSeen, ArmOrder, DecideInput, Decision } from './model.ts';
+import { type CheckpointStatus, isId, isUid, type TimerSubject } from '@plane3/protocol';
+import type { Armed, ArmedSeen, ArmOrder, DecideInput, Decision, ReviewedTimer } from './model.ts';
 
 /**
  * Between our clock and the broker's at most this is assumed. Further before its deadline a timer
@@ -42,6 +42,8 @@ export function decide(input: DecideInput): Decision {
   if (status.state !== 'waiting') return { kind: 'settled', disarmSeq: seqOf(armed) };
   if (judged.kind === 'review' && judged.isHearsay && !isOf(status, judged.timer))
     return { kind: 'settled', disarmSeq: plantedSeq(armed) };
+  if (judged.kind === 'review' && isSuperseded(judged, status, armed))
+    return { kind: 'settled', disarmSeq: seqOf(armed) };
   const generation =
     judged.kind === 'review' ? status.deadlineGeneration : judged.request.generation;
   if (generation < status.deadlineGeneration) return { kind: 'stale' };
@@ -98,9 +100,31 @@ const isFor = (a: Armed, status: Readonly<CheckpointStatus>): boolean =>
 const isPassedOver = (judged: DecideInput['judged'], fireSeq: number): boolean =>
   judged.kind === 'review' && fireSeq <= (judged.passedThroughSeq ?? 0);
 
+/** The run that waits, where its checkpoint says it. */
+export function runOf(
+  status: Readonly<CheckpointStatus>,
+): Pick<TimerSubject, 'instanceId' | 'epoch'> | undefined {
+  const [instanceId, epoch] = [status['instanceId'], status['epoch']].map((x) =>
+    String(x ?? ''),
+  ) as [string, string];
+  return isUid(instanceId) && isId(epoch) ? { instanceId, epoch } : undefined;
+}
+
+/** Another run waits now, in a generation that this one has not asked for: armed for it, this one could take the expiry. */
+function isSuperseded(
+  r: ReviewedTimer,
+  status: Readonly<CheckpointStatus>,
+  armed: ArmedSeen,
+): boolean {
+  if (r.generation === undefined || runOf(status) === undefined || isOf(status, r.timer))
+    return false;
+  const asked = Math.max(r.generation, armed.kind === 'schedule' ? armed.armed.generation : 0);
+  return asked < status.deadlineGeneration;
+}
+
 /** Whether the checkpoint names this run as the one that waits. */
 const isOf = (status: Readonly<CheckpointStatus>, t: TimerSubject): boolean =>
-  status['instanceId'] === t.instanceId && status['epoch'] === t.epoch;
+  status['instanceId'] === t.instanceId && String(status['epoch']) === t.epoch;
 
 /** Nobody knows the timer: what stands there by trickery goes, a schedule stays. */
 const plantedSeq = (armed: ArmedSeen): number => (armed.kind === 'planted' ? armed.seq : 0);

@@ -62,6 +62,8 @@ export interface ReviewedTimer {
   readonly timer: TimerSubject;
   /** Only a planted message names it: any agent may have chosen its instance and epoch. */
   readonly isHearsay: boolean;
+  /** The last that this run is known to have asked for. A later one may be another run's. */
+  readonly generation?: number | undefined;
   /** Fires up to here will not reach its run any more; known before the checkpoint was read. */
   readonly passedThroughSeq?: number;
 }

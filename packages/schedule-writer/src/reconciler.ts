@@ -1,4 +1,4 @@
-import { causeOf, type NotDone, type Outcome, type TimerSubject } from '@plane3/protocol';
+import { causeOf, type NotDone, type Outcome } from '@plane3/protocol';
 import type { Arming, Settled } from './arming.ts';
 import { Comparison, type OverdueTimer, type Suspect } from './comparison.ts';
 import type { Counters } from './counters.ts';
@@ -12,7 +12,7 @@ export interface ReconcileSettings {
   readonly everyMs: number;
   /** The same after a pass that failed, or had more to do than fits into one. */
   readonly soonMs: number;
-  /** From a message planted on an armed subject to the look at it; many become one. */
+  /** From a message planted on an armed subject, or a write that raced a fire, to the look at it; many become one. */
   readonly plantedWaitMs: number;
 }
 
@@ -29,8 +29,8 @@ export const RECONCILE_SETTINGS: ReconcileSettings = {
 const PAUSE_PER_PASS = 20;
 /** Timers that are looked at, or noted, at the same time. */
 const AT_ONCE = 64;
-/** Timers planted over that are remembered; a pass finds the others. */
-const PLANTED_MAX = 1_000;
+/** Timers that wait for a look between two passes; a pass finds the others. */
+const SOON_MAX = 1_000;
 /** The first pass counts the fires of this time before it. */
 const FIRES_BACK_MS = 600_000;
 /** A pass that met so many outages leaves the rest to the next one. */
@@ -99,7 +99,7 @@ export interface ReconcilerDeps {
  */
 export class Reconciler {
   readonly #d: ReconcilerDeps;
-  readonly #planted = new Map<string, TimerSubject>();
+  readonly #soon = new Map<string, Suspect>();
   #stopping = false;
   /** What kept this pass from being complete, first of all. */
   #why: string | undefined;
@@ -108,7 +108,7 @@ export class Reconciler {
   /** Of this pass. They keep a pace of their own, and the next pass has not to make them again. */
   #repairsMs = 0;
   #wake: () => void = () => {};
-  #cancelPlanted: () => void = () => {};
+  #cancelSoon: () => void = () => {};
 
   constructor(deps: ReconcilerDeps) {
     this.#d = deps;
@@ -117,7 +117,7 @@ export class Reconciler {
   /** Runs until {@link stop}; never rejects. */
   async run(): Promise<void> {
     const { session, clock, settings, memory, counters, emit } = this.#d;
-    session.onPlanted((t) => this.#notePlanted(t));
+    session.onPlanted((timer) => this.lookSoon({ timer, why: 'planted' }));
     memory.doubt();
     while (!this.#stopping) {
       const beganMs = clock.monotonicMs();
@@ -144,7 +144,7 @@ export class Reconciler {
 
   stop(): void {
     this.#stopping = true;
-    this.#cancelPlanted();
+    this.#cancelSoon();
     this.#wake();
   }
 
@@ -253,8 +253,7 @@ export class Reconciler {
       if (outages >= OUTAGES_MAX) return;
       const seen = await this.#look(s);
       const fireSeq = seen.kind === 'already-fired' ? seen.fireSeq : undefined;
-      const settled =
-        fireSeq === undefined ? seen : await this.#follow(s.timer, fireSeq, positions);
+      const settled = fireSeq === undefined ? seen : await this.#follow(s, fireSeq, positions);
       if (settled.kind === 'retry' && settled.blame === 'outage') {
         outages++;
         this.#fail(settled.why);
@@ -271,7 +270,11 @@ export class Reconciler {
   }
 
   /** A timer that has fired and still waits fires again if that fire will not reach its run any more. */
-  async #follow(timer: TimerSubject, fireSeq: number, positions: Positions): Promise<Settled> {
+  async #follow(
+    { timer, generation }: Suspect,
+    fireSeq: number,
+    positions: Positions,
+  ): Promise<Settled> {
     const { session, arming } = this.#d;
     const { instanceId } = timer;
     const asked = positions.get(instanceId) ?? session.schedules.passedThrough(instanceId);
@@ -285,12 +288,15 @@ export class Reconciler {
       return { kind: 'retry', why: passed.cause, blame: 'request' };
     }
     if (fireSeq > passed.value) return { kind: 'already-fired' };
-    return arming.review(timer, { isHearsay: false, passedThroughSeq: passed.value });
+    return arming.review(timer, { isHearsay: false, generation, passedThroughSeq: passed.value });
   }
 
-  async #look(s: Pick<Suspect, 'timer' | 'why'>): Promise<Settled> {
+  async #look(s: Suspect): Promise<Settled> {
     const { arming, counters } = this.#d;
-    const settled = await arming.review(s.timer, { isHearsay: s.why === 'planted' });
+    const settled = await arming.review(s.timer, {
+      isHearsay: s.why === 'planted',
+      generation: s.generation,
+    });
     if (isArmed(settled)) counters.add('rearmed');
     if (settled.kind === 'settled' && settled.disarmed) counters.add('disarmed');
     if (s.why === 'planted') counters.add('planted');
@@ -317,22 +323,18 @@ export class Reconciler {
     }
   }
 
-  /** Somebody switched a timer off. Whoever does it again and again is answered once a time. */
-  #notePlanted(timer: TimerSubject): void {
-    if (this.#stopping || this.#planted.size >= PLANTED_MAX) return;
-    const isFirst = this.#planted.size === 0;
-    this.#planted.set(
-      `${timer.endpoint}.${timer.instanceId}.${timer.epoch}.${timer.timerId}`,
-      timer,
-    );
+  /** A timer may have been switched off. Whoever does that again and again is answered once a time. */
+  lookSoon(suspect: Suspect): void {
+    if (this.#stopping || this.#soon.size >= SOON_MAX) return;
+    const isFirst = this.#soon.size === 0;
+    const { endpoint, instanceId, epoch, timerId } = suspect.timer;
+    this.#soon.set(`${endpoint}.${instanceId}.${epoch}.${timerId}`, suspect);
     if (!isFirst) return;
     const { timers, settings, counters } = this.#d;
-    this.#cancelPlanted = timers.after(settings.plantedWaitMs, () => {
-      const all = [...this.#planted.values()];
-      this.#planted.clear();
-      this.#each(all, (t) => this.#look({ timer: t, why: 'planted' })).catch(() =>
-        counters.add('defects'),
-      );
+    this.#cancelSoon = timers.after(settings.plantedWaitMs, () => {
+      const all = [...this.#soon.values()];
+      this.#soon.clear();
+      this.#each(all, (s) => this.#look(s)).catch(() => counters.add('defects'));
     });
   }
 

@@ -212,7 +212,13 @@ export class ScheduleWriter {
 
   #make(session: Session): Life {
     const { clock, timers } = this.#ports;
-    const arming = new Arming({ session, clock, limits: this.#limits });
+    const arming = new Arming({
+      session,
+      clock,
+      limits: this.#limits,
+      onRaced: ({ timer, body: { generation } }): void =>
+        reconciler.lookSoon({ timer, why: 'missing', generation }),
+    });
     const parts = {
       prefix: this.#prefix,
       session,
@@ -221,17 +227,14 @@ export class ScheduleWriter {
       timers,
       counters: this.#counters,
     };
-    return {
-      session,
-      pump: new Pump({ ...parts, settings: this.#pump }),
-      reconciler: new Reconciler({
-        ...parts,
-        memory: this.#memory,
-        seed: this.#seed,
-        settings: this.#reconcile,
-        emit: (e) => this.#emit(e),
-      }),
-    };
+    const reconciler: Reconciler = new Reconciler({
+      ...parts,
+      memory: this.#memory,
+      seed: this.#seed,
+      settings: this.#reconcile,
+      emit: (e) => this.#emit(e),
+    });
+    return { session, pump: new Pump({ ...parts, settings: this.#pump }), reconciler };
   }
 
   async #open(): Promise<Outcome<Session, OpenRefusal>> {

@@ -48,6 +48,17 @@ describe('what the broker lost is armed again', () => {
     expect(r.events).toContainEqual({ event: 'timers.rearmed', count: 2 });
   });
 
+  it('within seconds where it has replaced one that was due, whose fire can take it along', async () => {
+    const r = await armed({ t1: 20_000 });
+    await r.pass(19_800);
+    r.world.setStatus('flow', 't1', waiting(r.timers.wallMs() + 2_000, 2));
+    r.world.request(request('t1', 2));
+    await r.pass(100);
+    r.world.lose('armed');
+    await r.pass(3_000);
+    expect(firesOf(r, 't1')).toEqual([2]);
+  });
+
   it('at the start of the next writer; overdue means now', async () => {
     const r = await armed({ t1: 5 * MINUTE, t2: 60 * MINUTE });
     await r.writer.stop();

@@ -3,8 +3,10 @@ import {
   causeOf,
   done,
   isId,
+  isUid,
   type NotDone,
   type Outcome,
+  Plane3Error,
   refused,
   type SpaceNames,
   TIMER_AHEAD_MS_MAX,
@@ -20,7 +22,7 @@ export interface TimersOptions {
   readonly endpoint: string;
   /** Of this instance; its credential is minted for it. */
   readonly instanceId: string;
-  /** Of this run of the instance. */
+  /** Of this run of the instance: 1 to 64 letters, digits, - and _, as the endpoint's name. */
   readonly epoch: string;
   /** Under the profile `endpoint-author`, in the space account. */
   readonly space: Link;
@@ -39,9 +41,15 @@ export class EndpointTimers {
   readonly #publisher: Publisher;
   #fires: FireLoop | undefined;
 
+  /** @throws Plane3Error `usage` for a name under which nothing would ever fire */
   constructor(options: TimersOptions) {
     this.#o = options;
-    const { records, names, endpoint } = options;
+    const { records, names, endpoint, instanceId, epoch } = options;
+    if (!isId(endpoint) || !isId(epoch) || !isUid(instanceId))
+      throw new Plane3Error('usage', {
+        detail: `no subject for the timers of ${JSON.stringify({ endpoint, instanceId, epoch })}`,
+        help: `endpoint and epoch are ${BAD_ID.detail}; an instance id is made by newUid()`,
+      });
     this.#checkpoints = new Checkpoints(records, names.buckets.records, endpoint);
     this.#publisher = new Publisher(options.space);
   }

@@ -77,6 +77,23 @@ describe('what a run says of its timer', () => {
     expect(hadTurn).toHaveBeenCalled();
   });
 
+  it.each([{ epoch: 'host:123' }, { epoch: '' }, { endpoint: 'a.b' }, { instanceId: 'short' }])(
+    'as %o, under which nothing fires, it can ask for none',
+    (wrong) => {
+      const o = {
+        names,
+        endpoint: 'flow',
+        instanceId: uid(0),
+        epoch: '1',
+        space: link,
+        records: link,
+      };
+      expect(() => new EndpointTimers({ ...o, ...wrong })).toThrow(
+        expect.objectContaining({ code: 'usage' }),
+      );
+    },
+  );
+
   it('request, extend and cancel write the checkpoint and ask for a look at it', async () => {
     const t = instance();
     const atMs = Date.now() + HOUR_MS;
