@@ -7,6 +7,7 @@ import {
   readMeshRecord,
   type StreamReport,
   streamSpecs,
+  TIMER_ROLES,
   TrustStore,
   writeMeshRecord,
 } from '@plane3/space';
@@ -32,8 +33,6 @@ import { requireLoaded } from './torn-store.ts';
 import { syncStore } from './unsynced.ts';
 
 const MANAGER_TIMEOUT_MS = 10_000;
-/** The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream. */
-const OF_TIMERS: readonly StreamReport['role'][] = ['timer-requests', 'timers'];
 const REFUSED_BY_BROKER: readonly ErrorCode[] = ['failed-precondition', 'stream-mismatch'];
 const ACCOUNTS = ['space', 'vault'] as const;
 
@@ -144,11 +143,18 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
       const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
       reports.push(...proved(await onceReady(link, make)));
     }
-    const unfit = reports.filter((r) => r.kind === 'mismatch' && OF_TIMERS.includes(r.role));
+    // The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream.
+    const unfit = reports.filter((r) => r.kind === 'mismatch' && TIMER_ROLES.includes(r.role));
     requireWhole(reports.filter((r) => !unfit.includes(r)));
     for (const { name } of unfit)
       mesh.out.warn(
         `${name} cannot be repaired, and timers may stand still until it is deleted at the broker and made anew; what differs: cotal doctor`,
+      );
+    const created = reports.filter((r) => r.kind === 'created').map((r) => r.role);
+    // The state is made behind the records, so this is no first start that was cut off.
+    if (created.includes('records') && !created.includes('state'))
+      mesh.out.warn(
+        'the checkpoints were lost: no timer that waited will expire until its endpoint asks for it again',
       );
     const vault = await links.get('provisioner-vault');
     proved(await onceReady(vault, () => writeDefaults(vault, mesh.names, 'durable')));

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
 import { Bucket, type Link, openLink } from '@plane3/link';
 import { checkpointStatusKey, spaceNames, timerSubject } from '@plane3/protocol';
 import {
@@ -93,4 +94,25 @@ test('S119 every armed timer expires its run once when daemon and broker are kil
   expect(await mesh.ok('timers', 'list')).toEqual([]);
   expect(await refused()).toMatchObject([{ reason: 'body' }]);
   await timers.close();
+});
+
+test('checkpoints that are lost, or put back behind later requests, are warned of', async () => {
+  const backup = path.join(mesh.root, 'backup');
+  await mesh.ok('backup', backup);
+  const at = {
+    endpoint: 'flow',
+    instanceId: newUid(),
+    epoch: '1',
+    timerId: 't',
+    verb: 'schedule',
+  } as const;
+  await (await link('endpoint-author', at)).nc.request(timerSubject(names.prefix, at), '', {
+    timeout: 30_000,
+  });
+  await mesh.ok('down');
+  const all = readdirSync(mesh.root, { recursive: true, encoding: 'utf8' });
+  for (const f of all.filter((f) => f.endsWith(`streams/KV_${names.buckets.records}`)))
+    rmSync(path.join(mesh.root, f), { recursive: true });
+  expect((await mesh.run('restore', backup, '--dry-run')).stderr).toContain('timers go back');
+  expect((await mesh.run('up')).stderr).toContain('no timer that waited will expire');
 });

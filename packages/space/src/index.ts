@@ -104,6 +104,7 @@ export {
   type StreamSpec,
   streamSpec,
   streamSpecs,
+  TIMER_ROLES,
 } from './streams.ts';
 export { failureOf } from './system-refusal.ts';
 export {

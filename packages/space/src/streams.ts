@@ -68,6 +68,8 @@ export type StreamRole =
   | 'records'
   | 'state';
 
+export const TIMER_ROLES: readonly StreamRole[] = ['timer-requests', 'timers'];
+
 export interface StreamSpec {
   readonly role: StreamRole;
   readonly account: 'space' | 'vault';

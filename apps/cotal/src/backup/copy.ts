@@ -16,6 +16,7 @@ import {
   type StreamRole,
   streamSpec,
   streamSpecs,
+  TIMER_ROLES,
 } from '@plane3/space';
 import {
   type AdminLinks,
@@ -35,7 +36,6 @@ const ANSWER_WAIT_MS = 15_000;
 const PROFILE = { space: 'backup', vault: 'backup-vault' } as const;
 /** Small and seldom written; and when a channel's row was stored decides which posts are held. */
 const STILL_ROLES: readonly StreamRole[] = ['acl', 'channels'];
-const TIMER_ROLES: readonly StreamRole[] = ['timer-requests', 'timers'];
 /**
  * Elsewhere whoever needs a consumer makes it anew, and from 2.15 a single one can fail every copy, or every restore
  * of it: an agent's (ADR 84), or one whose broker is away.

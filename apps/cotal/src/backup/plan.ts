@@ -1,5 +1,5 @@
 import type { Cursor } from '@plane3/deliveryd';
-import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
+import { KEPT_ROLES, RESTORING, type StreamCopy, TIMER_ROLES } from '@plane3/space';
 import { type Forks, forksOf, sharedSeq } from './forks.ts';
 
 /** A stream as the mesh has it. */
@@ -85,6 +85,14 @@ export function takenAnew(copy: StreamCopy, { streams }: Found): number {
     ? 0
     : now.messages;
 }
+
+/** Whether a timer was asked for, or has fired, since those copies were made. */
+export const areTimersNewer = (copies: readonly StreamCopy[], { streams }: Found): boolean =>
+  copies.some(
+    (c) =>
+      TIMER_ROLES.some((role) => role === c.role) &&
+      (streams.get(placeOf(c))?.lastSeq ?? 0) > c.head.state.last_seq,
+  );
 
 function lossOf({ keep, replace }: Plan, found: Found): string | undefined {
   const { streams, cursors } = found;

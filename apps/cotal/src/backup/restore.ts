@@ -46,7 +46,15 @@ import { sealIfNew } from './copied-store.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
-import { type Found, isForked, placeOf, planRestore, type Standing, takenAnew } from './plan.ts';
+import {
+  areTimersNewer,
+  type Found,
+  isForked,
+  placeOf,
+  planRestore,
+  type Standing,
+  takenAnew,
+} from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
 
@@ -159,6 +167,10 @@ async function bringBack(
     );
   for (const s of replace.filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0))
     ctx.out.warn(`${s.name} was made anew since the backup: what it has taken since is lost`);
+  if (areTimersNewer(set.streams, found) && replace.some((s) => s.role === 'records'))
+    ctx.out.warn(
+      'timers go back to the backup: one that was asked for since never expires, and one that was moved, cancelled or fired since expires as it stood then',
+    );
   if (f.dryRun) return coming;
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
