@@ -52,6 +52,8 @@ const registry = new Registry(
       lastLeftOf: async ({ seq }) => done({ seq, isLost: false }),
     },
     position: { decided: () => ({ incarnation: chat.incarnation, seq: fanOut.decided() ?? 0 }) },
+    // Nobody here joins late or leaves. Where they do, these two must copy what is owed and take back what is out,
+    // as in the daemon's `registry-part.ts`: like this a leave would leave copies readable.
     catchUp: { copy: async () => done({}) },
     boundary: { close: async () => done({ disposed: 0 }) },
     rights: { ask: async () => 'allow' },

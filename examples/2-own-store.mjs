@@ -26,6 +26,18 @@ class RowFile {
   }
 }
 
+/** A port never rejects: that would end the process. What a call that threw has done is unknown. */
+const answering = (store) =>
+  new Proxy(store, {
+    get: (_, name) =>
+      typeof store[name] !== 'function'
+        ? store[name]
+        : (...args) => {
+            const answer = store[name](...args);
+            return answer instanceof Promise ? answer.catch((e) => unknown(String(e))) : answer;
+          },
+  });
+
 const OTHER = unknown('the file was made anew');
 
 /** One process' access; `done`, `refused` and `unknown` are the three answers that there are. */
@@ -64,7 +76,10 @@ class FileStore {
     return this.set(key, undefined, expected);
   }
 
-  /** Compare-and-set: the one thing on which everything else rests. */
+  /**
+   * Compare-and-set: the one thing on which everything else rests. Here no write is ever on its way; over a network
+   * a removal has to leave a marker (`MembershipStore.remove`).
+   */
   async set(key, bytes, expected) {
     const content = this.rows.read();
     if (this.isOther(content.made)) return OTHER;
@@ -84,7 +99,11 @@ class FileStore {
   }
 
   isCurrent() {
-    return !this.isOther(this.rows.read().made);
+    try {
+      return !this.isOther(this.rows.read().made);
+    } catch {
+      return false;
+    }
   }
 
   /** Once loaded it is about that one file: what another one holds, or lacks, says nothing. */
@@ -169,8 +188,8 @@ const newFile = () => new RowFile(path.join(folder, `${++files}.json`));
 const memberships = async () => {
   const rows = newFile();
   return {
-    store: new FileStore(rows),
-    another: async () => new FileStore(rows),
+    store: answering(new FileStore(rows)),
+    another: async () => answering(new FileStore(rows)),
     plant: async (key, bytes) => {
       const content = rows.read();
       content.rows[key] = { bytes: Buffer.from(bytes).toString('base64'), revision: ++content.seq };
@@ -198,7 +217,7 @@ const entries = async () => {
     const facts = { entry, entryId: entryId(entry), channel, kind, from: 'local.alice' };
     return store.put({ ...facts, storedAt: Date.now(), body, bodyBytes: body.length, signature });
   };
-  return { store, put };
+  return { store: answering(store), put };
 };
 
 try {

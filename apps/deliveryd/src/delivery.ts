@@ -32,7 +32,7 @@ export interface DeliveryOptions {
   /** The host wants to stop: ends a start at once, with `cancelled`; nothing is left of it. */
   readonly stopRequested?: Promise<unknown>;
   /**
-   * Called whenever the lease is taken, before anything is served; what it throws ends the daemon. With
+   * Called whenever the lease is taken, before anything is served; what it throws ends the daemon, but a take-over is only tried again. With
    * an empty name: others serve all of its shards, and it stands by for them.
    */
   readonly onHeld?: (incarnation: string) => Promise<void>;

@@ -120,7 +120,7 @@ export class ShardSet {
     if (this.#daemons.size === 0) {
       const at = { event: 'shard.standby', component: 'shards' };
       this.#p.log.info(at, 'it serves no shard, and stands by');
-      await this.#identity.standsBy();
+      await orStopped(this.#identity.standsBy());
     }
     this.#disconnects.start();
     this.#watch = setInterval(() => {

@@ -54,7 +54,13 @@ export function storesOf(p: EngineParts): Stores {
     space: chat,
     stream: names.streams.inbox,
     cursorSubject: inboxCursorSubject(names.prefix, shard.index),
-    bytesMax: () => p.mesh.storeBytesMax?.(),
+    bytesMax: () => {
+      try {
+        return p.mesh.storeBytesMax?.();
+      } catch {
+        return undefined; // its host cannot tell now
+      }
+    },
     payloadMax: () => connections.space.maxPayload,
     onRestored: (look) => connections.vault.onRestored(look),
     onShorter: p.onFenceLost,

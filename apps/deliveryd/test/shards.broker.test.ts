@@ -5,7 +5,14 @@ import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { encodeClassRow } from '../src/class-history.ts';
-import { createLogger, type Delivery, resolveSettings, startDelivery } from '../src/index.ts';
+import {
+  createLogger,
+  type Delivery,
+  type DeliveryOptions,
+  resolveMesh,
+  resolveSettings,
+  startDelivery,
+} from '../src/index.ts';
 import { makeShard } from '../src/shard.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon, WorldSettings } from './running-daemon.ts';
@@ -155,12 +162,16 @@ async function daemon(settings: WorldSettings = {}): Promise<RunningDaemon> {
 }
 
 /** A host's process for shard 1 that stands by for shard 0; it ends with its test too. */
-async function hosted(onHeld: (incarnation: string) => Promise<void>): Promise<Delivery> {
+async function hosted(
+  onHeld: (incarnation: string) => Promise<void>,
+  more: Partial<DeliveryOptions> = {},
+): Promise<Delivery> {
   const flags = { space: 'main', root: world.root, shard: '1', standby: '0', standbyMs: 0 };
   const delivery = await startDelivery({
     settings: resolveSettings({ flags, env: {} }),
     log: createLogger({ space: 'main', level: 'info', destination: { write: () => {} } }),
     onHeld,
+    ...more,
   });
   onTestFinished(async () => void (await delivery.close()));
   return delivery;
@@ -207,6 +218,23 @@ test('a daemon whose shards are all served elsewhere says that it is there, and 
   isAsked = true;
   expect(delivery.incarnation).toBe(told.at(-1));
   await eventually(() => delivery.status().incarnation === delivery.incarnation);
+});
+
+test('a stop ends the start of one that stands by, while its host does not answer', async () => {
+  await daemon();
+  let stop = (): void => {};
+  const stopRequested = new Promise<void>((ok) => {
+    stop = ok;
+  });
+  expect(await code(hosted(() => new Promise(stop), { stopRequested }))).toBe('cancelled');
+});
+
+test('it serves a host that fails to tell the room of the store', async () => {
+  const recorded = resolveMesh(
+    resolveSettings({ flags: { space: 'main', root: world.root }, env: {} }),
+  );
+  const mesh = { ...recorded, storeBytesMax: () => expect.fail('no such file') };
+  expect(await code(hosted(async () => {}, { mesh }))).toBe('serves');
 });
 
 test('a spare says that it stands by only while it sees all shards held, and takes them over', async () => {

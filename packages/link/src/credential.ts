@@ -66,7 +66,13 @@ function bytesOf(source: CredentialSource): Uint8Array {
       ? cause
       : new Plane3Error('credential-unreadable', { cause });
   }
-  if (bytes.length === 0) throw new Plane3Error('credential-unreadable', { detail: 'empty' });
+  if (bytes instanceof Promise) {
+    bytes.catch(() => {}); // nobody else would hear of it
+    throw new Plane3Error('credential-unreadable', {
+      detail: 'its source answers a promise, not bytes',
+    });
+  }
+  if (!bytes?.length) throw new Plane3Error('credential-unreadable', { detail: 'empty' });
   return bytes;
 }
 

@@ -63,6 +63,8 @@ test('missing, unreadable and expired are three answers, and nothing is dialled'
     ['credential-missing', missing],
     ['credential-unreadable', () => new Uint8Array(0)],
     ['credential-unreadable', () => new TextEncoder().encode('nonsense')],
+    ['credential-unreadable', (() => Promise.reject(new Error('later'))) as never],
+    ['credential-unreadable', (() => undefined) as never],
     ['credential-expired', () => expired.creds],
   ];
   for (const [code, source] of cases)

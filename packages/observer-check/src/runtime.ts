@@ -29,7 +29,7 @@ async function find(o: AdmitObserverOptions, name: SecretName): Promise<Found> {
 }
 
 async function readSecret(o: AdmitObserverOptions, name: SecretName): Promise<SecretRead> {
-  const answer = await within(o.timers, o.secrets.read(name));
+  const answer = await within(o.timers, async () => o.secrets.read(name));
   if (answer.kind === 'refused') return { kind: 'unreadable', why: answer.detail };
   if (answer.kind === 'unknown') return { kind: 'unreadable', why: answer.cause };
   if (answer.value === undefined) return { kind: 'absent' };
@@ -41,7 +41,7 @@ async function readSecret(o: AdmitObserverOptions, name: SecretName): Promise<Se
 
 type Answer = Awaited<ReturnType<SecretSource['read']>>;
 
-function within(timers: Timers | undefined, call: Promise<Answer>): Promise<Answer> {
+function within(timers: Timers | undefined, call: () => Promise<Answer>): Promise<Answer> {
   return new Promise((ok) => {
     const cancel = timers?.after(SECRET_READ_MS_MAX, () =>
       ok(unknown(`no answer in ${SECRET_READ_MS_MAX} ms`)),
@@ -50,6 +50,6 @@ function within(timers: Timers | undefined, call: Promise<Answer>): Promise<Answ
       cancel?.();
       ok(o);
     };
-    call.then(end, (e: unknown) => end(unknown(e instanceof Error ? e.message : String(e))));
+    call().then(end, (e: unknown) => end(unknown(e instanceof Error ? e.message : String(e))));
   });
 }

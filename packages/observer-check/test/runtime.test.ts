@@ -25,13 +25,11 @@ test('a store that never answers is a refusal after its bound, not a hang and no
   expect(askedForMs).toBe(SECRET_READ_MS_MAX);
 });
 
-test('a store that throws is unreadable', async () => {
-  const secrets: SecretSource = {
-    read: async () => {
-      throw new Error('broken store');
-    },
-    where: (name) => name,
-  };
+test.each([
+  ['throws', () => expect.fail('broken store')],
+  ['rejects', async () => expect.fail('broken store')],
+])('a store that %s is unreadable', async (_, read) => {
+  const secrets: SecretSource = { read, where: (name) => name };
   const a = await admitObserver({ ...question, secrets, daemonAccount: 'AOWN' });
   expect(a).toMatchObject({ ok: false, code: 'observer-unreadable' });
 });

@@ -50,7 +50,9 @@ export interface MembershipStore {
   write(key: string, row: MembershipRow, expected: number): Promise<Outcome<number, WriteRefusal>>;
   /**
    * Removes the row if its revision still is `expected`; the answered revision is above it. With 0
-   * there must be none, and a write that is on its way does not land any more.
+   * there must be none, and a write that is on its way does not land any more. Where a write can be held up, as over
+   * a network, that takes a marker: a removal leaves one with its revision, and a `write` with 0 first reads the
+   * marker and then expects that very one. No case of the contract can show this.
    */
   remove(key: string, expected: number): Promise<Outcome<number, WriteRefusal>>;
   /**

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { EntryKind, LifecycleKey } from '@plane3/protocol';
+import { type EntryKind, type LifecycleKey, parseEntryId, parsePrincipal } from '@plane3/protocol';
 import type { EntryStore, StorePage } from '../ports.ts';
 
 /** A case of a contract: what every adapter promises. `make` gives a fresh, empty rig. */
@@ -43,6 +43,9 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
       );
       assert.deepEqual(Buffer.from(e?.body ?? []), Buffer.from(body));
       assert.equal(e?.bodyBytes, body.length);
+      assert.deepEqual({ ...e.entry }, parseEntryId(e.entryId));
+      assert.ok(Number.isFinite(e.storedAt), 'storedAt is a number');
+      assert.ok(parsePrincipal(e.from), 'from is a principal');
       assert.equal(page.complete, true);
     },
   },
@@ -123,6 +126,17 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
         if (o.value.complete) break;
       }
       assert.deepEqual(seen, stored);
+    },
+  },
+  {
+    name: 'another lifecycle of the same principal is another member',
+    run: async (make) => {
+      const { store, put } = await make();
+      const later: LifecycleKey = `local.bob.${'c'.repeat(26)}`;
+      const at = await put({ member: BOB, seq: 1 });
+      assert.deepEqual((await read(store, later, 1)).entries, []);
+      assert.deepEqual(await store.count(later), { kind: 'done', value: 0 });
+      assert.deepEqual(await store.removeBelow(later, at + 1), { kind: 'done', value: 0 });
     },
   },
   {

@@ -19,6 +19,8 @@ export interface StoreHarness {
 const CHANNEL = 'team.backend';
 const MEMBER = `local.alice.${'a'.repeat(26)}`;
 const KEY = membershipKey(CHANNEL, MEMBER);
+/** More than a page of many stores. */
+const MANY = 300;
 const QUIET: StoreSink = { changed: () => {}, recreated: () => {} };
 
 const rowOf = (o: Partial<MembershipRow> = {}): MembershipRow => ({
@@ -81,6 +83,46 @@ export const storeContract: readonly Case<StoreHarness>[] = [
     assert.ok(stale.kind === 'refused' && stale.reason === 'conflict', JSON.stringify(stale));
     assert.equal(doneOf(await h.store.read(KEY))?.row.joinCursor, 13);
   }),
+
+  one('of two that write at the same time one loses too', async (h) => {
+    doneOf(await h.store.load(QUIET));
+    const stores = [h.store, await h.another()];
+    let revision = 0;
+    for (let round = 0; round < 10; round++) {
+      const all = await Promise.all(
+        stores.map((s, i) => s.write(KEY, rowOf({ writer: `w${i}` }), revision)),
+      );
+      assert.deepEqual(all.map((o) => o.kind).sort(), ['done', 'refused']);
+      const read = doneOf(await h.store.read(KEY));
+      assert.equal(read?.row.writer, `w${all.findIndex((o) => o.kind === 'done')}`);
+      revision = read.revision;
+    }
+  }),
+
+  one('all rows are loaded, also those that differ only in lifecycle or case', async (h) => {
+    doneOf(await h.store.load(QUIET));
+    const rows = Array.from({ length: MANY }, (_, n) => rowOf({ channel: `c${n}` }));
+    rows.push(
+      rowOf({ channel: 'C0' }),
+      rowOf({ channel: 'c0', member: `local.alice.${'b'.repeat(26)}` }),
+    );
+    const keyOf = (row: MembershipRow): string => membershipKey(row.channel, row.member);
+    for (const row of rows) doneOf(await h.store.write(keyOf(row), row, 0));
+    const loaded = doneOf(await (await h.another()).load(QUIET));
+    assert.deepEqual(loaded.map((r) => keyOf(r.row)).sort(), rows.map(keyOf).sort());
+  }),
+
+  one(
+    'a removal that expects no row takes a revision, and is refused where there is one',
+    async ({ store }) => {
+      doneOf(await store.load(QUIET));
+      const sealed = doneOf(await store.remove(KEY, 0));
+      assert.ok(doneOf(await store.remove(KEY, 0)) > sealed);
+      doneOf(await store.write(KEY, rowOf(), 0));
+      const late = await store.remove(KEY, 0);
+      assert.ok(late.kind === 'refused' && late.reason === 'conflict', JSON.stringify(late));
+    },
+  ),
 
   one('a removal needs the revision, and a removed row is absent', async ({ store }) => {
     doneOf(await store.load(QUIET));
