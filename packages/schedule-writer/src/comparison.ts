@@ -34,7 +34,7 @@ const SOON_MS = 60_000;
  */
 const ON_DISK_AFTER_MS = 600_000;
 
-export type SuspectReason =
+type SuspectReason =
   /** Nothing that is known fits to what stands on the armed subject. */
   | 'planted'
   | 'settled'
