@@ -42,7 +42,7 @@ export class Mesh {
     this.minted = new Map();
   }
 
-  #cli(...args) {
+  cli(...args) {
     const all = [CLI, ...args, '--root', this.root, '--space', this.space];
     return run(process.execPath, all, { env: this.env, timeout: UP_TIMEOUT_MS });
   }
@@ -51,7 +51,7 @@ export class Mesh {
   async up() {
     for (let n = 1; ; n++) {
       try {
-        await this.#cli(
+        await this.cli(
           'up',
           ...['--lease-ttl', `${this.leaseTtlMs}ms`],
           ...(this.server === undefined ? [] : ['--server', this.server, '--replicas', '3']),
@@ -78,7 +78,7 @@ export class Mesh {
   async down() {
     for (const r of this.rivals)
       if (r.exitCode === null && r.signalCode === null) r.kill('SIGKILL');
-    await this.#cli('down').catch((e) => this.upFailures.push(`down: ${e.stderr ?? e}`));
+    await this.cli('down').catch((e) => this.upFailures.push(`down: ${e.stderr ?? e}`));
     await this.cluster?.down();
     await this.disk?.remove();
   }
@@ -95,7 +95,13 @@ export class Mesh {
   }
   adminOptions() {
     const { trust, names } = this;
-    return { trust, names, servers: this.servers, transport: { kind: 'plain' } };
+    return {
+      trust,
+      names,
+      servers: this.servers,
+      transport: { kind: 'plain' },
+      replicas: this.record.replicas,
+    };
   }
 
   /** Minted once: it is asked for several times a second, and signed in pure JavaScript. */

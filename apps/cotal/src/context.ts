@@ -1,7 +1,13 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileCredential } from '@plane3/deliveryd';
-import { type CredentialSource, credentialFacts, Link, type Transport } from '@plane3/link';
+import {
+  avoidCutOff,
+  type CredentialSource,
+  credentialFacts,
+  Link,
+  type Transport,
+} from '@plane3/link';
 import {
   isActor,
   type Lifecycle,
@@ -141,6 +147,7 @@ export async function withAdmin<T>(
   requireAuth(mesh, 'administration');
   const trust = signer ?? new TrustStore(mesh.root).open(mesh.space);
   const { names, servers, transport } = mesh;
+  await chooseBroker(mesh);
   const links = new AdminLinks({
     trust,
     names,
@@ -148,6 +155,7 @@ export async function withAdmin<T>(
     transport,
     pushTurn: pushTurnOf(mesh.out, mesh.paths),
     isOwnBroker: mesh.record.broker === 'own',
+    replicas: mesh.record.replicas,
   });
   try {
     return await act(links);
@@ -201,7 +209,23 @@ function originalActor(file: string, tagged: string): string {
   return named !== undefined && named.toLowerCase() === tagged.toLowerCase() ? named : tagged;
 }
 
-export async function openStanding(
+let chosen: Promise<void> | undefined;
+
+/** Once a process. What fails here fails again for whoever dials next, who says why. */
+async function chooseBroker(mesh: MeshContext): Promise<void> {
+  if (mesh.servers.length < 2) return;
+  chosen ??= dialStanding(mesh, 'operator')
+    .then(({ link }) => avoidCutOff(link).finally(() => link.close()))
+    .catch(() => {});
+  await chosen;
+}
+
+export const openStanding: typeof dialStanding = async (mesh, name) => {
+  await chooseBroker(mesh);
+  return dialStanding(mesh, name);
+};
+
+async function dialStanding(
   mesh: MeshContext,
   name: StandingCredential,
 ): Promise<{ readonly link: Link; readonly lifecycle: Lifecycle; readonly account: string }> {

@@ -1,10 +1,10 @@
 import { JetStreamApi } from '@plane3/link';
-import { isPlane3Error } from '@plane3/protocol';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
 import { awaitFollowers } from './backup/cluster.ts';
 import { clocksApart } from './clocks.ts';
-import { type MeshContext, withAdmin } from './context.ts';
+import { type MeshContext, meshOf, withAdmin } from './context.ts';
 import { requireRevoked } from './kept-revoked.ts';
 import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
@@ -29,6 +29,16 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
       await stopOwnBroker(mesh); // it would not read a store that is put back beneath it
       throw emptyStore(mesh.paths.jetStreamFolder);
     }
+    const had = Math.min(
+      meshOf(mesh).record.replicas,
+      Math.max(...found.map((r) => r.replicas ?? 0)),
+    );
+    // What is made anew later would get the lower number.
+    if (mesh.record.replicas < had)
+      throw new Plane3Error('settings-invalid', {
+        detail: `the streams of this mesh have ${had} replicas, and lose none`,
+        help: 'leave --replicas away',
+      });
     return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
   });
 }

@@ -1,5 +1,7 @@
 import type { Outcome } from '@plane3/protocol';
-import { ELECTED_WITHIN_MS } from './api.ts';
+import { accountStorage } from './account-storage.ts';
+import { ELECTED_WITHIN_MS, JetStreamApi } from './api.ts';
+import { beginWithBrokerOf } from './dial.ts';
 import type { Link } from './link.ts';
 
 /** Since when no stream has answered over that connection. By link: members may share one. */
@@ -25,4 +27,14 @@ export function leaveIfCutOff(link: Link, outcome: Outcome<unknown>): void {
     doubts.set(link, { ...fromNow, patienceMs: 2 * patienceMs });
     link.dialAnother().catch(() => {}); // it is being closed
   }
+}
+
+/**
+ * For a command that opens many links, each of which could draw a broker that is cut off: they begin with one that
+ * knows a leader, if this link or its next dial finds one. Needs the right to `INFO`.
+ */
+export async function avoidCutOff(link: Link): Promise<void> {
+  const isAnswered = async () => (await accountStorage(new JetStreamApi(link))).kind === 'done';
+  if ((await isAnswered()) || (await link.dialAnother().then(isAnswered)))
+    beginWithBrokerOf(link.nc);
 }

@@ -32,6 +32,11 @@ const DETOUR_MS = 60_000;
 /** The broker that answered behind a silent one: a process opens many links, and each would wait again. */
 let detour: { readonly server: string; readonly untilMs: number } | undefined;
 
+/** For a minute the links that this process opens begin with the broker of that connection. */
+export function beginWithBrokerOf(nc: NatsConnection): void {
+  detour = { server: nc.getServer(), untilMs: performance.now() + DETOUR_MS };
+}
+
 export interface Dialled {
   readonly nc: NatsConnection;
   readonly dialler: Dialler;
@@ -71,8 +76,7 @@ export async function dial(options: LinkOptions): Promise<Dialled> {
   const nc = await connecting.catch((e: unknown) => {
     throw asPlane3Error(e, { ...options, transport }, performance.now() - beganMs);
   });
-  if (performance.now() - beganMs >= connectTimeoutMs)
-    detour = { server: nc.getServer(), untilMs: performance.now() + DETOUR_MS };
+  if (performance.now() - beganMs >= connectTimeoutMs) beginWithBrokerOf(nc);
   dialler.adopt(nc);
   const privateHead = credential?.privateHead ?? API_HEAD;
   const payloadBytesMax = credential?.payloadBytesMax ?? Infinity;

@@ -29,7 +29,7 @@ export {
 export type { ConsumerPage } from './consumer-page.ts';
 export { CorePublisher, type CoreRefusal } from './core-publisher.ts';
 export { type CredentialFacts, type CredentialSource, credentialFacts } from './credential.ts';
-export { leaveIfCutOff } from './cut-off.ts';
+export { avoidCutOff, leaveIfCutOff } from './cut-off.ts';
 export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
 export { followersOf, heardOf, isStrandedAt } from './followers.ts';

@@ -183,7 +183,7 @@ export const ERRORS = {
     'refuse',
     4,
     'another daemon serves this space',
-    'stop that one first: cotal down',
+    'stop that one first, where it runs; one of this root by: cotal down',
   ),
   'lease-not-expired': e(
     'lease',

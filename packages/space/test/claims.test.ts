@@ -79,3 +79,31 @@ test('where no answers come an own broker is told all the same, and one elsewher
   expect(await push(false)).toEqual(['unknown']);
   expect(await push(true)).toEqual(['unknown', publicKey]);
 });
+
+test.each([
+  ['all brokers', [['a', 'b', 'c']], 'done', 0],
+  ['two of three', [['a', 'b']], 'done', 0],
+  ['one that is cut off, and then the others', [['c'], ['a', 'b']], 'done', 1],
+  ['one broker at a time', [['a'], ['b', 'b'], ['c']], 'unknown', 2],
+])('a token that reaches %s', async (_, reached, kind, hops) => {
+  const root = newRoot();
+  const trust = await new TrustStore(root).create('main');
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  using _now = vi.spyOn(Date, 'now').mockReturnValue(1_800_000_000_999);
+  const dialAnother = vi.fn();
+  const requestMany = async () =>
+    reached[dialAnother.mock.calls.length]?.map((id) => ({
+      string: () => JSON.stringify({ server: { id }, data: { code: 200 } }),
+    }));
+  const link = {
+    isClustered: true,
+    connected: true,
+    onDenied: () => () => {},
+    dialAnother,
+    nc: { requestMany },
+  };
+  const pushed = await pushAccount(link as unknown as Link, trust, 'system', undefined, {
+    replicas: 3,
+  });
+  expect([pushed.kind, dialAnother.mock.calls.length]).toEqual([kind, hops]);
+});

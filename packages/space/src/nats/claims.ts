@@ -21,6 +21,8 @@ type Pushed = Outcome<void, PushRefusal>;
  */
 export type PushTurn = (push: () => Promise<Pushed>) => Promise<Pushed>;
 
+const TOO_FEW = unknown('too few brokers of the cluster have taken the change of keys');
+
 /** Within this process, by the account's key. */
 const turns = new OneAtATime<string>();
 
@@ -29,18 +31,25 @@ const turns = new OneAtATime<string>();
  * revoked user at once and refuses them from then on.
  *
  * `isOwnBroker`: it keeps its tokens in the root of `trust`, so it is told even where it answers nothing.
+ * `replicas`: of the space's streams. A majority of so many brokers has to take it: one alone may be cut off (ADR 110).
  */
 export async function pushAccount(
   systemLink: Link,
   trust: Trust,
   account: Account,
   inTurn: PushTurn = (push) => push(),
-  { isOwnBroker = false } = {},
+  { isOwnBroker = false, replicas = 1 } = {},
 ): Promise<Pushed> {
-  const push = () =>
-    turns.run(trust.accountKey(account), () =>
-      inTurn(() => pushOver(systemLink, trust, account, isOwnBroker)),
-    );
+  const quorum = systemLink.isClustered ? Math.floor(replicas / 2) + 1 : 1;
+  const push = async (): Promise<Pushed> => {
+    for (let tries = 1; ; tries++) {
+      const pushed = await turns.run(trust.accountKey(account), () =>
+        inTurn(() => pushOver(systemLink, trust, account, { isOwnBroker, quorum })),
+      );
+      if (pushed !== TOO_FEW || tries >= replicas) return pushed;
+      await systemLink.dialAnother();
+    }
+  };
   const pushed = await push();
   if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
   // A broker that has missed this push could give all others an earlier token of the same second.
@@ -53,7 +62,7 @@ async function pushOver(
   systemLink: Link,
   trust: Trust,
   account: Account,
-  isOwnBroker: boolean,
+  { isOwnBroker, quorum }: { readonly isOwnBroker: boolean; readonly quorum: number },
 ): Promise<Pushed> {
   const held = account === 'space' ? await heldToken(systemLink, trust, isOwnBroker) : done('');
   if (held.kind !== 'done') return held;
@@ -66,8 +75,7 @@ async function pushOver(
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
     const token = await trust.accountJwt(account, undefined, held.value);
-    const answer = await ask(systemLink, UPDATE_SUBJECT, token);
-    const takenAt = answer.kind === 'done' ? judge(answer.value) : answer;
+    const takenAt = await tell(systemLink, token, quorum);
     if (takenAt.kind !== 'done') return takenAt;
     if (fingerprint(trust, account) !== before) continue;
     trust.forgetExpired(takenAt.value);
@@ -125,34 +133,52 @@ function learnRevocations(trust: Trust, token: string): void {
     if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
 }
 
-async function ask(
+const ask = (systemLink: Link, subject: string, body: string) =>
+  asking(systemLink, subject, async () =>
+    done((await systemLink.nc.request(subject, body, { timeout: PUSH_TIMEOUT_MS })).string()),
+  );
+
+/** Each broker that hears it answers for itself. Gives the time of one of them in ms; 0 where that tells none. */
+const tell = (systemLink: Link, token: string, quorum: number) =>
+  asking(systemLink, UPDATE_SUBJECT, async (): Promise<Outcome<number, PushRefusal>> => {
+    const { nc } = systemLink;
+    const answers =
+      quorum === 1
+        ? [await nc.request(UPDATE_SUBJECT, token, { timeout: PUSH_TIMEOUT_MS })]
+        : await nc.requestMany(UPDATE_SUBJECT, token, { maxWait: PUSH_TIMEOUT_MS });
+    const takers = new Set<string | undefined>();
+    let rejection: string | undefined;
+    for await (const answer of answers) {
+      const { server, data, error } = JSON.parse(answer.string()) as UpdateAnswer;
+      if (data?.code === 200) takers.add(server?.id);
+      else rejection = error?.description ?? answer.string();
+      if (takers.size >= quorum) return done(Date.parse(server?.time ?? '') || 0);
+    }
+    return rejection === undefined ? TOO_FEW : refused('rejected', rejection);
+  });
+
+interface UpdateAnswer {
+  readonly server?: { readonly id?: string; readonly time?: string };
+  readonly data?: { readonly code?: number };
+  readonly error?: { readonly description?: string };
+}
+
+async function asking<T>(
   systemLink: Link,
   subject: string,
-  body: string,
-): Promise<Outcome<string, PushRefusal>> {
+  request: () => Promise<Outcome<T, PushRefusal>>,
+): Promise<Outcome<T, PushRefusal>> {
   if (!systemLink.connected) return unknown('disconnected');
   let denied = false;
   const stop = systemLink.onDenied((d) => {
     denied ||= d.operation === 'publish' && d.subject === subject;
   });
   try {
-    const answer = await systemLink.nc.request(subject, body, { timeout: PUSH_TIMEOUT_MS });
-    return done(answer.string());
+    return await request();
   } catch (e) {
     if (denied) return refused('permission-denied', subject);
     return unknown(e instanceof Error ? e.message : String(e));
   } finally {
     stop();
   }
-}
-
-/** Answers the broker's time in ms; 0 where it tells none. */
-function judge(text: string): Outcome<number, PushRefusal> {
-  const parsed = JSON.parse(text) as {
-    server?: { time?: string };
-    data?: { code?: number };
-    error?: { description?: string };
-  };
-  if (parsed.data?.code === 200) return done(Date.parse(parsed.server?.time ?? '') || 0);
-  return refused('rejected', parsed.error?.description ?? text);
 }

@@ -20,6 +20,8 @@ export interface AdminOptions {
   readonly pushTurn?: PushTurn;
   /** See {@link pushAccount}. */
   readonly isOwnBroker?: boolean;
+  /** Of the streams; default 1. Give it on a cluster, or a revocation may reach one broker alone. */
+  readonly replicas?: number;
 }
 
 /**
@@ -60,8 +62,11 @@ export class AdminLinks {
 
   /** {@link pushAccount} in its turn. `trust`: whose token, if not of the one that signs these connections. */
   async push(account: Account, trust = this.trust): Promise<Outcome<void, PushRefusal>> {
-    const { pushTurn, isOwnBroker = false } = this.#options;
-    return pushAccount(await this.get('claims-pusher'), trust, account, pushTurn, { isOwnBroker });
+    const { pushTurn, isOwnBroker = false, replicas = 1 } = this.#options;
+    return pushAccount(await this.get('claims-pusher'), trust, account, pushTurn, {
+      isOwnBroker,
+      replicas,
+    });
   }
 
   async close(): Promise<void> {

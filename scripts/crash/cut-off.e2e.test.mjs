@@ -1,0 +1,15 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { test } from 'vitest';
+
+// A process of its own: it loads the built packages, and this one their sources.
+test('a cluster keeps its replicas, and a majority of it takes a revocation', async () => {
+  const root = mkdtempSync(path.join(process.env.PLANE3_RUN_DIR, 'cut-'));
+  await promisify(execFile)(process.execPath, [
+    fileURLToPath(new URL('./cut-off.mjs', import.meta.url)),
+    root,
+  ]);
+});
