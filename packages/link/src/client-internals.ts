@@ -174,15 +174,18 @@ ProtocolHandler.prototype.disconnect = function disconnectByReset(this: Protocol
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
 const { parse } = Parser.prototype;
-Parser.prototype.parse = function parseFrames(this: Parser & { frames?: FrameReader }, chunk) {
-  this.frames ??= new FrameReader({
+/** Of this copy of the package: in a host with two versions `parse` may be the other one's. */
+const FRAMES = Symbol('frames');
+Parser.prototype.parse = function parseFrames(this: Parser & { [FRAMES]?: FrameReader }, chunk) {
+  this[FRAMES] ??= new FrameReader({
     message: (msg, data) => this.dispatcher.push({ kind: Kind.MSG, msg, data } as ParserEvent),
     other: (line) => parse.call(this, line),
   });
-  this.frames.read(chunk);
+  this[FRAMES].read(chunk);
 };
 
-const shortened = new WeakSet<object>();
+/** Of all copies: the one that was loaded last decodes. */
+const SHORTENED = Symbol.for('plane3.headers.shortened');
 const NO_STATUS = 'NATS/1.0';
 
 /**
@@ -194,13 +197,13 @@ MsgHdrsImpl.decode = (block) => {
   const { status, values, isWhole } = readHeaderLines(block);
   const headers = status === NO_STATUS ? new MsgHdrsImpl() : decode(Buffer.from(status));
   headers.headers = values;
-  if (!isWhole) shortened.add(headers);
+  if (!isWhole) Object.defineProperty(headers, SHORTENED, { configurable: true });
   return headers;
 };
 
 /** Whether lines of its header block were left out. */
 export const hasUnreadHeaders = ({ headers }: Msg): boolean =>
-  headers !== undefined && shortened.has(headers);
+  headers !== undefined && SHORTENED in headers;
 
 /**
  * Ends the dial in progress without sending another byte. The client goes on as after any failed
