@@ -9,13 +9,17 @@ const COUNTERS = {
   reader: /^(withheld|disposed|dead_letters)\./,
 };
 
+/** Each shard reads all posts, and counts the same ones. */
+const OF_POSTS = /^(evicted|buried\.)/;
+
 /** Those that are not zero, summed over the shards that answered. */
 export function undelivered(shards: Shards): Record<string, number> {
   const sums: Record<string, number> = {};
   for (const [part, names] of Object.entries(COUNTERS)) {
     const counters = shards.flatMap((s) => Object.entries(s?.parts[part]?.counters ?? {}));
     for (const [name, n] of counters)
-      if (n > 0 && names.test(name)) sums[name] = (sums[name] ?? 0) + n;
+      if (n > 0 && names.test(name))
+        sums[name] = OF_POSTS.test(name) ? Math.max(sums[name] ?? 0, n) : (sums[name] ?? 0) + n;
   }
   return sums;
 }

@@ -6,11 +6,11 @@ const part = (counters: Record<string, number>) =>
 
 test('status has one line for what all shards have not delivered, by reason', () => {
   const parts = {
-    fan_out: part({ posts: 9, evicted: 0, over_limit: 1, 'mentions.copied': 4 }),
+    fan_out: part({ posts: 9, evicted: 3, over_limit: 1, 'mentions.copied': 4 }),
     reader: part({ confirmed: 5, 'withheld.no-right': 2, dead_letters_kept: 7 }),
   };
   expect(undeliveredLines(undelivered([{ parts }, undefined, { parts }]))).toEqual([
-    'not delivered: 2 over limit, 4 withheld (no-right)',
+    'not delivered: 3 evicted, 2 over limit, 4 withheld (no-right)',
   ]);
 });
 

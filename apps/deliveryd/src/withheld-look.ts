@@ -29,8 +29,9 @@ export async function lookAtWithheld(
     if (page.kind !== 'done') return undefined;
     for (const entry of page.value.entries) {
       const state = stateOf(entry);
+      if (state === undefined) continue; // another daemon's
       lookedAt++;
-      if (state?.kind !== 'withheld' && state?.kind !== 'dead-lettered') continue;
+      if (state.kind !== 'withheld' && state.kind !== 'dead-lettered') continue;
       const reason = state.kind === 'withheld' ? state.reason : state.kind;
       reasons[reason] = (reasons[reason] ?? 0) + 1;
     }

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { lookAtWithheld } from '../src/withheld-look.ts';
 
 test('what waits for room among dead letters is a reason, as in pending', async () => {
-  const states: EntryState[] = [
+  const states: (EntryState | undefined)[] = [
+    undefined, // of another shard
     { kind: 'pending' },
     { kind: 'withheld', reason: 'on-hold' },
     { kind: 'dead-lettered', reason: 'refused', attempts: 1 },

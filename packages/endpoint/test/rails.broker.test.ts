@@ -551,6 +551,8 @@ describe('a caller', () => {
     expect(caller.pinned).toEqual({ instanceId: INSTANCE, epoch: EPOCH });
     await first.stop();
     await serving({ epoch: '8' });
+    expect((await caller.call('join', { channel: 'team' }, { keepsPin: true })).ok).toBe(true);
+    expect(caller.pinned?.epoch).toBe(EPOCH);
     expect(await caller.call('join', { channel: 'team' })).toMatchObject({ ok: true, epoch: '8' });
     expect(caller.pinned).toEqual({ instanceId: INSTANCE, epoch: '8' });
   });

@@ -12,13 +12,17 @@ type Deadline = Pick<CallOptions, 'deadlineMs'>;
 /** Nothing was done, and the class rail may do: a host's own credentials may allow no other. */
 const WRONG_RAIL: readonly string[] = [NO_RESPONDERS_KIND, OTHER_SHARD_KIND, DENIED_KIND];
 
+/** A daemon that falls silent has no successor sooner, with the usual lease; an attachment is renewed more often. */
+const KNOWN_MS = 15_000;
+
 /**
- * Asks the daemon of this member's shard: the instance that was heard last, on its own rail, until a call to it fails.
+ * Asks the daemon of this member's shard: the instance that was heard lately, on its own rail, until it leaves a call unanswered.
  * On the class rail a daemon that is stopped, or its old connection at a silent broker, takes every second request (ADR 110).
  */
 export class OwnDaemon {
   readonly #caller: Caller;
-  #instanceId: string | undefined;
+  #known: { readonly instanceId: string; readonly untilMs: number } | undefined;
+  #isRailDenied = false;
 
   constructor(caller: Caller) {
     this.#caller = caller;
@@ -28,9 +32,9 @@ export class OwnDaemon {
     return this.#caller.pinned;
   }
 
-  /** It has called this member. */
+  /** It has called this member, or answered it. */
   heard(instanceId: string): void {
-    this.#instanceId = instanceId;
+    if (!this.#isRailDenied) this.#known = { instanceId, untilMs: performance.now() + KNOWN_MS };
   }
 
   /** Not for a receipt, of which each shard has a part. */
@@ -47,13 +51,18 @@ export class OwnDaemon {
   }
 
   async #ask<T>(send: (rail: CallOptions) => Promise<CallResult<T>>): Promise<CallResult<T>> {
-    const instanceId = this.#instanceId;
-    let answer = await send(instanceId === undefined ? {} : { instanceId });
-    if (!answer.ok && instanceId !== undefined) {
-      if (this.#instanceId === instanceId) this.#instanceId = undefined;
-      if (answer.details?.some((d) => WRONG_RAIL.includes(d.kind))) answer = await send({});
+    if (this.#known !== undefined && performance.now() > this.#known.untilMs)
+      this.#known = undefined;
+    const known = this.#known;
+    let answer = await send(known === undefined ? {} : { instanceId: known.instanceId });
+    if (!answer.ok && known !== undefined) {
+      const wrong = answer.details?.find((d) => WRONG_RAIL.includes(d.kind));
+      const isGone = wrong !== undefined || answer.code === 'deadline-exceeded';
+      if (isGone && this.#known === known) this.#known = undefined;
+      this.#isRailDenied ||= wrong?.kind === DENIED_KIND;
+      if (wrong !== undefined) answer = await send({});
     }
-    if (answer.ok) this.#instanceId ??= answer.instanceId;
+    if (answer.ok) this.heard(answer.instanceId);
     return answer;
   }
 }

@@ -1,7 +1,7 @@
 import { ASK_EACH_KIND, type ReceiptData } from '@plane3/endpoint';
 import type { Caller, CallFailure, CallResult } from '@plane3/endpoint/nats';
 
-const DEADLINE_MS = 5_000;
+const OF_ANY_SHARD = { deadlineMs: 5_000, keepsPin: true };
 
 interface PostOfOwn {
   readonly channel: string;
@@ -16,14 +16,12 @@ export async function askReceipt(
   caller: Pick<Caller, 'call'>,
   post: PostOfOwn,
 ): Promise<CallResult<ReceiptData>> {
-  const answer = await caller.call('receipt', post, { deadlineMs: DEADLINE_MS });
+  const answer = await caller.call('receipt', post, OF_ANY_SHARD);
   const instances = answer.ok ? undefined : instancesIn(answer);
   if (instances === undefined) return answer;
   const parts = await Promise.all(
     instances.map((instanceId) =>
-      instanceId === null
-        ? nobody
-        : caller.call('receipt', post, { deadlineMs: DEADLINE_MS, instanceId }),
+      instanceId === null ? nobody : caller.call('receipt', post, { ...OF_ANY_SHARD, instanceId }),
     ),
   );
   let whole: CallResult<ReceiptData> = answer;

@@ -72,6 +72,8 @@ export interface CallOptions {
   readonly bind?: Bind;
   /** Sends on the instance rail instead of the class rail; an answer of any other is ignored. */
   readonly instanceId?: string;
+  /** Whoever answers proves itself as ever, and is not pinned: for a question to another shard than the caller's. */
+  readonly keepsPin?: boolean;
 }
 
 /** Why messages on the reply rail were ignored. */
@@ -84,8 +86,7 @@ export interface CallerStats {
 interface Open {
   readonly command: Command;
   readonly requestId: string;
-  /** Only its answer counts. */
-  readonly instanceId: string | undefined;
+  readonly options: CallOptions;
   readonly end: (result: CallResult) => void;
 }
 
@@ -204,7 +205,7 @@ export class Caller {
     const timer = setTimeout(() => {
       end(fail('deadline-exceeded', `no answer within ${options.deadlineMs} ms`, 'unknown'));
     }, options.deadlineMs);
-    this.#open.set(nonce, { command, requestId: nonce, instanceId: options.instanceId, end });
+    this.#open.set(nonce, { command, requestId: nonce, options, end });
     const body = this.#body(command, args, options, nonce);
     // The reply subject only makes the broker say at once that nobody serves; servers ignore it.
     stopListening = this.#inbox.publish(subject, body, (e) => this.#noticed(e, end));
@@ -297,12 +298,13 @@ export class Caller {
 
   async #accept(open: Open, at: ReplySubject, reply: Reply): Promise<void> {
     const { instanceId, epoch } = at;
-    if (open.instanceId !== undefined && open.instanceId !== instanceId) {
+    const { instanceId: asked = instanceId, keepsPin = false } = open.options;
+    if (asked !== instanceId) {
       this.#ignored['not-pinned']++;
       return;
     }
     const pins = open.command.name === 'health' || open.command.name === DESCRIBE_COMMAND;
-    if (!pins && !(await this.#isPinned(at))) {
+    if (!pins && !(await this.#isPinned(at, keepsPin))) {
       this.#ignored['not-pinned']++;
       return;
     }
@@ -316,24 +318,30 @@ export class Caller {
       open.end(fail('contract-invalid', `result: ${check.why}`, 'executed'));
       return;
     }
-    if (pins) this.#pinned = { instanceId, epoch };
+    if (pins && !keepsPin) this.#pinned = { instanceId, epoch };
     open.end({ ok: true, data: reply.data, instanceId, epoch });
   }
 
   /** A reply of another instance or epoch counts only once `health` comes from it too. */
-  async #isPinned(at: ReplySubject): Promise<boolean> {
+  async #isPinned(at: ReplySubject, keepsPin: boolean): Promise<boolean> {
     const same = (b: Bind | undefined) =>
       b !== undefined && b.instanceId === at.instanceId && b.epoch === at.epoch;
     if (this.#pinned === undefined || same(this.#pinned)) return true;
     const { instanceId } = at;
     const check = this.#pinChecks.get(instanceId) ?? this.#askPin(instanceId);
     this.#pinChecks.set(instanceId, check);
-    return same(await check);
+    const proved = await check;
+    if (proved !== undefined && !keepsPin) this.#pinned = proved;
+    return same(proved);
   }
 
   /** On the instance's own rail: on the class rail one that is stopped may take the question. */
   async #askPin(instanceId: string): Promise<Bind | undefined> {
-    const health = await this.request('health', {}, { deadlineMs: PIN_CHECK_MS, instanceId });
+    const health = await this.request(
+      'health',
+      {},
+      { deadlineMs: PIN_CHECK_MS, instanceId, keepsPin: true },
+    );
     this.#pinChecks.delete(instanceId);
     return health.ok ? { instanceId: health.instanceId, epoch: health.epoch } : undefined;
   }

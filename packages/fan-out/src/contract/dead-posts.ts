@@ -37,6 +37,15 @@ export const deadPostsContract: readonly Case<DeadPosts>[] = [
     },
   },
   {
+    name: 'all are found, also more than a page',
+    run: async (make) => {
+      const dead = await make();
+      const seqs = Array.from({ length: 600 }, (_, n) => n + 1);
+      await Promise.all(seqs.map((seq) => bury(dead, burial(seq))));
+      assert.deepEqual(doneOf(await dead.buriedAbove(0, 'a1')).seqs, new Set(seqs));
+    },
+  },
+  {
     name: 'the same post again is one burial',
     run: async (make) => {
       const dead = await make();

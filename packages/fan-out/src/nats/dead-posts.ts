@@ -25,6 +25,7 @@ const DEAD_SUBJECT_HEADER = 'Cotal-Subject';
 const DEAD_BODY_HEADER = 'Cotal-Body';
 
 const TEXT_BYTES_MAX = 200;
+const SINGLE_READS_MAX = 64;
 const REMOVALS_OPEN_MAX = 64;
 /** Read at a time of those that earlier processes have buried. */
 const PAGE = { entries: 512, bytes: 4 * 1024 * 1024 };
@@ -162,15 +163,29 @@ export class NatsDeadPosts implements DeadPosts {
     if (info.kind !== 'done') return toRead(info);
     const deadSeq = info.value.state.last_seq;
     const seqs = new Set<number>();
-    // Leader reads one by one: above the floor lie only those of the last open posts.
-    for (let from = deadFloor + 1; from <= deadSeq; ) {
-      const o = await this.api.nextOf(this.stream, this.subject, from);
+    // Mostly only those of the last open posts lie there; but all that other shards have buried while this one was away.
+    for (let seq = deadFloor + 1, reads = 0; seq <= deadSeq; reads++) {
+      const o =
+        reads < SINGLE_READS_MAX
+          ? await this.readOne(seq)
+          : await readPage(this.api, { stream: this.stream, subject: this.subject, seq }, PAGE);
       if (o.kind !== 'done') return toRead(o);
-      if (o.value === undefined) break;
-      if (o.value.header(HEADER.incarnation) === incarnation)
-        seqs.add(Number(o.value.header(HEADER.seq)));
-      from = o.value.seq + 1;
+      for (const m of o.value.messages) {
+        if (m.header(HEADER.incarnation) === incarnation) seqs.add(Number(m.header(HEADER.seq)));
+        seq = m.seq + 1;
+      }
+      if (o.value.complete) break;
     }
     return done({ seqs, deadSeq });
+  }
+
+  /** Asks for no proof of the end, so a damaged dead post stops no start. */
+  private async readOne(fromSeq: number) {
+    const o = await this.api.nextOf(this.stream, this.subject, fromSeq);
+    if (o.kind !== 'done') return o;
+    return done({
+      messages: o.value === undefined ? [] : [o.value],
+      complete: o.value === undefined,
+    });
   }
 }
