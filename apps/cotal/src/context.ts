@@ -7,6 +7,7 @@ import {
   credentialFacts,
   Link,
   type Transport,
+  within,
 } from '@plane3/link';
 import {
   isActor,
@@ -209,14 +210,18 @@ function originalActor(file: string, tagged: string): string {
   return named !== undefined && named.toLowerCase() === tagged.toLowerCase() ? named : tagged;
 }
 
+/** Enough to get past one silent broker. With more of them there is nothing to choose. */
+const CHOICE_MS_MAX = 6_000;
 let chosen: Promise<void> | undefined;
 
 /** Once a process. What fails here fails again for whoever dials next, who says why. */
 async function chooseBroker(mesh: MeshContext): Promise<void> {
   if (mesh.servers.length < 2) return;
-  chosen ??= dialStanding(mesh, 'operator')
-    .then(({ link }) => avoidCutOff(link).finally(() => link.close()))
-    .catch(() => {});
+  const choose = () =>
+    dialStanding(mesh, 'operator').then(({ link }) =>
+      avoidCutOff(link).finally(() => link.close()),
+    );
+  chosen ??= within(CHOICE_MS_MAX, choose()).catch(() => {});
   await chosen;
 }
 

@@ -1,5 +1,5 @@
 import type { DeliveryHandlers, HandlerContext } from '@plane3/endpoint';
-import { type LifecycleKey, parseLifecycle, principalId } from '@plane3/protocol';
+import { isChannel, type LifecycleKey, parseLifecycle, principalId } from '@plane3/protocol';
 import type { Reader } from '@plane3/reader';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
 import type { HoldList } from './holds.ts';
@@ -29,6 +29,8 @@ export function pausing(p: PausingParts): DeliveryHandlers {
     a: { readonly member: string; readonly channel?: string },
     onHold: boolean,
   ) => {
+    if (onHold && a.channel !== undefined && !isChannel(a.channel))
+      return no('bad-request', 'not a concrete channel: it would hold nothing');
     const members = () => p.lifecyclesOf(a.member).filter((m) => p.rights.isLive(m));
     const principal = a.member.split('.', 2).join('.'); // it may be named with its uid or without
     const nobody = no('not-found', `no lifecycle of ${a.member}`);

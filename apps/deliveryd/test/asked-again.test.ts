@@ -129,6 +129,8 @@ test('a pause is answered when nothing that is paused lies within reach, also wh
   const answer = await handlers.hold?.({} as HandlerContext, { member: BOB });
   expect(answer).toMatchObject({ data: { results: [{ result: 'unchanged' }] } });
   expect(settled).toEqual([BOB]);
+  const ofPattern = await handlers.hold?.({} as HandlerContext, { member: BOB, channel: 'team.>' });
+  expect(ofPattern).toMatchObject({ code: 'bad-request' });
 });
 
 test.each([

@@ -15,6 +15,7 @@ export interface Shown {
   readonly id: string;
   /** Principal of the sender, vouched for by the subject. */
   readonly from: string;
+  /** Whatever the sender calls itself, as is the role in `message`: trust `from` alone. */
   readonly fromName: string;
   readonly ts: number;
   /** The text parts, one a line. */

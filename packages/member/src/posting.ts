@@ -35,7 +35,7 @@ export class Posting {
   readonly #p: PostingPorts;
   readonly #sender: PostSender;
   /**
-   * When messages were made that may be stored or not, by id. The broker passes a repeat on to whoever
+   * When messages were made that may be stored or not, by target and id. The broker passes a repeat on to whoever
    * listens, and only the very same message is taken for the one that they have.
    */
   readonly #unanswered = new Map<string, number>();
@@ -97,12 +97,14 @@ export class Posting {
     text: string,
     o: PostOptions & { readonly id: string },
   ): Promise<Outcome<Stored & { readonly isOurs: boolean }, PostRefusal>> {
-    const madeAt = this.#unanswered.get(o.id);
+    const key = `${'to' in target ? `@${principalId(target.to)}` : target.channel} ${o.id}`;
+    const madeAt = this.#unanswered.get(key);
     const ts = o.ts ?? madeAt ?? Date.now();
+    const isSent = this.#p.link.connected;
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     this.#p.onWritten(stored);
-    if (stored.kind === 'done') this.#unanswered.delete(o.id);
-    if (stored.kind === 'unknown') this.#unanswered.set(o.id, ts);
+    if (stored.kind === 'done') this.#unanswered.delete(key);
+    if (stored.kind === 'unknown' && isSent) this.#unanswered.set(key, ts);
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);
     if (stored.kind !== 'done') return stored;

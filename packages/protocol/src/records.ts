@@ -7,16 +7,23 @@ import { parseJson } from './message.ts';
 const deliveryClassSchema = z.enum(['live', 'durable']);
 export type DeliveryClass = z.infer<typeof deliveryClassSchema>;
 
-export const channelConfigSchema = z.looseObject({
-  replay: z.boolean().optional(),
-  replayWindow: z
-    .string()
-    .regex(/^\d+(s|m|h|d)$/)
-    .optional(),
-  deliveryClass: deliveryClassSchema.optional(),
-  description: z.string().max(200).optional(),
-  instructions: z.string().max(2000).optional(),
-});
+/** An answer of the broker, led into a bucket by somebody's reply subject, would pass for a row that sets nothing. */
+const isBrokerAnswer = (row: Record<string, unknown>): boolean =>
+  ('stream' in row && 'seq' in row) ||
+  (typeof row['type'] === 'string' && row['type'].startsWith('io.nats.'));
+
+export const channelConfigSchema = z
+  .looseObject({
+    replay: z.boolean().optional(),
+    replayWindow: z
+      .string()
+      .regex(/^\d+(s|m|h|d)$/)
+      .optional(),
+    deliveryClass: deliveryClassSchema.optional(),
+    description: z.string().max(200).optional(),
+    instructions: z.string().max(2000).optional(),
+  })
+  .refine((row) => !isBrokerAnswer(row));
 export type ChannelConfig = z.infer<typeof channelConfigSchema>;
 
 /** Key of the space-wide defaults in the channels bucket. */

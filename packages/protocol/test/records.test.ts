@@ -155,3 +155,12 @@ describe('an outcome', () => {
     expect(unknown('timeout')).toEqual({ kind: 'unknown', cause: 'timeout' });
   });
 });
+
+it.each([
+  [{ stream: 'KV_x', seq: 4 }, false],
+  [{ error: { code: 400 }, stream: 'KV_x', seq: 0 }, false],
+  [{ type: 'io.nats.jetstream.api.v1.stream_msg_get_response' }, false],
+  [{ type: 'of a host', stream: 'its own field' }, true],
+])('no answer of the broker is the row of a channel: %j', (row, isRow) => {
+  expect(channelConfigSchema.safeParse(row).success).toBe(isRow);
+});

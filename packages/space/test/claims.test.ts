@@ -84,6 +84,7 @@ test.each([
   ['all brokers', [['a', 'b', 'c']], 'done', 0],
   ['two of three', [['a', 'b']], 'done', 0],
   ['one that is cut off, and then the others', [['c'], ['a', 'b']], 'done', 1],
+  ['the only broker that runs', [['a'], ['a']], 'unknown', 1],
   ['one broker at a time', [['a'], ['b', 'b'], ['c']], 'unknown', 2],
 ])('a token that reaches %s', async (_, reached, kind, hops) => {
   const root = newRoot();
@@ -100,6 +101,9 @@ test.each([
     connected: true,
     onDenied: () => () => {},
     dialAnother,
+    get brokerRun() {
+      return reached[dialAnother.mock.calls.length]?.[0];
+    },
     nc: { requestMany },
   };
   const pushed = await pushAccount(link as unknown as Link, trust, 'system', undefined, {

@@ -20,7 +20,7 @@ import type { Expiry, SeenCheckpoint, Timer, TimerRefusal } from './model.ts';
 export interface TimersOptions {
   readonly names: SpaceNames;
   readonly endpoint: string;
-  /** Of this instance; its credential is minted for it. */
+  /** Of this instance, and of no other endpoint's; its credential is minted for it. */
   readonly instanceId: string;
   /** Of this run of the instance: 1 to 64 letters, digits, - and _, as the endpoint's name. */
   readonly epoch: string;

@@ -3,6 +3,7 @@ import {
   type AckSubject,
   fireDurable,
   type Outcome,
+  refused,
   type SpaceNames,
   TIMER_AGE_MS_MAX,
 } from '@plane3/protocol';
@@ -132,8 +133,13 @@ export class FireLoop {
     } as Parameters<JetStreamApi['consumerCreate']>[1];
     let made = await api.durableCreate(stream, config);
     // Of an earlier release, or forgotten a moment ago and not gone yet.
-    if (made.kind === 'refused' && made.reason === 'conflict')
+    if (made.kind === 'refused' && made.reason === 'conflict') {
+      const there = await api.consumerInfo(stream, durable_name);
+      if (there.kind !== 'done') return there;
+      if (there.value.config.filter_subject !== config.filter_subject)
+        return refused('conflict', 'another endpoint has this instance id');
       made = await api.consumerUpdate(stream, durable_name, config);
+    }
     leaveIfCutOff(space, made);
     return made.kind === 'done' ? { kind: 'done', value: undefined } : made;
   }

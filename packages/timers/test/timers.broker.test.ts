@@ -94,6 +94,20 @@ describe('what a run says of its timer', () => {
     },
   );
 
+  it('it does not take the fires of another endpoint that has its instance id', async () => {
+    const first = instance();
+    expect((await first.onExpired(() => {})).kind).toBe('done');
+    const o = {
+      names,
+      endpoint: 'other',
+      instanceId: first.iid,
+      epoch: '1',
+      space: link,
+      records: link,
+    };
+    expect(await new EndpointTimers(o).onExpired(() => {})).toMatchObject({ reason: 'conflict' });
+  });
+
   it('request, extend and cancel write the checkpoint and ask for a look at it', async () => {
     const t = instance();
     const atMs = Date.now() + HOUR_MS;

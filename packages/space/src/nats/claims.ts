@@ -47,7 +47,9 @@ export async function pushAccount(
         inTurn(() => pushOver(systemLink, trust, account, { isOwnBroker, quorum })),
       );
       if (pushed !== TOO_FEW || tries >= replicas) return pushed;
+      const { brokerRun } = systemLink;
       await systemLink.dialAnother();
+      if (systemLink.brokerRun === brokerRun) return pushed;
     }
   };
   const pushed = await push();

@@ -1,0 +1,33 @@
+import { done, spaceNames, unknown } from '@plane3/protocol';
+import { expect, test } from 'vitest';
+import { Posting, type PostingPorts } from '../src/posting.ts';
+
+test.each([
+  ['went unanswered', true, 'team', 'durable'],
+  ['was never sent', false, 'team', 'unknown'],
+  ['went to another channel', true, 'talk', 'unknown'],
+])(
+  'the guarantee of a duplicate, where the first try %s',
+  async (_, connected, first, guarantee) => {
+    const answers = [unknown('timeout'), done({ seq: 1, duplicate: true })];
+    const posting = new Posting({
+      link: { connected, maxPayload: 1 << 20 },
+      publisher: { publish: async () => answers.shift() },
+      listing: {
+        recent: async () => ({
+          ok: true,
+          data: { channels: [{ channel: 'team', class: 'durable' }] },
+        }),
+      },
+      names: spaceNames('main'),
+      space: 'main',
+      lifecycle: { owner: 'local', actor: 'alice', uid: 'a'.repeat(26) },
+      name: 'alice',
+      onWritten: () => {},
+    } as unknown as PostingPorts);
+    await posting.post(first, 'x', { id: 'job-1' });
+    expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({
+      value: { guarantee },
+    });
+  },
+);
