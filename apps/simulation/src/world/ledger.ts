@@ -259,7 +259,7 @@ export class Ledger {
     if (stream === streams.dlv) this.copies.removed(m.subject, id);
     if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject)) {
       this.entries.entryRemoved(id, m.seq);
-      this.losses.entryRemoved(id);
+      this.losses.entryRemoved(id, m.seq);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
       this.entries.letterRemoved(m.seq);
     else return;
@@ -288,7 +288,7 @@ export class Ledger {
         then.messages.map((m) => [idOf(m), m.seq]),
         then.last,
       );
-    if (stream === inbox) for (const m of then.messages) this.losses.entryStored(idOf(m));
+    if (stream === inbox) this.losses.wentBack(then.messages.map((m) => [idOf(m), m.seq]));
     if (stream !== dlv) return;
     this.copies.clear();
     for (const m of then.messages) this.#copyFault(m);
@@ -303,7 +303,7 @@ export class Ledger {
         this.mentions.left.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
       );
       this.entries.entryBack(id, m.seq);
-      this.losses.entryStored(id);
+      this.losses.entryStored(id, m.seq);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
       this.entries.letterBack(id, m.seq);
   }
@@ -416,7 +416,7 @@ export class Ledger {
   #entryFault(m: Stored): Violation | undefined {
     const headers = m.named;
     const id = idOf(m);
-    this.losses.entryStored(id);
+    this.losses.entryStored(id, m.seq);
     const twice = this.entries.entryStored(id, m.seq, this.isAcked(id));
     if (twice !== undefined) return twice;
     // The last of a batch names it for all: they are stored together or not at all. In a run the

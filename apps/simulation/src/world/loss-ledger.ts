@@ -16,6 +16,10 @@ export interface Told {
 interface Stay {
   readonly member: LifecycleKey;
   readonly postSeq: number;
+  /** Where it lies. A killed broker can bring back what was removed before a retry stored it again. */
+  readonly storeSeqs: Set<number>;
+  /** How often it lay there when it was stored last. */
+  readonly times: number;
   leftMs: number;
 }
 
@@ -56,16 +60,30 @@ export class LossLedger {
     this.#told.set(member, [...(this.#told.get(member) ?? []), gap]);
   }
 
-  entryStored(id: string): void {
+  entryStored(id: string, storeSeq: number): void {
     const entry = parseEntryId(id);
     if (entry === undefined) return;
     const leftMs = Number.POSITIVE_INFINITY;
-    this.#stays.set(id, { member: entry.member, postSeq: entry.seq, leftMs });
+    const storeSeqs = new Set(this.#stays.get(id)?.storeSeqs).add(storeSeq);
+    this.#stays.set(id, {
+      member: entry.member,
+      postSeq: entry.seq,
+      storeSeqs,
+      times: storeSeqs.size,
+      leftMs,
+    });
   }
 
-  entryRemoved(id: string): void {
+  entryRemoved(id: string, storeSeq: number): void {
     const stay = this.#stays.get(id);
-    if (stay !== undefined) stay.leftMs = this.#nowMs();
+    stay?.storeSeqs.delete(storeSeq);
+    if (stay?.storeSeqs.size === 0) stay.leftMs = this.#nowMs();
+  }
+
+  /** The store has only these. */
+  wentBack(entries: readonly (readonly [id: string, storeSeq: number])[]): void {
+    for (const { storeSeqs } of this.#stays.values()) storeSeqs.clear();
+    for (const entry of entries) this.entryStored(...entry);
   }
 
   /** Why the member has to get the post; `undefined`: it need not. `part` of the limit counts for it. */
@@ -76,9 +94,11 @@ export class LossLedger {
     // A join catches up on older posts while newer ones take room.
     const decidedAtSeq = Math.max(seq, this.#joinedAt.get(pair(member, channel)) ?? 0);
     const postedMs = this.#postedMs.get(seq) ?? 0;
-    const before = [...this.#stays.values()].filter(
-      (s) => s.member === member && s.postSeq <= decidedAtSeq && this.#answeredMs(s) >= postedMs,
-    ).length;
+    const before = [...this.#stays.values()]
+      .filter(
+        (s) => s.member === member && s.postSeq <= decidedAtSeq && this.#answeredMs(s) >= postedMs,
+      )
+      .reduce((sum, s) => sum + s.times, 0);
     return before >= this.#entriesMax * part ? undefined : `told, with only ${before} before it`;
   }
 
