@@ -29,7 +29,7 @@ const RECONNECT_DELAY_MS = 100;
 const CREDENTIAL_DELAY_MAX_MS = 3_000;
 const DETOUR_MS = 60_000;
 
-/** The broker that answered behind a silent one: a process opens many links, and each would wait again. */
+/** The broker that answered behind a silent one, or was found not to be cut off: a process opens many links, and each would wait again. */
 let detour: { readonly server: string; readonly untilMs: number } | undefined;
 
 /** For a minute the links that this process opens begin with the broker of that connection. */

@@ -11,6 +11,7 @@ import type {
   Refusal,
   ReviewedTimer,
 } from './model.ts';
+import { nameOf } from './model.ts';
 import type { Clock, Session } from './ports.ts';
 
 /** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one. */
@@ -217,5 +218,3 @@ export class Arming {
 
 const isWaiting = (c: CheckpointSeen): c is Extract<CheckpointSeen, { kind: 'status' }> =>
   c.kind === 'status' && c.status.state === 'waiting';
-
-const nameOf = (t: TimerSubject): string => `${t.endpoint}.${t.instanceId}.${t.epoch}.${t.timerId}`;

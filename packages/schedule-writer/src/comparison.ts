@@ -10,6 +10,7 @@ import type {
   JudgedRequest,
   NoteRow,
 } from './model.ts';
+import { nameOf } from './model.ts';
 
 /** Timers that one pass looks at closely; if there are more, the next one follows within a minute. */
 const SUSPECTS_MAX = 20_000;
@@ -301,5 +302,3 @@ function askedBy({ endpoint, timerId, status }: CheckpointRow): TimerSubject | u
   const run = status && runOf(status);
   return run && { endpoint, ...run, timerId, verb: 'schedule' };
 }
-
-const nameOf = (t: TimerSubject): string => `${t.endpoint}.${t.instanceId}.${t.epoch}.${t.timerId}`;

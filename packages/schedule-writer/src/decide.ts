@@ -104,9 +104,8 @@ const isPassedOver = (judged: DecideInput['judged'], fireSeq: number): boolean =
 export function runOf(
   status: Readonly<CheckpointStatus>,
 ): Pick<TimerSubject, 'instanceId' | 'epoch'> | undefined {
-  const [instanceId, epoch] = [status['instanceId'], status['epoch']].map((x) =>
-    String(x ?? ''),
-  ) as [string, string];
+  const instanceId = String(status['instanceId'] ?? '');
+  const epoch = String(status['epoch'] ?? '');
   return isUid(instanceId) && isId(epoch) ? { instanceId, epoch } : undefined;
 }
 

@@ -5,6 +5,10 @@ import {
   type TimerSubject,
 } from '@plane3/protocol';
 
+/** Of the timer of one run, whatever the verb. */
+export const nameOf = (t: TimerSubject): string =>
+  `${t.endpoint}.${t.instanceId}.${t.epoch}.${t.timerId}`;
+
 /** What the broker handed over of one request. It comes from agents: hostile until judged. */
 export interface RequestFacts {
   /** The subject under which the stream keeps it; the broker checked who may publish there. */

@@ -3,7 +3,7 @@ import type { Arming, Settled } from './arming.ts';
 import { Comparison, type OverdueTimer, type Suspect } from './comparison.ts';
 import type { Counters } from './counters.ts';
 import { judge } from './judge.ts';
-import type { Position } from './model.ts';
+import { nameOf, type Position } from './model.ts';
 import { restMs } from './pace.ts';
 import type { Clock, HandedOver, Session, Timers, WriterEvent } from './ports.ts';
 
@@ -327,8 +327,7 @@ export class Reconciler {
   lookSoon(suspect: Suspect): void {
     if (this.#stopping || this.#soon.size >= SOON_MAX) return;
     const isFirst = this.#soon.size === 0;
-    const { endpoint, instanceId, epoch, timerId } = suspect.timer;
-    this.#soon.set(`${endpoint}.${instanceId}.${epoch}.${timerId}`, suspect);
+    this.#soon.set(nameOf(suspect.timer), suspect);
     if (!isFirst) return;
     const { timers, settings, counters } = this.#d;
     this.#cancelSoon = timers.after(settings.plantedWaitMs, () => {

@@ -283,12 +283,11 @@ export class Ledger {
     if (stream === timers) this.timers.wentBack(then.messages);
     if (stream === bucketStream(this.#names.buckets.records))
       this.timers.checkpointsWentBack(then.messages);
-    if (stream === inbox)
-      this.entries.wentBack(
-        then.messages.map((m) => [idOf(m), m.seq]),
-        then.last,
-      );
-    if (stream === inbox) this.losses.wentBack(then.messages.map((m) => [idOf(m), m.seq]));
+    if (stream === inbox) {
+      const entries = then.messages.map((m): [string, number] => [idOf(m), m.seq]);
+      this.entries.wentBack(entries, then.last);
+      this.losses.wentBack(entries);
+    }
     if (stream !== dlv) return;
     this.copies.clear();
     for (const m of then.messages) this.#copyFault(m);

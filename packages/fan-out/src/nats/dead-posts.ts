@@ -179,7 +179,7 @@ export class NatsDeadPosts implements DeadPosts {
     return done({ seqs, deadSeq });
   }
 
-  /** Asks for no proof of the end, so a damaged dead post stops no start. */
+  /** Unlike a page it asks for no proof of the end, which a damaged last one would deny. */
   private async readOne(fromSeq: number) {
     const o = await this.api.nextOf(this.stream, this.subject, fromSeq);
     if (o.kind !== 'done') return o;
