@@ -1,4 +1,4 @@
-import { passOver, restart, unqueue } from './backlog.ts';
+import { isPassing, passOver, restart, unqueue } from './backlog.ts';
 import type {
   Decision,
   EntryFacts,
@@ -84,6 +84,15 @@ export function mayTry(s: MemberState, facts: EntryFacts, nowMs: number, out: De
   return false;
 }
 
+/** A withheld entry is not tried, so it would keep its place among the refused for good: half of them stay for others. */
+export function makeRoomAmongRefused(s: MemberState, entryId: string, out: Decision[]): void {
+  if (s.charges.size * 2 <= s.limits.refusedMax) return;
+  const known = s.charges.get(entryId);
+  if (known === undefined || known.attempts >= s.limits.attemptsMax) return;
+  s.charges.delete(entryId);
+  out.push({ kind: 'acquit', entryId });
+}
+
 function wait(s: MemberState, storeSeq: number, dueMs: number): void {
   passOver(s, storeSeq, 'refused');
   const gridMs = GRID_MS * (1 + Math.floor(s.charges.size / REFUSED_PER_GRID));
@@ -92,8 +101,9 @@ function wait(s: MemberState, storeSeq: number, dueMs: number): void {
 }
 
 /** When the machine has something to do by itself; one timer a member is enough. */
-export const wakeAtMs = ({ retryAtMs, dueAtMs, attachment }: MemberState): number | undefined => {
-  if (attachment !== 'attached') return undefined;
+export const wakeAtMs = (s: MemberState): number | undefined => {
+  if (s.attachment !== 'attached' || isPassing(s)) return undefined;
+  const { retryAtMs, dueAtMs } = s;
   if (retryAtMs === undefined || dueAtMs === undefined) return retryAtMs ?? dueAtMs;
   return Math.min(retryAtMs, dueAtMs);
 };

@@ -1,10 +1,14 @@
 import type { Decision, MemberState, PassedOver, StoredEntry } from './model.ts';
-import type { Doubt } from './release-policy.ts';
+import type { Doubt, Withholding } from './release-policy.ts';
 
 /**
  * How one member's store is passed through: a cursor, a short queue ahead of the window, and what
  * was passed over. Part of the machine; changes the state in place.
  */
+
+/** What is withheld is read again by routine at 100 entries or 100 kB a second at most. */
+const REST_MS_PER_ENTRY = 10;
+const REST_BYTES_PER_MS = 100;
 
 /**
  * Starts the pass anew, at `fromSeq` or earlier: at the first entry that was passed over, so that
@@ -21,6 +25,8 @@ export function restart(s: MemberState, fromSeq: number): void {
   dropTail(s);
   s.passedOver = new Map();
   s.passedOverFrom = undefined;
+  s.hasPassedLast = false;
+  s.restsUntilMs = 0;
   s.blocked.clear();
   s.retryAtMs = undefined;
   s.dueAtMs = undefined;
@@ -132,6 +138,19 @@ export function passOver(s: MemberState, storeSeq: number, reason: PassedOver | 
   s.passedOver.set(reason, (s.passedOver.get(reason) ?? 0) + 1);
   s.passedOverFrom = Math.min(s.passedOverFrom ?? storeSeq, storeSeq);
 }
+
+export function withhold(s: MemberState, e: StoredEntry, reason: Withholding, nowMs: number): void {
+  passOver(s, e.storeSeq, reason);
+  const restMs = Math.max(REST_MS_PER_ENTRY, e.body.length / REST_BYTES_PER_MS);
+  s.restsUntilMs = Math.max(s.restsUntilMs, nowMs) + restMs;
+}
+
+/**
+ * On its way past entries that are not handed over. No clock starts such a pass anew: where that way
+ * takes longer than the clock's period, what lies behind would never be reached (ADR 111).
+ */
+export const isPassing = (s: MemberState): boolean =>
+  s.hasPassedLast && !s.stalled && (!s.atEnd || s.queue.length > 0);
 
 /** Later each time, up to the ceiling; back to the first delay after a pass without a doubt. */
 export function planRetry(s: MemberState, nowMs: number): void {

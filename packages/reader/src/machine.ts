@@ -1,15 +1,17 @@
 import { type LifecycleKey, SeqMap } from '@plane3/protocol';
 import { aged, expired, givenBack, recallOld, refusedLate } from './ageing.ts';
 import { acked, burnt, late, learnt, leaving, left, notPublished, published } from './answers.ts';
-import { condemn, mayTry, released, wakeAtMs } from './attempts.ts';
+import { condemn, makeRoomAmongRefused, mayTry, released, wakeAtMs } from './attempts.ts';
 import {
   dequeue,
+  isPassing,
   noteStored,
   passOver,
   planRetry,
   restart,
   takeRead,
   wantRead,
+  withhold,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
 import { factsOf, fits, hold, issue, leave, takenBack } from './window.ts';
@@ -47,6 +49,7 @@ export const LOOP_BACKS = [
   ['dead letter → pending (retried by an operator)', 'once per command, then `attemptsMax` anew'],
   ['passed over → pending (cannot tell)', 'one pass per back-off, ceiling `retryCeilingMs`'],
   ['passed over → pending (rights or memberships changed)', 'one pass per change'],
+  ['passed over → pending (routine)', 'one pass per ten sweeps; fewer the more is withheld'],
   ['attached ⇄ lingering', 'one change per heartbeat or pull; copies stay where they are'],
   ['handed over → handed over (still at it)', 'once per word of its member'],
   ['pass → pass (stored below the cursor)', 'one pass per such copy'],
@@ -92,6 +95,8 @@ export function initial(
     readsOn: false,
     passedOver: new Map(),
     passedOverFrom: undefined,
+    hasPassedLast: false,
+    restsUntilMs: 0,
     leftMeanwhile: new Set(),
     blocked: new Set(),
     retryAtMs: undefined,
@@ -211,7 +216,7 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       aged(s, e.storeSeqs, e.nowMs);
       return;
     case 'rejudge':
-      rejudge(s, judge, out);
+      rejudge(s, e, judge, out);
       return;
     case 'tick':
       tick(s, e.nowMs, out);
@@ -316,9 +321,12 @@ function judgeOne(
 ): void {
   const { storeSeq, channel } = stored;
   const verdict = judge(stored);
+  s.hasPassedLast = true;
   if (verdict.kind === 'refuse') {
-    if (verdict.effect === 'withhold') passOver(s, storeSeq, verdict.reason);
-    else leave(s, storeSeq, factsOf(stored), 0, verdict.reason, undefined, out);
+    if (verdict.effect === 'withhold') {
+      withhold(s, stored, verdict.reason, nowMs);
+      makeRoomAmongRefused(s, stored.entryId, out);
+    } else leave(s, storeSeq, factsOf(stored), 0, verdict.reason, undefined, out);
     return;
   }
   if (verdict.kind === 'cannot-tell') {
@@ -343,16 +351,23 @@ function judgeOne(
     out.push({ kind: 'count', what: 'watchdog-repair' });
   }
   s.watching = false;
+  s.hasPassedLast = false;
   issue(s, stored, handOver, out);
 }
 
 /** Whatever is handed over and not plainly allowed comes back; what was passed over is tried anew. */
-function rejudge(s: MemberState, judge: Judge, out: Decision[]): void {
+function rejudge(
+  s: MemberState,
+  e: Extract<Event, { kind: 'rejudge' }>,
+  judge: Judge,
+  out: Decision[],
+): void {
   const storeSeqs: number[] = [];
   for (const h of s.held.values())
     if (h.state !== 'leaving' && judge(h.facts).kind !== 'allow') storeSeqs.push(h.facts.storeSeq);
   if (storeSeqs.length > 0) out.push({ kind: 'recall', storeSeqs, cause: 'not-allowed' });
-  if (s.passedOverFrom !== undefined || s.stalled) restart(s, s.cursor);
+  const isDue = !e.isRoutine || (e.nowMs >= s.restsUntilMs && !isPassing(s));
+  if (s.stalled || (isDue && s.passedOverFrom !== undefined)) restart(s, s.cursor);
 }
 
 function readFailed(s: MemberState, readId: number, nowMs: number): void {

@@ -186,6 +186,10 @@ export interface MemberState {
   /** Entries passed over in the current pass, by reason, and the first of them. */
   passedOver: Map<PassedOver | Doubt, number>;
   passedOverFrom: number | undefined;
+  /** The entry that this pass has judged last was not handed over. */
+  hasPassedLast: boolean;
+  /** What this pass has withheld is not read again before, unless something changes. */
+  restsUntilMs: number;
   /** Channels that wait behind an entry about which nobody can tell: their order stays. */
   readonly blocked: Set<string>;
   retryAtMs: number | undefined;
@@ -300,8 +304,8 @@ export type Event =
     }
   /** Their renewal has failed: they may be gone, so they count as old. */
   | { readonly kind: 'aged'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
-  /** Rights or memberships changed. */
-  | { readonly kind: 'rejudge'; readonly nowMs: number }
+  /** Rights or memberships changed. `isRoutine`: nobody has said so. */
+  | { readonly kind: 'rejudge'; readonly nowMs: number; readonly isRoutine?: boolean }
   | { readonly kind: 'tick'; readonly nowMs: number };
 
 export type RecallCause = 'not-allowed' | 'expired';
@@ -333,6 +337,8 @@ export type Decision =
       readonly detail: string;
       readonly copySeq?: number;
     }
+  /** Its failures count no more. */
+  | { readonly kind: 'acquit'; readonly entryId: string }
   /** The copy has no use any more, its entry stays. */
   | { readonly kind: 'drop-copy'; readonly copySeq: number }
   /** The member refused it: a copy that still lies there would look like a taken one at a start. */

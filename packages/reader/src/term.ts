@@ -346,6 +346,9 @@ export class ReaderTerm implements Term {
         this.charges.record(d);
         if (d.attempts === 1 && !d.isLast) void lookAtRefused(this, this.charges, d.facts);
         break;
+      case 'acquit':
+        this.charges.forget(desk.member, d.entryId);
+        break;
       case 'drop-copy':
         if (isStored(d.copySeq)) this.leaver.dropCopy(desk, d.copySeq);
         break;
@@ -411,7 +414,7 @@ export class ReaderTerm implements Term {
       this.tell(desk, { kind: 'tick', nowMs });
       if (all || desk.recallOwed) {
         desk.recallOwed = false;
-        this.tell(desk, { kind: 'rejudge', nowMs });
+        this.tell(desk, { kind: 'rejudge', nowMs, isRoutine: true });
       }
     }
     const o = await this.ports.handOver.incarnation();

@@ -247,7 +247,7 @@ class Auditor {
         break;
       case 'rights':
         w.rights.set(this.key(a.m), a.allow);
-        if (a.told) waiting.push(this.#narrowed(a.m));
+        if (a.told) waiting.push(this.#narrowed(a.m, a.allow));
         break;
       case 'leave':
         waiting.push(this.#leave(a.m, a.c));
@@ -273,6 +273,8 @@ class Auditor {
         await w.time.advance(a.ms);
         break;
     }
+    // Left to itself a failure would lose the acts that have led to it.
+    for (const act of waiting) act.catch((e) => this.violations.push(String(e)));
     if (waiting.length > 0) await w.time.advance(500);
     else await w.time.settle();
   }
@@ -320,8 +322,8 @@ class Auditor {
     return this.w.handOver.of(member).filter((c) => !this.refused.has(c.copySeq));
   }
 
-  /** Once it is answered, nothing that may not be read lies within reach. */
-  async #narrowed(n: Name): Promise<void> {
+  /** Once it is answered, nothing of other channels lies within reach. A later leave has its own answer. */
+  async #narrowed(n: Name, allow: readonly string[]): Promise<void> {
     const member = this.key(n);
     const { revision } = this.w.rights.rowOf(member) ?? { revision: 0 };
     const { reader } = this.w;
@@ -331,7 +333,7 @@ class Auditor {
     for (const copy of this.#inReachOf(member)) {
       const e = this.posted.find((p) => p.entryId === copy.entryId);
       if (e !== undefined && this.w.store.entries.has(e.storeSeq) && !this.confirmed.has(e.entryId))
-        expect(this.verdict(e).kind, `still within reach: ${e.entryId}`).not.toBe('refuse');
+        expect(allow, `still within reach: ${e.entryId}`).toContain(e.channel);
     }
   }
 
