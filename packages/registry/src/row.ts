@@ -11,7 +11,7 @@ import type {
 /** Version of the row's JSON. */
 const ROW_VERSION = 1;
 /** More than this many earlier intervals are no row of ours. */
-export const PAST_INTERVALS_MAX = 16;
+const PAST_INTERVALS_MAX = 16;
 
 /** Bucket key `<channel>/<owner>.<actor>.<uid>` (wire contract section 4). */
 export const membershipKey = (channel: string, member: LifecycleKey): string =>
@@ -49,7 +49,7 @@ function rowText(row: MembershipRow): string {
 }
 
 /** The interval alone, its keys in one fixed order; absent ones stay absent. */
-export const intervalJson = (i: Interval): Interval => ({
+const intervalJson = (i: Interval): Interval => ({
   generation: i.generation,
   incarnation: i.incarnation,
   joinCursor: i.joinCursor,
@@ -58,6 +58,27 @@ export const intervalJson = (i: Interval): Interval => ({
   ...(i.leaveCursor === undefined ? {} : { leaveCursor: i.leaveCursor }),
   ...(i.lost === undefined ? {} : { lost: { from: i.lost.from, to: i.lost.to } }),
 });
+
+/** With the row's own. Where there is no room the first one stays: it tells since when no leave has come. */
+export function pastBehind(row: MembershipRow): Interval[] {
+  const past = [...row.past, intervalJson(row)];
+  if (past.length > PAST_INTERVALS_MAX) past.splice(1, 1);
+  return past;
+}
+
+/** Stands for an interval that had no room any more: all that is stored of it is owed. */
+export function crowdedOut(
+  { past }: MembershipRow,
+  generation: number,
+  incarnation = '',
+): Interval | undefined {
+  const [first, next] = past;
+  if (past.length < PAST_INTERVALS_MAX || first === undefined || next === undefined)
+    return undefined;
+  return first.generation < generation && generation < next.generation
+    ? { generation, incarnation, joinCursor: 0, cursorSource: 'frontier' }
+    : undefined;
+}
 
 const placeJson = ({ seq, atMs, firstLife }: JoinPlace): JoinPlace => ({
   seq,

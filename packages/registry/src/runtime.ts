@@ -35,6 +35,7 @@ import {
   type State,
 } from './model.ts';
 import type { JoinRequest, LeaveRequest, RegistryPorts } from './ports.ts';
+import { crowdedOut } from './row.ts';
 import { isOwedPosts } from './row-index.ts';
 import { failure, mayLeaveStore } from './task.ts';
 
@@ -274,7 +275,8 @@ export class Registry {
     // disposes of it.
     if (generation > row.generation)
       return isOwedPosts(row) ? { state: row.state, interval: row } : { state: 'absent' };
-    const interval = row.past.find((i) => i.generation === generation);
+    const interval =
+      row.past.find((i) => i.generation === generation) ?? crowdedOut(row, generation, incarnation);
     // A recreated channel stream ended it, no leave did: what is stored of it is still owed.
     const open = interval !== undefined && isOwedPosts(row);
     return open ? { state: 'active', interval } : { state: 'closed', interval };

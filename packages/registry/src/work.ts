@@ -5,7 +5,7 @@ import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
 import type { LeaveCursor, MembershipRow, SeqRange, StoredRow } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
-import { intervalJson, PAST_INTERVALS_MAX } from './row.ts';
+import { pastBehind } from './row.ts';
 import { NAME_MEAN_MAX } from './row-index.ts';
 import { answer, ask, failure, isOpenEnded, type Out, progressed, rowOf } from './task.ts';
 
@@ -160,7 +160,7 @@ function rebase(s: State, t: Task, row: MembershipRow, out: Out): void {
       ...(joinedBehind?.seq ? { joinedBehind } : {}),
       ...untoldLoss(row, joinCursor),
       writer: s.writer,
-      past: [...row.past, intervalJson(row)].slice(-PAST_INTERVALS_MAX),
+      past: pastBehind(row),
     },
     out,
   );

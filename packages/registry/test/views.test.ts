@@ -116,6 +116,29 @@ describe('views', () => {
     expect(p.registry.earlierOf(alice)).toEqual([]);
   });
 
+  it('a membership outlasts more channel streams than its row has room for; one that was left stays so', async () => {
+    const space = new Space();
+    let p = await started(space);
+    const left = ok(await p.registry.join(team)).generation;
+    ok(await p.registry.leave(team));
+    const generations = [ok(await p.registry.join(team)).generation];
+    for (let n = 2; n <= 20; n++) {
+      await p.registry.stop();
+      space.chat.recreate(String(n));
+      p = await started(space);
+      generations.push(ok(await p.registry.join(team)).generation);
+    }
+    const states = () =>
+      generations.map((g, i) => p.registry.generationState(member, 'team', g, String(i + 1)));
+    expect(states()).toMatchObject(
+      generations.map((_, i) => ({ state: 'active', interval: { incarnation: String(i + 1) } })),
+    );
+    expect(p.registry.generationState(member, 'team', left, '1').state).toBe('closed');
+    ok(await p.registry.leave(team));
+    ok(await p.registry.join(team));
+    expect(new Set(states().map((s) => s.state))).toEqual(new Set(['closed']));
+  });
+
   it('S147 refuses a channel stream that ends before somebody joined: new posts have the sequences of then', async () => {
     const space = new Space();
     const before = await started(space);
