@@ -1,4 +1,4 @@
-import { TIMER_AHEAD_MS_MAX, type TimerSubject } from '@plane3/protocol';
+import { isId, TIMER_AHEAD_MS_MAX, type TimerSubject } from '@plane3/protocol';
 import { OVERDUE_MS, runOf } from './decide.ts';
 import { fingerprint } from './fingerprint.ts';
 import type {
@@ -164,8 +164,7 @@ export class Comparison {
   checkpoint(r: CheckpointRow): void {
     const { status } = r;
     const key = this.#checkpointKey(r);
-    const mark =
-      status?.state === 'waiting' ? markOf(status.deadlineGeneration, status.deadline) : undefined;
+    const mark = waitingMarkOf(r);
     if (mark === undefined) this.#waiting.delete(key);
     else this.#waiting.set(key, mark);
     const timer = mark === undefined ? undefined : askedBy(r);
@@ -296,6 +295,14 @@ export class Comparison {
     if (this.suspects.length >= SUSPECTS_MAX) this.isCut = true;
     else this.suspects.push(suspect);
   }
+}
+
+/** Only of what a request could name: a key may be so long that the broker cuts off whoever arms it. */
+function waitingMarkOf({ endpoint, timerId, status }: CheckpointRow): number | undefined {
+  if (status?.state !== 'waiting' || status.deadlineGeneration < 1) return undefined;
+  return isId(endpoint) && isId(timerId)
+    ? markOf(status.deadlineGeneration, status.deadline)
+    : undefined;
 }
 
 function askedBy({ endpoint, timerId, status }: CheckpointRow): TimerSubject | undefined {

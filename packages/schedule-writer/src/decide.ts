@@ -66,6 +66,8 @@ function decideCurrent(
   const isTime = Number.isSafeInteger(deadlineMs) && deadlineMs >= 0;
   if (!isTime || deadlineMs - nowMs > limits.deadlineLimitMs)
     return { kind: 'refuse', reason: 'deadline-beyond-limit', detail: String(deadlineMs) };
+  // No fire of it would be known as one.
+  if (status.deadlineGeneration < 1) return { kind: 'settled', disarmSeq: seqOf(armed) };
   if (armed.kind === 'schedule') {
     // The checkpoint of a request was read before. That of a review is the truth: if it is behind
     // what is armed, it was taken back, by a restored backup.
@@ -100,12 +102,16 @@ const isFor = (a: Armed, status: Readonly<CheckpointStatus>): boolean =>
 const isPassedOver = (judged: DecideInput['judged'], fireSeq: number): boolean =>
   judged.kind === 'review' && fireSeq <= (judged.passedThroughSeq ?? 0);
 
+/** `String` throws for some objects of JSON. */
+const textOf = (value: unknown): string =>
+  typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+
 /** The run that waits, where its checkpoint says it. */
 export function runOf(
   status: Readonly<CheckpointStatus>,
 ): Pick<TimerSubject, 'instanceId' | 'epoch'> | undefined {
-  const instanceId = String(status['instanceId'] ?? '');
-  const epoch = String(status['epoch'] ?? '');
+  const instanceId = textOf(status['instanceId']);
+  const epoch = textOf(status['epoch']);
   return isUid(instanceId) && isId(epoch) ? { instanceId, epoch } : undefined;
 }
 
@@ -123,7 +129,7 @@ function isSuperseded(
 
 /** Whether the checkpoint names this run as the one that waits. */
 const isOf = (status: Readonly<CheckpointStatus>, t: TimerSubject): boolean =>
-  status['instanceId'] === t.instanceId && String(status['epoch']) === t.epoch;
+  status['instanceId'] === t.instanceId && textOf(status['epoch']) === t.epoch;
 
 /** Nobody knows the timer: what stands there by trickery goes, a schedule stays. */
 const plantedSeq = (armed: ArmedSeen): number => (armed.kind === 'planted' ? armed.seq : 0);

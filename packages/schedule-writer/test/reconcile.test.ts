@@ -300,6 +300,22 @@ describe('what stands on an armed subject and should not', () => {
   });
 });
 
+it.each([
+  ['an epoch that is no text', 'odd', { epoch: { toString: 1 } }],
+  ['an instance that is no text', 'odd', { instanceId: { toString: 1 } }],
+  ['generation 0', 'odd', { deadlineGeneration: 0 }],
+  ['a name that no subject holds', 'x'.repeat(65_480), {}],
+  ['a wildcard for a name', '*', {}],
+])('a checkpoint with %s is not armed, and fails no pass', async (_, timerId, odd) => {
+  const r = await armed({ t1: 5 * MINUTE });
+  r.world.setStatus('flow', timerId, { ...waiting(r.timers.wallMs()), ...RUN, ...odd });
+  r.world.plant(timer('odd'));
+  r.world.lose('armed');
+  await r.pass(20 * MINUTE);
+  expect(r.world.fires.map((f) => f.subject.slice(0, 200))).toEqual([subject('t1', 'fire')]);
+  expect(r.writer.status().counts).toMatchObject({ rearmed: 1 });
+});
+
 describe('a flood of planted messages', () => {
   it.each(['nobody', 't2'])('for %s keeps no other timer from being armed again', async (name) => {
     const r = await armed({ t1: 30 * MINUTE, t2: 30 * MINUTE });

@@ -87,7 +87,8 @@ export class EndpointTimers {
     // not its own.
     if (isOther && status['instanceId'] === this.#o.instanceId)
       await this.#ask({ timerId, generation, deadlineMs: deadline });
-    if (isOther) return refused('waiting', `until ${new Date(deadline).toISOString()}: extend it`);
+    if (isOther)
+      return refused('waiting', `until ${new Date(deadline).toJSON() ?? deadline}: extend it`);
     return this.#askAgain({ timerId, generation, deadlineMs });
   }
 
