@@ -97,7 +97,7 @@ function usualFaults() {
   return flags.sync === 'always' ? Object.keys(CLUSTER_DISK_FAULTS) : ['power-cut-one'];
 }
 
-/** Mulberry32: the same seed makes the same choices, not the same interleaving. */
+/** Mulberry32: the same seed makes the same faults, not the same interleaving. */
 function seeded(seed) {
   let a = seed >>> 0;
   return () => {
@@ -224,13 +224,15 @@ async function retire(world, person) {
 
 async function breakThings(world, kills) {
   const kinds = flags.faults?.split(',') ?? usualFaults();
+  // Of their own: how often the people have drawn in between depends on the machine.
+  const random = seeded(~Number(flags.seed));
   for (let n = 0; n < kills; n++) {
-    if (world.random() >= IMPATIENCE) await world.mesh.serves();
-    await sleep(world.random() * 1_000);
-    const kind = kinds[Math.floor(world.random() * kinds.length)];
+    if (random() >= IMPATIENCE) await world.mesh.serves();
+    await sleep(random() * 1_000);
+    const kind = kinds[Math.floor(random() * kinds.length)];
     const kill = { kind, at: performance.now(), tookMs: 0, hits: HITS[kind] ?? 1 };
     world.ledger.kills.push(kill);
-    await ALL_FAULTS[kind](world.mesh, world.random);
+    await ALL_FAULTS[kind](world.mesh, random);
     if (n === Math.floor(kills / 2)) world.retiring = retire(world, world.old);
     kill.tookMs = Math.round(performance.now() - kill.at);
     const copies = world.ledger.receipts.length;

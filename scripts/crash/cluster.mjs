@@ -248,7 +248,7 @@ export const CLUSTER_FAULTS = {
   },
   /** Two of three are gone: nothing is acknowledged until one is back. */
   async 'quorum-loss'(mesh, random) {
-    const two = mesh.cluster.nodes.filter((_, i) => i !== Math.floor(random() * NODES)).slice(0, 2);
+    const two = mesh.cluster.nodes.toSpliced(Math.floor(random() * NODES), 1);
     await Promise.all(two.map((node) => mesh.cluster.stop(node, 'SIGKILL')));
     await sleep(1_000 + random() * 2_000);
     for (const node of two) mesh.cluster.again(node);
