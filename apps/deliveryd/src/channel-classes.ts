@@ -158,12 +158,24 @@ export class ChannelClasses {
   }
 
   classOf(channel: string, at: Place): PostClass {
-    return classAt(this.#rows.get(channel)?.row, this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row, at);
+    const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
+    const known = classAt(this.#rows.get(channel)?.row, defaults, at);
+    return known === 'live' && this.#isUnreadable(channel) ? 'either' : known;
   }
 
   wasLive(channel: string, range: PostRange): boolean {
     const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
-    return isLiveThroughout(this.#rows.get(channel)?.row, defaults, range);
+    return (
+      !this.#isUnreadable(channel) &&
+      isLiveThroughout(this.#rows.get(channel)?.row, defaults, range)
+    );
+  }
+
+  /** The record that gives the channel its class: it may say `durable`. */
+  #isUnreadable(channel: string): boolean {
+    const { view } = this.#p.channels;
+    if (view.get(channel)?.value.deliveryClass !== undefined) return false;
+    return view.mayBeUnreadable(channel) || view.mayBeUnreadable(CHANNEL_DEFAULTS_KEY);
   }
 
   /** The posts that are given lost sequences would meet a class of before. Answers the last post; refuses with `end-lost` or `row-lost`. */
@@ -207,8 +219,13 @@ export class ChannelClasses {
     return new Set([...this.#rows.keys(), ...[...view.entries()].map(([key]) => key)]);
   }
 
+  /** A record that cannot be read takes nothing back (ADR 111). */
   #wanted(key: string): Required<Pick<ClassRow, 'now' | 'saidIn'>> {
-    const record = this.#p.channels.view.get(key);
+    const { view } = this.#p.channels;
+    const row = this.#rows.get(key)?.row;
+    if (row !== undefined && view.mayBeUnreadable(key))
+      return { now: row.now, saidIn: row.saidIn ?? 0 };
+    const record = view.get(key);
     return { now: classOfConfig(record?.value), saidIn: record?.revision ?? 0 };
   }
 

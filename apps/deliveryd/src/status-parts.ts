@@ -81,7 +81,7 @@ function unreadableIn(views: StatusFacts['views']): string | undefined {
   const counts = Object.entries(views)
     .filter(([name, v]) => name !== 'presence' && unreadable(v) > 0)
     .map(([name, v]) => `${unreadable(v)} of ${name}${keyOf(v)}`);
-  return counts.length === 0 ? undefined : `unreadable rows count as absent: ${counts.join(', ')}`;
+  return counts.length === 0 ? undefined : `unreadable rows: ${counts.join(', ')}`;
 }
 
 function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusPart {

@@ -324,8 +324,38 @@ test('status warns of a row that cannot be read, and no longer once it is set an
   must(await channels.put('garbled', new TextEncoder().encode('{"deliveryClass":')));
   await expect.poll(views).toMatchObject({
     state: 'serving',
-    reason: 'unreadable rows count as absent: 1 of channels (garbled)',
+    reason: 'unreadable rows: 1 of channels (garbled)',
   });
   await world.channel('garbled', 'durable');
   await expect.poll(views).not.toHaveProperty('reason');
+});
+
+test.each([
+  { was: 'durable', usual: 'live', key: 'team' },
+  { was: 'live', usual: 'durable', key: 'team' },
+  { was: undefined, usual: 'live', key: CHANNEL_DEFAULTS_KEY },
+] as const)('an unreadable row costs no copy, also behind a restart: %o', async (o) => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const [mia, ned] = [await own.agent('mia'), await own.agent('ned')];
+  const poster = await own.foreign(await own.agent('poster'));
+  const first = await own.daemon();
+  await own.joinAs(mia, 'team');
+  await own.channel(CHANNEL_DEFAULTS_KEY, o.usual);
+  if (o.was !== undefined) await own.channel('team', o.was);
+  const channels = await own.links.bucket('channels');
+  const settled = (revision = 0) => own.ask('settled', { bucket: channels.name, revision });
+  await settled(must(await channels.get(o.key))?.revision);
+  await settled(must(await channels.put(o.key, Buffer.from('{"stream":"X","seq":1}'))));
+  await poster.post('team', 'one', { mentions: ['ned'] });
+  await own.fannedOut(1);
+  await first.stop();
+  await own.daemon();
+  await poster.post('team', 'two', { mentions: ['ned'] });
+  await own.fannedOut(2);
+  // It may have said `durable` just before it was spoiled.
+  expect([await own.pending(mia), await own.pending(ned)]).toEqual([
+    2,
+    o.was === 'durable' ? 0 : 2,
+  ]);
 });

@@ -35,7 +35,7 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         'rows-unreadable',
         views.reason,
         null,
-        'such a member gets no copies, such a channel has the default class; if a newer version wrote them, go back to it, else restore a backup',
+        'such a member gets no copies, such a channel keeps its last class; if a newer version wrote them, go back to it, else restore a backup',
       ),
     );
   for (const [view, note] of Object.entries(AFTER_LOSS)) {
