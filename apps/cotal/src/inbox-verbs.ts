@@ -1,5 +1,5 @@
 import type { HistoryPost, Item, Member, Notice, Received, Shown } from '@plane3/member';
-import { ERRORS, Plane3Error } from '@plane3/protocol';
+import { ERRORS, headerText, Plane3Error } from '@plane3/protocol';
 import type { MeshContext } from './context.ts';
 import {
   identity,
@@ -114,10 +114,15 @@ const mayHeal = (n: Notice): boolean => n.reason === 'credential' && !n.isNewKey
 
 const unknownText = (why: string): string => `unknown whether there is more: ${why}`;
 
+/** An id is its sender's choice. */
+const ID_SHOWN_BYTES = 64;
+
 async function confirm(mesh: MeshContext, item: Item): Promise<void> {
   const confirmed = await item.confirm();
   if (confirmed.kind !== 'done')
-    mesh.out.warn(`${placeOf(item)} ${item.id}: shown, but not confirmed; it will come again`);
+    mesh.out.warn(
+      `${placeOf(item)} ${headerText(item.id, ID_SHOWN_BYTES)}: shown, but not confirmed; it will come again`,
+    );
 }
 
 /** A direct message has no channel. */

@@ -31,6 +31,8 @@ export interface LogsFlags {
   readonly follow: boolean;
 }
 
+type Parse = typeof parsed;
+
 interface Line {
   readonly text: string;
   readonly atMs: number;
@@ -40,14 +42,21 @@ interface Line {
 export async function logs(ctx: Context, f: LogsFlags, stop: AbortSignal): Promise<void> {
   const files = filesOf(ctx, f.part);
   const followed = f.follow ? files.map((file) => new FollowedFile(file)) : [];
-  const lines = files.flatMap((file) => linesOf(file, f.last));
+  // The broker writes no JSON but what it quotes of agents, line breaks and all.
+  const parse: Parse = f.part === 'broker' ? () => undefined : parsed;
+  const show = (text: string): Promise<boolean> => {
+    const line = parse(text);
+    return ctx.out.line(line ?? { msg: text }, () =>
+      line === undefined ? printable(text) : humanLine(line),
+    );
+  };
+  const lines = files.flatMap((file) => linesOf(file, f.last, parse));
   lines.sort((a, b) => a.atMs - b.atMs);
-  for (const { text } of lines.slice(-f.last)) if (!(await show(ctx, text))) return;
+  for (const { text } of lines.slice(-f.last)) if (!(await show(text))) return;
   for (const file of lines.length === 0 ? files : []) requireReadable(file);
   if (lines.length === 0) ctx.out.note(`nothing is logged yet: ${files.join(', ')}`);
   while (f.follow && !stop.aborted) {
-    for (const file of followed)
-      for (const text of file.read()) if (!(await show(ctx, text))) return;
+    for (const file of followed) for (const text of file.read()) if (!(await show(text))) return;
     await pause(LOOK_MS, stop);
   }
   for (const file of followed) file.close();
@@ -59,13 +68,13 @@ function filesOf({ paths }: Context, part: LogPart | undefined): string[] {
 }
 
 /** The last lines of a log, of its predecessor too where it has just been moved aside. */
-function linesOf(file: string, last: number): Line[] {
+function linesOf(file: string, last: number, parse: Parse): Line[] {
   const own = splitLines(tailOf(file, TAIL_BYTES));
   const before = own.length < last ? splitLines(tailOf(`${file}.1`, TAIL_BYTES)) : [];
   let atMs = 0;
   return [...before, ...own].slice(-last).map((text) => {
     // A line without a time belongs to the one before it.
-    atMs = Date.parse(String(parsed(text)?.['time'] ?? '')) || atMs;
+    atMs = Date.parse(String(parse(text)?.['time'] ?? '')) || atMs;
     return { text, atMs };
   });
 }
@@ -77,15 +86,8 @@ function parsed(text: string): Readonly<Record<string, unknown>> | undefined {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? { ...value } : undefined;
   } catch {
-    return undefined; // what a program wrote before its log was open, or the broker's own
+    return undefined; // what a program wrote before its log was open
   }
-}
-
-function show(ctx: Context, text: string): Promise<boolean> {
-  const line = parsed(text);
-  return ctx.out.line(line ?? { msg: text }, () =>
-    line === undefined ? printable(text) : humanLine(line),
-  );
 }
 
 function humanLine(line: Readonly<Record<string, unknown>>): string {
@@ -96,6 +98,8 @@ function humanLine(line: Readonly<Record<string, unknown>>): string {
   const said = String(line['msg'] ?? '');
   // Some lines only repeat their event: what it means is in the catalogue.
   const text = event.endsWith(said) ? (LOG_EVENTS[event] ?? said) : said;
-  const head = [line['time'], LEVELS[Number(line['level'])] ?? '', event];
-  return printable([...head, text, pc.dim(rest.join(' '))].join('  ').trimEnd());
+  const head = [printable(String(line['time'] ?? '')), LEVELS[Number(line['level'])] ?? ''];
+  return [...head, printable(`${event}  ${text}`), pc.dim(printable(rest.join(' ')))]
+    .join('  ')
+    .trimEnd();
 }

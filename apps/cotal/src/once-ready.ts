@@ -14,11 +14,12 @@ export const REAL_TIME: Time = { nowMs: () => performance.now(), sleep };
 export async function onceLed<T>(
   look: () => Promise<Outcome<T>>,
   time = REAL_TIME,
+  mayPass = (o: Outcome<T>): boolean => o.kind === 'unknown',
 ): Promise<Outcome<T>> {
   const untilMs = time.nowMs() + ELECTED_WITHIN_MS;
   for (;;) {
     const info = await look();
-    if (info.kind !== 'unknown' || time.nowMs() >= untilMs) return info;
+    if (!mayPass(info) || time.nowMs() >= untilMs) return info;
     await time.sleep(LOOK_EVERY_MS);
   }
 }
@@ -29,3 +30,10 @@ export async function onceLed<T>(
  */
 export const onceReady = <T>(link: Link, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> =>
   link.isClustered ? onceLed(ask) : ask();
+
+/** The same for a first start: a new cluster has a leader before that knows all brokers, and rejects replicas until then. */
+export const onceFormed = <T>(link: Link, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> =>
+  link.isClustered ? onceLed(ask, REAL_TIME, isOfNewCluster) : ask();
+
+const isOfNewCluster = (o: Outcome<unknown>): boolean =>
+  o.kind === 'unknown' || (o.kind === 'refused' && o.reason === 'rejected');

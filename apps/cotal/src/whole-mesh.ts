@@ -23,9 +23,9 @@ import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
 import { repairLostEnd } from './lost-end.ts';
-import { requireSameMesh } from './made-before.ts';
+import { requireSameMesh, wasStored } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
-import { onceReady } from './once-ready.ts';
+import { onceFormed, onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
@@ -138,10 +138,11 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
       if (mesh.record.broker === 'own') requireLoaded(mesh, links.trust, found);
     }
     const reports: StreamReport[] = [];
+    const once = wasStored(mesh.paths) ? onceReady : onceFormed;
     for (const account of ACCOUNTS) {
       const link = await links.provisionerOf(account);
       const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
-      reports.push(...proved(await onceReady(link, make)));
+      reports.push(...proved(await once(link, make)));
     }
     // The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream.
     const unfit = reports.filter((r) => r.kind === 'mismatch' && TIMER_ROLES.includes(r.role));

@@ -8,6 +8,10 @@ import { signalProved } from './stop.ts';
 
 const RELOAD_MAX_MS = 5_000;
 const LOOK_EVERY_MS = 20;
+/** From the beginning of a line: the broker quotes an agent's JSON, no line of which has such a date. */
+const RELOADED = /(?:^|\n)\[\d+\] \d+\/\d+\/\d+ \S+ \[INF\] Reloaded server configuration/;
+const REFUSED =
+  /(?:^|\n)\[\d+\] \d+\/\d+\/\d+ \S+ \[ERR\] Failed to reload server configuration: (.*)/;
 
 /**
  * Has a detached broker read its configuration and its certificate anew, and waits until its log says
@@ -23,8 +27,8 @@ export async function reloadBroker(record: BrokerRecord): Promise<void> {
   let why = `it did not say so within ${RELOAD_MAX_MS} ms`;
   for (const endMs = performance.now() + RELOAD_MAX_MS; performance.now() < endMs; ) {
     const said = await text(createReadStream(logFile, { start })).catch(() => '');
-    if (said.includes('Reloaded server configuration')) return;
-    const refusal = /Failed to reload server configuration: (.*)/.exec(said)?.[1];
+    if (RELOADED.test(said)) return;
+    const refusal = REFUSED.exec(said)?.[1];
     if (refusal !== undefined) {
       why = refusal;
       break;

@@ -4,8 +4,11 @@ import type { ListingRefusal } from '../ports.ts';
 import { askPages, isCount, type Json } from './ask-pages.ts';
 import { connectionOf, type NatsConnectionListingOptions } from './listing.ts';
 
-/** Of each broker, those that have sent most since they were made. */
-const CONNECTIONS_MAX = 256;
+/**
+ * Of each broker, those that have sent most since they were made. The name of one can take 390 kB of the
+ * answer, and the broker cuts off whom it owes 64 MiB.
+ */
+const CONNECTIONS_MAX = 128;
 const APART_MS = 500;
 
 /**
