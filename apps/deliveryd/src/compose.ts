@@ -354,7 +354,7 @@ class DeliveryEngine implements Engine {
       prefix: names.prefix,
       endpoint: DELIVERY_ENDPOINT,
       ...railOf(this.#p.shard),
-      instances: () => holdersOf(connections.vault, names, this.#p.shard.count),
+      instances: holdersOf(connections.vault, names, this.#p.shard.count),
       instanceId: incarnation,
       epoch,
       ...(this.#serveKey === undefined ? {} : { serveKey: this.#serveKey.publicText }),

@@ -61,7 +61,7 @@ export function hostHandlers(p: HostParts): DeliveryHandlers {
           ...told(verdict),
           ...facts,
         },
-        facts.revoked ? 'disconnected and kept out' : 'disconnected, not revoked',
+        facts.revoked ? 'kept out' : 'not kept out',
       );
       return yes({ principal, ...told(verdict), ...facts, asOf: Date.now() });
     },

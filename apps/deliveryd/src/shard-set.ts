@@ -140,7 +140,8 @@ export class ShardSet {
   status(): DeliveryReport {
     const { space } = this.#p.settings;
     const standsBy = [...this.#serve, ...this.#standby].every((i) => this.#elsewhere.has(i));
-    return reportOfAll(this.reports()) ?? (standsBy ? standbyReport : startingReport)(space);
+    const all = reportOfAll(this.reports()) ?? (standsBy ? standbyReport : startingReport)(space);
+    return this.#isDraining ? { ...all, state: 'closing', reason: 'it was told to drain' } : all;
   }
 
   /** Of each shard by itself. */

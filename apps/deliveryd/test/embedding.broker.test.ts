@@ -92,6 +92,7 @@ test('by the clock of the host a lease ends; ready tells when it serves again, d
     .poll(() => delivery.status().parts['reader']?.counters)
     .toMatchObject({ handed_over: 1 });
   expect(await delivery.drain({ waitMs: 10 })).toEqual({ unconfirmed: 1 });
+  expect(delivery.status().state).toBe('closing');
   await delivery.drained;
   expect(await delivery.close()).toEqual({ leaseReleased: true });
   await expect(delivery.ready()).rejects.toMatchObject({ code: 'cancelled' });

@@ -1,6 +1,7 @@
 // What must not be concluded from a broker's "no such message" while its disk fails reads (ADR 101).
 import type { ScannedCopy } from '@plane3/fan-out';
-import { Bucket, JetStreamApi, lastStoredBy } from '@plane3/link';
+import { NatsDeadPosts } from '@plane3/fan-out/nats';
+import { Bucket, JetStreamApi, lastStoredBy, Publisher } from '@plane3/link';
 import { bucketStream, done, inboxSubject } from '@plane3/protocol';
 import { NatsFrontier } from '@plane3/registry/nats';
 import { readLaterRows } from '@plane3/space/nats';
@@ -95,4 +96,26 @@ test.each([
     );
   await world.daemon();
   expect(await world.pending(bob)).toBe(isFirst ? 2 : 0);
+});
+
+test.each([3, 70])('a damaged one at the end of %i dead posts holds up no start', async (count) => {
+  const open = async () => {
+    const link = await world.links.get('delivery-vault');
+    return new NatsDeadPosts({
+      link,
+      api: new JetStreamApi(link),
+      publisher: new Publisher(link),
+      names: NAMES,
+    });
+  };
+  const dead = await open();
+  for (let seq = 1; seq <= count; seq++) {
+    const body = Buffer.from(seq === count ? 'the last' : 'junk');
+    const post = { seq, subject: 'x', body, storedAtMs: 1, brokerHeaders: [], pending: 0 };
+    await new Promise((ok) =>
+      dead.bury({ incarnation: 'a1', reason: 'malformed-json', detail: '', post }, ok),
+    );
+  }
+  await world.damage('the last', NAMES.streams.dead);
+  expect(must(await (await open()).buriedAbove(0, 'a1')).seqs.size).toBe(count - 1);
 });

@@ -165,10 +165,9 @@ export class NatsDeadPosts implements DeadPosts {
     const seqs = new Set<number>();
     // Mostly only those of the last open posts lie there; but all that other shards have buried while this one was away.
     for (let seq = deadFloor + 1, reads = 0; seq <= deadSeq; reads++) {
-      const o =
-        reads < SINGLE_READS_MAX
-          ? await this.readOne(seq)
-          : await readPage(this.api, { stream: this.stream, subject: this.subject, seq }, PAGE);
+      const from = { stream: this.stream, subject: this.subject, seq };
+      const page = reads < SINGLE_READS_MAX ? undefined : await readPage(this.api, from, PAGE);
+      const o = page?.kind === 'done' ? page : await this.readOne(seq);
       if (o.kind !== 'done') return toRead(o);
       for (const m of o.value.messages) {
         if (m.header(HEADER.incarnation) === incarnation) seqs.add(Number(m.header(HEADER.seq)));
