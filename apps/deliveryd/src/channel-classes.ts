@@ -160,22 +160,15 @@ export class ChannelClasses {
   classOf(channel: string, at: Place): PostClass {
     const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
     const known = classAt(this.#rows.get(channel)?.row, defaults, at);
-    return known === 'live' && this.#isUnreadable(channel) ? 'either' : known;
+    return known === 'live' && this.#p.channels.isUnreadable(channel) ? 'either' : known;
   }
 
   wasLive(channel: string, range: PostRange): boolean {
     const defaults = this.#rows.get(CHANNEL_DEFAULTS_KEY)?.row;
     return (
-      !this.#isUnreadable(channel) &&
+      !this.#p.channels.isUnreadable(channel) &&
       isLiveThroughout(this.#rows.get(channel)?.row, defaults, range)
     );
-  }
-
-  /** The record that gives the channel its class: it may say `durable`. */
-  #isUnreadable(channel: string): boolean {
-    const { view } = this.#p.channels;
-    if (view.get(channel)?.value.deliveryClass !== undefined) return false;
-    return view.mayBeUnreadable(channel) || view.mayBeUnreadable(CHANNEL_DEFAULTS_KEY);
   }
 
   /** The posts that are given lost sequences would meet a class of before. Answers the last post; refuses with `end-lost` or `row-lost`. */

@@ -39,7 +39,14 @@ export class ChannelDirectory {
     return this.view.state === 'current';
   }
 
+  /** Of the record that gives the channel its class: it may say `durable`, so members get copies. */
+  isUnreadable(channel: string): boolean {
+    if (this.view.get(channel)?.value.deliveryClass !== undefined) return false;
+    return this.view.mayBeUnreadable(channel) || this.view.mayBeUnreadable(CHANNEL_DEFAULTS_KEY);
+  }
+
   classOf(channel: string): DeliveryClass {
+    if (this.isUnreadable(channel)) return 'durable';
     return effectiveClass(
       this.view.get(channel)?.value,
       this.view.get(CHANNEL_DEFAULTS_KEY)?.value,
@@ -58,6 +65,7 @@ export class ChannelDirectory {
     if (display === undefined) return;
     for (const key of [...this.#due]) {
       this.#due.delete(key);
+      if (this.view.mayBeUnreadable(key)) continue;
       const value = this.view.get(key)?.value;
       const body = value === undefined ? '' : JSON.stringify(value);
       display.publishWith(

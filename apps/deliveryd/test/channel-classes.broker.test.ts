@@ -351,6 +351,8 @@ test.each([
   await own.fannedOut(1);
   await first.stop();
   await own.daemon();
+  const late = await own.member(await own.agent('late'));
+  expect(await late.join('team')).toMatchObject({ durable: true });
   await poster.post('team', 'two', { mentions: ['ned'] });
   await own.fannedOut(2);
   // It may have said `durable` just before it was spoiled.

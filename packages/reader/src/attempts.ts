@@ -1,4 +1,4 @@
-import { isPassing, passOver, restart, unqueue } from './backlog.ts';
+import { passOver, restart, unqueue } from './backlog.ts';
 import type {
   Decision,
   EntryFacts,
@@ -8,7 +8,7 @@ import type {
   MemberState,
 } from './model.ts';
 import { isOfOlderEntry } from './stored-since.ts';
-import { leave } from './window.ts';
+import { isPassing, leave } from './window.ts';
 
 /**
  * An entry's own failures. Each is charged to it, waits longer than the last, and at `attemptsMax`
@@ -49,7 +49,7 @@ export function charge(
   }
   const dueMs = nowMs + attemptDelayMs(s.limits, attempts);
   s.charges.set(entryId, { attempts, dueMs, handOver, storedAt: facts.storedAt });
-  wait(s, storeSeq, dueMs);
+  if (storeSeq < s.cursor) wait(s, storeSeq, dueMs); // else the pass comes to it by itself
 }
 
 /** Its copy has left the window already. */

@@ -6,7 +6,7 @@ import type { Doubt, Withholding } from './release-policy.ts';
  * was passed over. Part of the machine; changes the state in place.
  */
 
-/** What is withheld is read again by routine at 100 entries or 100 kB a second at most. */
+/** The routine look reads again what is withheld at 100 entries or 100 kB a second; the watchdog has its own pace. */
 const REST_MS_PER_ENTRY = 10;
 const REST_BYTES_PER_MS = 100;
 
@@ -144,13 +144,6 @@ export function withhold(s: MemberState, e: StoredEntry, reason: Withholding, no
   const restMs = Math.max(REST_MS_PER_ENTRY, e.body.length / REST_BYTES_PER_MS);
   s.restsUntilMs = Math.max(s.restsUntilMs, nowMs) + restMs;
 }
-
-/**
- * On its way past entries that are not handed over. No clock starts such a pass anew: where that way
- * takes longer than the clock's period, what lies behind would never be reached (ADR 111).
- */
-export const isPassing = (s: MemberState): boolean =>
-  s.hasPassedLast && !s.stalled && (!s.atEnd || s.queue.length > 0);
 
 /** Later each time, up to the ceiling; back to the first delay after a pass without a doubt. */
 export function planRetry(s: MemberState, nowMs: number): void {

@@ -4,7 +4,6 @@ import { acked, burnt, late, learnt, leaving, left, notPublished, published } fr
 import { condemn, makeRoomAmongRefused, mayTry, released, wakeAtMs } from './attempts.ts';
 import {
   dequeue,
-  isPassing,
   noteStored,
   passOver,
   planRetry,
@@ -14,7 +13,7 @@ import {
   withhold,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
-import { factsOf, fits, hold, issue, leave, takenBack } from './window.ts';
+import { factsOf, fits, hold, isPassing, issue, leave, takenBack } from './window.ts';
 
 /**
  * One member's entries and copies, from the store to the member's confirmation.

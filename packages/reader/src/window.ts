@@ -22,6 +22,13 @@ export const isFull = (s: MemberState): boolean =>
   s.openEntries >= s.limits.windowEntries ||
   (s.queue[0] !== undefined && !fits(s, s.queue[0]));
 
+/**
+ * On its way past entries that are not handed over. No clock starts such a pass anew: where that way
+ * takes longer than the clock's period, what lies behind would never be reached (ADR 111).
+ */
+export const isPassing = (s: MemberState): boolean =>
+  s.hasPassedLast && !s.stalled && (!s.atEnd || s.queue.length > 0) && !isFull(s);
+
 export function issue(
   s: MemberState,
   stored: StoredEntry,

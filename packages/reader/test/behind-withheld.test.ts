@@ -100,3 +100,34 @@ test.each([
     expect(had()).toContain(behind);
   },
 );
+
+test('a pass that waits for room in the window keeps no refused entry from its next try', async () => {
+  const { w, bob, post, had, shut } = await scene();
+  shut();
+  post('open', 1, 600_000);
+  const [refused] = post('refused');
+  post('shut');
+  post('open', 1, 600_000);
+  await w.attach(bob);
+  for (const copy of w.handOver.of(bob).slice(1)) w.handOver.ack(copy, { payload: 'term' });
+  await w.time.advance(3_000);
+  expect(had().filter((id) => id === refused)).toHaveLength(2);
+});
+
+test('a refusal ahead of the pass does not start it anew', async () => {
+  const { w, bob, post, had, shut, slowReads } = await scene();
+  shut();
+  post('shut', 2_500);
+  const open = post('open', 3_000);
+  const refusedOnce = new Set(open.filter((_, n) => n % 50 === 0));
+  slowReads(100);
+  await w.attach(bob);
+  for (let n = 0, answered = 0; n < 150; n++) {
+    const copies = w.handOver.history.slice(answered);
+    answered += copies.length;
+    for (const c of copies)
+      w.handOver.ack(c, refusedOnce.delete(c.entryId) ? { payload: 'term' } : {});
+    await w.time.advance(100);
+  }
+  expect(had().includes(open.at(-1) ?? '')).toBe(true);
+});
