@@ -15,14 +15,8 @@ const REST_BYTES_PER_MS = 100;
  * the counts of a pass are always those of whole passes. What is held is not read twice.
  */
 export function restart(s: MemberState, fromSeq: number): void {
-  const head = s.queue[0]?.storeSeq ?? Number.POSITIVE_INFINITY;
-  const passed = s.passedOverFrom ?? Number.POSITIVE_INFINITY;
-  s.cursor = Math.max(1, Math.min(fromSeq, s.cursor, head, passed));
-  s.atEnd = false;
-  s.reading = undefined;
-  s.queue = [];
-  s.queueBytes = 0;
-  dropTail(s);
+  dropReadAhead(s);
+  s.cursor = Math.max(1, Math.min(fromSeq, s.cursor, s.passedOverFrom ?? s.cursor));
   s.passedOver = new Map();
   s.passedOverFrom = undefined;
   s.hasPassedLast = false;
@@ -31,6 +25,16 @@ export function restart(s: MemberState, fromSeq: number): void {
   s.retryAtMs = undefined;
   s.dueAtMs = undefined;
   s.stalled = false;
+}
+
+/** The pass goes on with the first entry that is not judged yet. */
+export function dropReadAhead(s: MemberState): void {
+  s.cursor = Math.min(s.cursor, s.queue[0]?.storeSeq ?? s.cursor);
+  s.atEnd = false;
+  s.reading = undefined;
+  s.queue = [];
+  s.queueBytes = 0;
+  dropTail(s);
 }
 
 /** A copy that this process has just stored: taken from memory where the order allows it. */

@@ -9,6 +9,8 @@ import type { Departure } from './removing.ts';
 
 /** Burials under way together; the others wait in the store. */
 const OPEN_MAX = 16;
+/** Of one member, whose burials may fail for good: as behind a damaged letter. */
+const OPEN_OF_ONE_MAX = 4;
 /** Whose letters take all their room is looked at again after this: an operator may have made some. */
 const ROOM_AGAIN_MS = 10_000;
 /** What becomes of one member's entries within this time is one event. */
@@ -81,7 +83,11 @@ export class Burier {
 
   #next(): void {
     while (this.#running.size < OPEN_MAX && !this.#term.ended) {
-      const at = this.#waiting.findIndex((b) => !this.#setAside.has(memberOf(b)));
+      const open: Record<LifecycleKey, number> = {};
+      for (const { entry } of this.#running) add(open, entry.member);
+      const mayBegin = (member: LifecycleKey): boolean =>
+        !this.#setAside.has(member) && (open[member] ?? 0) < OPEN_OF_ONE_MAX;
+      const at = this.#waiting.findIndex((b) => mayBegin(memberOf(b)));
       const [burial] = at < 0 ? [] : this.#waiting.splice(at, 1);
       if (burial === undefined) return;
       this.#running.add(burial.departure.facts);

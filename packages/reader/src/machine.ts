@@ -4,6 +4,7 @@ import { acked, burnt, late, learnt, leaving, left, notPublished, published } fr
 import { condemn, makeRoomAmongRefused, mayTry, released, wakeAtMs } from './attempts.ts';
 import {
   dequeue,
+  dropReadAhead,
   noteStored,
   passOver,
   planRetry,
@@ -240,8 +241,9 @@ function linger(s: MemberState, nowMs: number): void {
   if (s.attachment !== 'attached') return;
   s.attachment = 'lingering';
   s.lingerUntilMs = nowMs + s.limits.detachGraceMs;
-  // What was read ahead is not kept for a member that is not there.
-  restart(s, s.cursor);
+  // What was read ahead is not kept for a member that is not there. One that polls never is for long.
+  if (isPassing(s)) dropReadAhead(s);
+  else restart(s, s.cursor);
 }
 
 /** The copy is as good as new, and its member is there: what takes long is not given out again. */

@@ -287,7 +287,7 @@ export class Reader {
     try {
       const back = await term.recaller.takeBack(o.member, isOver, 'asked');
       if (back.kind !== 'done') return back;
-      return await disposeOf(term, term.leaver, o);
+      return await disposeOf(term, term.leaver, term.layouts, o);
     } finally {
       term.barred.delete(bar);
       if (o.reason === 'retired') term.ports.dead?.forget?.(o.member);

@@ -19,6 +19,7 @@ import type { ModalHandOver } from './direct/modal.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import { DurableKeeper } from './durables.ts';
 import { Issuer } from './issuing.ts';
+import { Layouts } from './layouts.ts';
 import { Leaver } from './leaving.ts';
 import { Listener } from './listening.ts';
 import { initial, isReady, step } from './machine.ts';
@@ -75,6 +76,7 @@ export class ReaderTerm implements Term {
   readonly #reconciler: Reconciler;
   readonly #marker: Marker;
   readonly modes: ModalHandOver;
+  readonly layouts: Layouts = new Layouts(this);
   readonly disposals = new OneAtATime<LifecycleKey>();
   /** Generations being disposed of: refused whatever the registry still says. */
   readonly barred = new Map<(e: EntryFacts) => boolean, Disposal>();

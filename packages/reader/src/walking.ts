@@ -1,6 +1,7 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
 import { add } from './counters.ts';
 import { pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
+import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, StoredEntry } from './model.ts';
 import type { StorePage, StoreRefusal } from './ports.ts';
@@ -63,10 +64,11 @@ export async function walk(
   member: LifecycleKey,
   visit: (entry: StoredEntry) => 'go-on' | 'stop',
   onPage: () => Promise<void> = () => Promise.resolve(),
+  fromSeq = 1,
 ): Promise<Outcome<void, StoreRefusal>> {
   const { pageEntries, pageBytes, retractWaitMs } = term.settings;
   const max = { entries: pageEntries, bytes: pageBytes };
-  let from = 1;
+  let from = fromSeq;
   for (let page = 0; page < PAGES_MAX; page++) {
     const o = await untilAnswered(term, term.nowMs() + retractWaitMs, () =>
       lookAtPage(term, member, from, max, ({ entries, complete, nextSeq }) => ({
@@ -178,7 +180,7 @@ export interface Disposing {
   readonly member: LifecycleKey;
   /** Unset: every channel. */
   readonly channel?: string;
-  /** Unset: every generation. */
+  /** With the earlier ones, of which a row may not name all. Unset: every generation. */
   readonly generation?: number;
   /**
    * Mention copies of posts up to this one, and of other channel streams, are meant too, and no others: within the
@@ -195,12 +197,15 @@ export const isMeant =
     e.entry.member === d.member &&
     (d.channel === undefined || d.channel === e.channel) &&
     (d.generation === undefined ||
-      (e.kind === 'mention' && d.mentionsThrough !== undefined
-        ? isThrough(e, d.mentionsThrough)
-        : d.generation === e.entry.generation));
+      (e.kind === 'mention' ? isMentionMeant(e, d) : e.entry.generation <= d.generation));
 
-const isThrough = ({ entry }: EntryFacts, last: Required<Disposing>['mentionsThrough']): boolean =>
-  entry.incarnation !== last.incarnation || entry.seq <= last.seq;
+const isMentionMeant = (
+  { entry }: EntryFacts,
+  { generation, mentionsThrough: last }: Disposing,
+): boolean =>
+  last === undefined
+    ? generation === entry.generation
+    : entry.incarnation !== last.incarnation || entry.seq <= last.seq;
 
 /**
  * Takes the meant entries out of the store and answers how many, once all are out. One that may not
@@ -211,6 +216,7 @@ const isThrough = ({ entry }: EntryFacts, last: Required<Disposing>['mentionsThr
 export async function disposeOf(
   term: Term,
   leaver: Leaver,
+  layouts: Layouts,
   d: Disposing,
 ): Promise<Outcome<number, StoreRefusal>> {
   const meant = isMeant(d);
@@ -233,11 +239,26 @@ export async function disposeOf(
       }
     }
   };
-  const visit = (e: StoredEntry): 'go-on' | 'stop' => {
-    if (meant(e)) (mayLeave(e) ? page : early).push(factsOf(e));
-    return failed === undefined ? 'go-on' : 'stop';
-  };
-  const walked = await term.disposals.run(d.member, () => walk(term, d.member, visit, flush));
+  const walked = await term.disposals.run(d.member, async () => {
+    const layout = await layouts.take(d.member);
+    const visit = (e: StoredEntry): 'go-on' | 'stop' => {
+      if (meant(e) && mayLeave(e)) page.push(factsOf(e));
+      else {
+        if (meant(e)) early.push(factsOf(e));
+        layout.note(e);
+      }
+      return failed === undefined ? 'go-on' : 'stop';
+    };
+    const o = await walk(
+      term,
+      d.member,
+      visit,
+      flush,
+      d.channel === undefined ? 1 : layout.begin(d.channel),
+    );
+    if (o.kind === 'done' && failed === undefined) layouts.keep(d.member, layout);
+    return o;
+  });
   await flush();
   if (failed !== undefined) return failed;
   if (walked.kind !== 'done') return walked;

@@ -131,3 +131,16 @@ test('a refusal ahead of the pass does not start it anew', async () => {
   }
   expect(had().includes(open.at(-1) ?? '')).toBe(true);
 });
+
+test('a member that is there for less than the way takes gets past it in the end', async () => {
+  const { w, bob, post, had, shut, slowReads } = await scene();
+  shut();
+  post('shut', 2_500);
+  const behind = post('open');
+  slowReads(500);
+  for (let n = 0; n < 4; n++) {
+    await w.attach(bob, 5_000);
+    await w.time.advance(15_000);
+  }
+  expect(had()).toEqual(behind);
+});

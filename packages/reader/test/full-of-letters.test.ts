@@ -85,3 +85,24 @@ test('a write that nobody answered for is shut out before its entry is left to w
   expect(w.events).toContain('dead-letters-full');
   expect([fenced[0], fenced.at(-1)]).toEqual([false, true]);
 });
+
+test('burials of one member that fail for good leave places to others', async () => {
+  const w = new World({ attemptsMax: 1 });
+  const [bob, eve] = [w.member('bob'), w.member('eve')];
+  const port = w.dead.forDaemon(() => true);
+  w.dead.forDaemon = () => ({
+    open: () => port.open(),
+    bury: async (letter, again) =>
+      letter.entry.entry.member === bob
+        ? { kind: 'unknown', cause: 'damaged' }
+        : port.bury(letter, again),
+  });
+  await w.boot();
+  for (const member of [bob, eve]) {
+    for (let n = 0; n < 20; n++) w.post(member);
+    await w.attach(member);
+    for (const copy of w.handOver.of(member)) w.handOver.ack(copy, { payload: 'term' });
+    await w.time.advance(1_000);
+  }
+  expect(w.dead.of(eve)).toHaveLength(20);
+});
