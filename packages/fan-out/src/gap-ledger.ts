@@ -3,6 +3,7 @@ import {
   type Acknowledged,
   acknowledge,
   channelKey,
+  channelsOf,
   decodeGapRow,
   EMPTY_ROW,
   encodeGapRow,
@@ -244,15 +245,15 @@ export class GapLedger implements LossNotes {
     memberships: readonly Concerned[],
   ): { readonly channel: string; readonly from: number; readonly notice: Notice }[] {
     const own = memberKey(member);
-    const out = this.#row(own).notices.flatMap((notice) => {
-      const { channel, from } = notice;
-      return channel === undefined ? [] : [{ channel, from, notice }];
-    });
+    const out = this.#row(own).notices.flatMap((notice) =>
+      channelsOf(notice).map((channel) => ({ channel, from: notice.from, notice })),
+    );
     for (const { channel, incarnation, joinCursor } of memberships) {
       for (const key of [channelKey(channel), SPACE_KEY, own]) {
         for (const notice of this.#row(key).notices) {
           if (
             notice.channel !== undefined ||
+            notice.channels?.includes(channel) ||
             notice.incarnation !== incarnation ||
             notice.to <= joinCursor
           )

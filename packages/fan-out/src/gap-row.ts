@@ -12,6 +12,8 @@ export interface Notice {
   readonly incarnation: string;
   /** In a member's row: of which channel; absent: of any that it is in. Elsewhere the row says it. */
   readonly channel?: string;
+  /** Those that it was merged from: no membership stands for a mention, or for what lies before a join. */
+  readonly channels?: readonly string[];
   readonly from: number;
   readonly to: number;
   readonly reason: LossReason;
@@ -39,6 +41,9 @@ export const NOTICES_PER_ROW_MAX = 32;
 /** Losses of one kind that follow each other within this become one notice. */
 export const MERGE_WITHIN_MS = 60_000;
 
+/** Of the names in one merged notice, as JSON; the rest is told by memberships alone. */
+const CHANNELS_BYTES_MAX = 8_192;
+
 const VERSION = 1;
 const PREFIX = 'gaps.';
 export const GAP_KEYS = `${PREFIX}>`;
@@ -59,14 +64,29 @@ export const isAcknowledged = (a: Acknowledged, number: number): boolean =>
 const sameKind = (a: Notice, b: Notice): boolean =>
   a.incarnation === b.incarnation && a.channel === b.channel && a.reason === b.reason;
 
-const contains = (a: Notice, b: Notice): boolean => a.from <= b.from && a.to >= b.to;
+/** Those that it names itself. */
+export const channelsOf = (n: Notice): readonly string[] =>
+  n.channel === undefined ? (n.channels ?? []) : [n.channel];
+
+const contains = (a: Notice, b: Notice): boolean =>
+  a.from <= b.from && a.to >= b.to && channelsOf(b).every((c) => channelsOf(a).includes(c));
+
+function channelsOfBoth(a: Notice, b: Notice): Pick<Notice, 'channel' | 'channels'> {
+  if (a.channel !== undefined && a.channel === b.channel) return { channel: a.channel };
+  let bytes = 0;
+  const channels = [...new Set([a, b].flatMap(channelsOf))].filter((channel) => {
+    bytes += `"${channel}",`.length;
+    return bytes <= CHANNELS_BYTES_MAX;
+  });
+  return channels.length === 0 ? {} : { channels };
+}
 
 /** Covers both, under the later number: whoever acknowledged the former is told again. */
 function joined(a: Notice, b: Notice): Notice {
-  const { channel, ...rest } = b;
+  const { channel: _, ...rest } = b;
   return {
     ...rest,
-    ...(channel === undefined || channel !== a.channel ? {} : { channel }),
+    ...channelsOfBoth(a, b),
     number: Math.max(a.number, b.number),
     from: Math.min(a.from, b.from),
     to: Math.max(a.to, b.to),
@@ -213,6 +233,7 @@ const REASONS: readonly unknown[] = LOSS_REASONS;
 const isRecord = (x: unknown): x is Record<string, unknown> =>
   typeof x === 'object' && x !== null && !Array.isArray(x);
 const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
+const isNames = (x: unknown): boolean => Array.isArray(x) && x.every((c) => typeof c === 'string');
 const isNotice = (x: unknown): x is Notice =>
   isRecord(x) &&
   isCount(x['number']) &&
@@ -221,4 +242,5 @@ const isNotice = (x: unknown): x is Notice =>
   isCount(x['at']) &&
   typeof x['incarnation'] === 'string' &&
   (x['channel'] === undefined || typeof x['channel'] === 'string') &&
+  isNames(x['channels'] ?? []) &&
   REASONS.includes(x['reason']);

@@ -236,3 +236,20 @@ describe('the book of lost posts', () => {
     expect(await new GapLedger(store, time).load()).toMatchObject({ kind: 'refused' });
   });
 });
+
+test.each([true, false])(
+  'own losses on more channels than a row has notices are each told (joined behind them: %s)',
+  async (isMember) => {
+    const { s, l } = await ledgerOn();
+    const channels = Array.from({ length: 3 * NOTICES_PER_ROW_MAX }, (_, n) => `c${n}`);
+    for (const [n, channel] of channels.entries())
+      await note(l, loss({ member: BOB, channel, from: n + 1, to: n + 1 }));
+    const gaps = (await ledgerOn(s)).l.gapsOf(
+      BOB,
+      isMember ? channels.map((c) => joined(c, 999)) : [],
+    );
+    const isTold = (c: string, n: number) =>
+      gaps.some((g) => g.channel === c && g.from <= n + 1 && n < g.to);
+    expect(channels.filter(isTold)).toEqual(channels);
+  },
+);
