@@ -79,3 +79,24 @@ test('a member’s read of history is waited for as long as its posts come', asy
   through.narrow(140_000, 'toClient');
   expect(must(await member.history('team')).posts).toHaveLength(POSTS);
 });
+
+test('a member attaches although the descriptor takes over a second', async () => {
+  const { world, post } = await scene(0);
+  const [mia, through] = [await world.agent('mia'), await world.relay()];
+  await world.joinAs(mia, 'team');
+  await post(1, 2);
+  through.narrow(20_000, 'toClient');
+  const member = await world.member(mia, { through });
+  expect((await member.receive({ waitMs: 25_000 })).items).toHaveLength(1);
+});
+
+test('history is not asked for all at once before the way is known', async () => {
+  const { world, post } = await scene(0);
+  await post(10, 200_000);
+  const through = await world.relay();
+  const member = await world.member(await world.agent('mia'), { through });
+  const most = await queued(through, 'toClient', async () => {
+    expect(must(await member.history('team')).posts).toHaveLength(10);
+  });
+  expect(most).toBeLessThan(MIB);
+});

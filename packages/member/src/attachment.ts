@@ -276,7 +276,12 @@ export class Attachment {
 
   /** `undefined`: the key of the daemon that serves is known. */
   async #describe(of = this.#serving): Promise<Asked | undefined> {
-    const failure = await this.#learnKey(of, DESCRIBE_DEADLINE_MS);
+    let failure = await this.#learnKey(of, DESCRIBE_DEADLINE_MS);
+    // A daemon that answers a short question is not silent: the way is narrow.
+    if (failure?.code === 'deadline-exceeded' && this.#isSilent) {
+      const health = await this.#p.daemon.call('health', {}, { deadlineMs: ATTACH_DEADLINE_MS });
+      if (health.ok) failure = await this.#learnKey(of, KEY_DEADLINE_MS);
+    }
     if (failure !== undefined) return this.#refusedBy(failure);
     return this.verifier === undefined ? this.#fallBack('the daemon signs no frames') : undefined;
   }

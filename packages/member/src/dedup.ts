@@ -11,7 +11,7 @@ export type Path = 'live' | 'history' | 'durable';
 const TOKENS_MAX = 16;
 
 /** Keys remembered; the oldest are forgotten first and may then surface once more. */
-const REMEMBERED_MAX = 8_192;
+export const REMEMBERED_MAX = 8_192;
 
 /**
  * The wire contract has a copy out for a minute before it comes again. One that comes sooner, as after

@@ -199,8 +199,9 @@ export class HistoryReader {
   ): Promise<Outcome<{ readonly seq: number; readonly message: Msg }[], HistoryRefusal>> {
     const posts: { seq: number; message: Msg }[] = [];
     let foreign = false;
-    while (posts.length < count) {
-      const batch = Math.min(PULL_POSTS, count - posts.length);
+    for (let most = 1; posts.length < count; ) {
+      const batch = Math.min(most, count - posts.length);
+      const beganMs = performance.now();
       const pull = this.#pulls.pull({ batch, waitMs: PULL_WAIT_MS }, (message) => {
         const at = parseAck(message.reply ?? '');
         // Another process of this lifecycle may pull from it or make it anew.
@@ -215,6 +216,9 @@ export class HistoryReader {
           : unknown(`${pulled.reason}: ${pulled.detail}`);
       if (pulled.kind === 'unknown') return pulled;
       if (pulled.value < batch) break; // evicted since it was counted
+      // Pings wait behind a pull (ADR 68).
+      const isInTime = performance.now() - beganMs < PULL_WAIT_MS;
+      most = isInTime ? Math.min(PULL_POSTS, 2 * most) : Math.ceil(most / 2);
     }
     return done(posts);
   }

@@ -35,6 +35,10 @@ export class Items {
   /** Direct messages that nobody here takes, oldest first, without their content. */
   readonly #stuck = new Map<Seen, { readonly notice: Notice; readonly reason: string }>();
   readonly #refusals = new WeakMap<Seen, number>();
+  /** Where a stuck one is stored: its sender may have repeated it, and each takes a place of the durable. */
+  readonly #seqs = new WeakMap<Seen, Set<number>>();
+  /** Copies of stuck ones that have come so far. */
+  stuckCame = 0;
 
   constructor(ports: ItemsPorts) {
     this.#p = ports;
@@ -58,6 +62,15 @@ export class Items {
     this.#given.set(item, w);
     this.#stuck.delete(w.seen);
     return item;
+  }
+
+  /** A copy of a direct message is held. */
+  cameDirect(seen: Seen, seq: number): void {
+    if (!this.#stuck.has(seen)) return;
+    this.stuckCame++;
+    const seqs = this.#seqs.get(seen) ?? new Set();
+    this.#seqs.set(seen, seqs.add(seq));
+    if (seqs.size > 1) this.#boundStuck();
   }
 
   /** Whether the handler still has it: not once it was answered for, or its channel was left. */
@@ -120,12 +133,20 @@ export class Items {
   /** Direct messages have no dead letters: they wait for the next process, but not so many that the broker gives out no others. */
   #keepStuck({ from, id }: Item, seen: Seen, reason: string): void {
     this.#stuck.set(seen, { notice: givenUp(from, id, reason), reason });
-    const [oldest] = this.#stuck;
-    if (oldest === undefined || this.#stuck.size <= GIVEN_UP_MAX) return;
-    const [gone, why] = oldest;
-    this.#answered(gone);
-    this.#giveUp(gone, why.reason);
-    this.#p.mailbox.notice(why.notice);
+    this.#boundStuck();
+  }
+
+  #boundStuck(): void {
+    const placesOf = (seen: Seen): number => this.#seqs.get(seen)?.size ?? 1;
+    let places = 0;
+    for (const seen of this.#stuck.keys()) places += placesOf(seen);
+    for (const [oldest, why] of this.#stuck) {
+      if (places <= GIVEN_UP_MAX) return;
+      places -= placesOf(oldest);
+      this.#answered(oldest);
+      this.#giveUp(oldest, why.reason);
+      this.#p.mailbox.notice(why.notice);
+    }
   }
 
   async #refuse(item: Item, seen: Seen, reason: string): Promise<Confirmed> {

@@ -43,6 +43,8 @@ interface LooksPorts extends LookedAt {
   readonly held: Held;
   /** Posts that wait at the daemon, by its last answer. */
   readonly behind: () => number;
+  /** How many copies have come of direct messages that nobody takes. */
+  readonly stuckCame: () => number;
   readonly acks: Acknowledger;
   readonly arrivals: Arrivals;
   readonly onFrame: (m: Msg) => void;
@@ -210,7 +212,15 @@ export class Looks {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     // Those that the host has answered for take no room.
-    return this.#direct.now(room + Math.min(this.#direct.repeats, this.#p.acks.due.length));
+    let batch = room + Math.min(this.#direct.repeats, this.#p.acks.due.length);
+    // Nor do stuck ones, which the broker repeats before all that is new.
+    for (const untilMs = performance.now() + NO_NEWS_MAX_MS; ; ) {
+      const before = this.#p.stuckCame();
+      const asked = await this.#direct.now(batch);
+      batch = this.#p.stuckCame() - before;
+      const isOver = this.#closed || performance.now() > untilMs;
+      if (batch === 0 || isOver || mailbox.bytes('direct') >= PULL_BYTES_MAX) return asked;
+    }
   }
 
   /** An empty durable proves nothing where copies were removed behind the daemon's back, or it has more to give. */

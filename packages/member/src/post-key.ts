@@ -1,10 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { Message } from '@plane3/protocol';
+import { REMEMBERED_MAX } from './dedup.ts';
 
 /** What makes two copies the same post, where the sender gave an id and where it did not. */
-
-/** Contents of id-less posts remembered at most. */
-const CONTENTS_MAX = 2_048;
 
 interface Content {
   /** Counts up: one that was forgotten and comes again is another one. */
@@ -29,7 +27,7 @@ export class PostKeys {
   readonly #max: number;
   #made = 0;
 
-  constructor(max: number = CONTENTS_MAX) {
+  constructor(max: number = REMEMBERED_MAX) {
     this.#max = max;
   }
 

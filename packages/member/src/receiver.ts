@@ -101,6 +101,7 @@ export class Receiver {
       ...ports,
       held: this.#held,
       behind: () => this.#backlog.behind(0),
+      stuckCame: () => this.#items.stuckCame,
       acks: this.#acks,
       arrivals: this.#arrivals,
       onFrame: (m) => this.#arrived(m, judgeFrame),
@@ -319,6 +320,8 @@ export class Receiver {
     if (put.kind === 'acknowledge') void this.#acks.confirm(put.token);
     if (put.kind === 'refuse') void this.#acks.refuse(put.token, put.reason);
     const isNew = put.kind === 'held' && this.#held.add(put.seen, copy);
+    if (copy.kind === 'direct' && put.kind === 'held')
+      this.#items.cameDirect(put.seen, copy.seq ?? 0);
     if (copy.kind !== 'post') return;
     if (isNew) this.#backlog.came();
     if (isNew || put.kind === 'acknowledge') this.overtaking.came();

@@ -1,0 +1,50 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Publisher } from '@plane3/link';
+import { startNats } from '@plane3/testkit';
+import { expect, onTestFinished, test } from 'vitest';
+import { openAlice, openTestLink, provision, startDaemon, tellAlice } from './world.ts';
+
+/** Direct messages that nobody takes come again before all that is new, and keep none of that away. */
+
+async function scene(ackWaitMs: number) {
+  const broker = await startNats();
+  const link = await openTestLink(broker, 'all');
+  await provision(link, ackWaitMs);
+  await startDaemon(link);
+  const alice = await openAlice(link);
+  onTestFinished(async () => {
+    await alice.close();
+    await link.close();
+    await broker.stop();
+  });
+  const publisher = new Publisher(link);
+  return { alice, tell: (id: string, text: string) => tellAlice(publisher, id, text) };
+}
+
+test('not from a host that reads one at a time, less often than they come', async () => {
+  const { alice, tell } = await scene(100);
+  for (const text of ['bad', 'good']) await tell(text, text);
+  const seen: string[] = [];
+  while (!seen.includes('good') && seen.length < 12) {
+    const [item] = (await alice.receive({ maxEntries: 1 })).items;
+    seen.push(item?.text ?? '');
+    await item?.refuse('no');
+    await sleep(200); // nothing tells that the ack wait is over
+  }
+  expect(seen).toContain('good');
+});
+
+test('not where one of them is stored as often as the durable has places', async () => {
+  const { alice, tell } = await scene(1_000);
+  await Promise.all(Array.from({ length: 1_000 }, () => tell('same', 'bad')));
+  await tell('other', 'good');
+  const taken: string[] = [];
+  alice.handle(
+    ({ text }) => {
+      if (text === 'bad') throw new Error('no');
+      taken.push(text);
+    },
+    { pace: { firstMs: 1, ceilingMs: 1, attemptsMax: 2 } },
+  );
+  await expect.poll(() => taken).toEqual(['good']);
+});
