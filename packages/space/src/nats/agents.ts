@@ -45,6 +45,7 @@ import {
 import { beginNow, beginOf } from './direct-begin.ts';
 import { endReads, endTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
+import { roomToRevoke } from './revocation-room.ts';
 
 export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
@@ -107,6 +108,8 @@ export class Agents {
         return refused('already-exists', principalId(request));
       return this.#continue(known.value);
     }
+    const room = await roomToRevoke(this.#links, 'add');
+    if (room.kind !== 'done') return room;
     const lifecycle = { owner: request.owner, actor: request.actor, uid: newUid() };
     const key = newUserKey();
     const expiresAtMs = Date.now() + this.#lifetimeMs;
@@ -296,6 +299,10 @@ export class Agents {
     key: UserKey,
     change?: RightsChange,
   ): Promise<Outcome<IssuedAgent, AgentRefusal>> {
+    if (agent.row.keys.every((k) => k.key !== key.publicKey)) {
+      const room = await roomToRevoke(this.#links, 'reissue');
+      if (room.kind !== 'done') return room;
+    }
     const nowMs = Date.now();
     const expiresAtMs = nowMs + this.#lifetimeMs;
     const revoked = this.#links.trust.revocations('space');
@@ -377,6 +384,8 @@ export class Agents {
     { sparesOthers = true } = {},
   ): Promise<Outcome<void, AgentRefusal>> {
     const { trust } = this.#links;
+    const room = await roomToRevoke(this.#links, 'revoke', keys);
+    if (room.kind !== 'done') return room;
     // Also those that look expired: the broker goes by its own clock.
     // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
     for (const k of keys) trust.revoke('space', k.key, k.expiresAt);

@@ -1,0 +1,32 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { spacePaths } from '@plane3/space';
+import { expect, onTestFinished, test } from 'vitest';
+import { must, World } from './world.ts';
+
+test('keys are not made, and at last not revoked, before the token outgrows the broker; expired ones make room', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const [eve, mal] = [await world.agent('eve'), await world.agent('mal')];
+  const { revokedFolder } = spacePaths(world.root, 'main');
+  mkdirSync(revokedFolder, { recursive: true });
+  const revoked = (from: number, to: number, days: number): void => {
+    const entry = { account: 'space', expiresAtS: Math.floor(Date.now() / 1_000) + days * 86_400 };
+    for (let n = from; n < to; n++) {
+      const key = String(n).replace(/\d/g, (d) => 'BCDEFGHIJK'.charAt(Number(d)));
+      writeFileSync(path.join(revokedFolder, `U${key.padStart(55, 'A')}`), JSON.stringify(entry));
+    }
+  };
+  const REJECTED = { kind: 'refused', reason: 'rejected' };
+  const add = (actor: string) => world.agents.add({ owner: 'local', actor, read: [], write: [] });
+
+  revoked(20_000, 28_001, -2);
+  must(await add('first'));
+
+  revoked(0, 10_499, 20);
+  expect(await add('second')).toMatchObject(REJECTED);
+  expect(await world.agents.set(eve.lifecycle, { read: [] })).toMatchObject(REJECTED);
+  must(await world.agents.retire(eve.lifecycle));
+  await expect(world.member(eve)).rejects.toMatchObject({ code: 'credential-refused' });
+  expect(await world.agents.retire(mal.lifecycle)).toMatchObject(REJECTED);
+});
