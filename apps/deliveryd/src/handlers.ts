@@ -92,6 +92,9 @@ function notAttached(
   return no('unavailable', `${o.reason} ${o.detail}`.trim());
 }
 
+/** Of the answer to `list`. A loss that nobody can ascribe is a gap for each membership. */
+const GAPS_PART = 1 / 8;
+
 /** Registry and reader bound what they work on: whoever waits for them keeps no place from others. */
 function memberHandlers(p: HandlerParts): DeliveryHandlers {
   const late = new LateRights(p.rights);
@@ -149,7 +152,11 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
       if (frontier.kind !== 'done') return no('unavailable', 'the frontier cannot be read');
       const own = {
         memberships: p.registry.list(c.caller).map(({ lost: _, ...m }) => m),
-        gaps: p.gaps.gapsOf(lifecycleKey(c.caller), concernedOf(p, c)),
+        gaps: p.gaps.gapsOf(
+          lifecycleKey(c.caller),
+          concernedOf(p, c),
+          p.answerBytesMax() * GAPS_PART,
+        ),
       };
       const channels = readableChannels(p, lifecycleKey(c.caller), c, frontier.value);
       const room = p.answerBytesMax() - ENVELOPE_BYTES_MAX - JSON.stringify(own).length;

@@ -142,11 +142,27 @@ export class GapLedger implements LossNotes {
     this.#doubtedNumber = this.#lastNumber;
   }
 
-  /** What the member is not told yet or has not acknowledged, oldest first. */
-  gapsOf(member: LifecycleKey, memberships: readonly Concerned[]): Gap[] {
-    const open = this.#open(member, memberships);
-    if (open.length > 0) this.#shown.set(member, this.#lastNumber);
-    return open.map(({ channel, from, notice: { to, reason } }) => ({ channel, from, to, reason }));
+  /**
+   * What the member is not told yet or has not acknowledged, oldest first. No notice is begun behind `bytesMax` of JSON,
+   * and none is cut: each is acknowledged for all its channels.
+   */
+  gapsOf(
+    member: LifecycleKey,
+    memberships: readonly Concerned[],
+    bytesMax = Number.POSITIVE_INFINITY,
+  ): Gap[] {
+    const gaps: Gap[] = [];
+    let shown = this.#lastNumber;
+    let bytes = 0;
+    for (const { channel, from, notice } of this.#open(member, memberships)) {
+      if (bytes > bytesMax && notice.number > shown) break;
+      const gap = { channel, from, to: notice.to, reason: notice.reason };
+      gaps.push(gap);
+      bytes += JSON.stringify(gap).length;
+      if (bytes > bytesMax) shown = notice.number;
+    }
+    if (gaps.length > 0) this.#shown.set(member, shown);
+    return gaps;
   }
 
   /** Why the member has no copy of that post, as it is told; asking shows it nothing. */

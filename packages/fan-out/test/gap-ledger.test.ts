@@ -253,3 +253,15 @@ test.each([true, false])(
     expect(channels.filter(isTold)).toEqual(channels);
   },
 );
+
+test('notices that one answer has no room for are told behind its acknowledgement, each whole', async () => {
+  const { l } = await ledgerOn();
+  for (const reason of ['evicted', 'store-limit'] as const)
+    await note(l, loss({ channel: undefined, reason }));
+  const both = [joined('a'), joined('b')];
+  for (const reason of ['evicted', 'store-limit']) {
+    expect(l.gapsOf(BOB, both, 1).map((g) => g.reason)).toEqual([reason, reason]);
+    await l.acknowledge(BOB, both, 999);
+  }
+  expect(l.gapsOf(BOB, both)).toEqual([]);
+});

@@ -77,6 +77,7 @@ export class Mailbox {
   readonly #channels: ChannelFacts;
   /** Of which early copies may wait. */
   readonly #early = new Set<string>();
+  /** By channel, so no more than were joined. */
   readonly #overflow = new Map<string, number>();
   /** For how long posts of a channel may have been missed since the last read; one notice each. */
   readonly #gaps = new Map<string, number>();
@@ -373,8 +374,7 @@ export class Mailbox {
     this.counts.liveDropped++;
     if (oldest.isEarly === true) this.earlyDropped++;
     const channel = oldest.copy.channel ?? '';
-    if (this.#overflow.size < NOTICES_MAX || this.#overflow.has(channel))
-      this.#overflow.set(channel, (this.#overflow.get(channel) ?? 0) + 1);
+    this.#overflow.set(channel, (this.#overflow.get(channel) ?? 0) + 1);
   }
 
   #keyOf({ message }: Waiting['copy'], idless: (digest: string) => string): string {

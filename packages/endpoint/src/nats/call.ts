@@ -35,8 +35,8 @@ import { Inbox, type InboxEvent } from './inbox.ts';
 
 /** Random bytes of a nonce: 24 characters, 144 bits. */
 const NONCE_BYTES = 18;
-/** How long a new instance or epoch has to prove itself by `health`. */
-const PIN_CHECK_MS = 1_000;
+/** How long a new instance or epoch has to prove itself by `health`: as long as a member's attach has, or a slow way would serve only until a restart. */
+const PIN_CHECK_MS = 2_000;
 const CALL_DEADLINE_MS = 5_000;
 const CLOSED = 'the caller was closed';
 
