@@ -19,6 +19,8 @@ import { wholeWithin } from './whole-within.ts';
 const HISTORY_POSTS_MAX = 1_000;
 /** Posts asked for at once: what may lie in memory unread. */
 const PULL_POSTS = 32;
+/** A larger post is pulled alone. */
+const PULL_BYTES = 1 << 20;
 const PULL_WAIT_MS = 2_000;
 /** The broker removes the consumer of a reader that is gone after this. */
 const ABANDONED_AFTER_NS = 30_000_000_000;
@@ -202,7 +204,8 @@ export class HistoryReader {
     for (let most = 1; posts.length < count; ) {
       const batch = Math.min(most, count - posts.length);
       const beganMs = performance.now();
-      const pull = this.#pulls.pull({ batch, waitMs: PULL_WAIT_MS }, (message) => {
+      const bound = batch > 1 ? { bytesMax: PULL_BYTES } : {};
+      const pull = this.#pulls.pull({ batch, waitMs: PULL_WAIT_MS, ...bound }, (message) => {
         const at = parseAck(message.reply ?? '');
         // Another process of this lifecycle may pull from it or make it anew.
         if (at?.consumerSeq !== posts.length + 1) foreign = true;
@@ -210,12 +213,16 @@ export class HistoryReader {
       });
       const pulled = await pull.answer;
       if (foreign) return SHARED;
+      if (pulled.kind === 'refused' && pulled.reason === 'too-large') {
+        most = 1;
+        continue;
+      }
       if (pulled.kind === 'refused')
         return pulled.reason === 'permission-denied'
           ? refused(pulled.reason, pulled.detail)
           : unknown(`${pulled.reason}: ${pulled.detail}`);
       if (pulled.kind === 'unknown') return pulled;
-      if (pulled.value < batch) break; // evicted since it was counted
+      if (pulled.value === 0) break; // evicted since it was counted
       // Pings wait behind a pull (ADR 68).
       const isInTime = performance.now() - beganMs < PULL_WAIT_MS;
       most = isInTime ? Math.min(PULL_POSTS, 2 * most) : Math.ceil(most / 2);

@@ -136,15 +136,18 @@ export class Items {
     this.#boundStuck();
   }
 
+  /** What takes most places goes first, else the oldest. */
   #boundStuck(): void {
     const placesOf = (seen: Seen): number => this.#seqs.get(seen)?.size ?? 1;
     let places = 0;
     for (const seen of this.#stuck.keys()) places += placesOf(seen);
-    for (const [oldest, why] of this.#stuck) {
+    const mostFirst = [...this.#stuck].sort(([a], [b]) => placesOf(b) - placesOf(a));
+    for (const [gone, why] of mostFirst) {
       if (places <= GIVEN_UP_MAX) return;
-      places -= placesOf(oldest);
-      this.#answered(oldest);
-      this.#giveUp(oldest, why.reason);
+      places -= placesOf(gone);
+      this.#seqs.delete(gone);
+      this.#answered(gone);
+      this.#giveUp(gone, why.reason);
       this.#p.mailbox.notice(why.notice);
     }
   }

@@ -36,15 +36,22 @@ test('not from a host that reads one at a time, less often than they come', asyn
 
 test('not where one of them is stored as often as the durable has places', async () => {
   const { alice, tell } = await scene(1_000);
+  await tell('older', 'bad');
   await Promise.all(Array.from({ length: 1_000 }, () => tell('same', 'bad')));
   await tell('other', 'good');
   const taken: string[] = [];
+  const notices: string[] = [];
   alice.handle(
     ({ text }) => {
       if (text === 'bad') throw new Error('no');
       taken.push(text);
     },
-    { pace: { firstMs: 1, ceilingMs: 1, attemptsMax: 2 } },
+    {
+      pace: { firstMs: 1, ceilingMs: 1, attemptsMax: 2 },
+      onNotice: (n) => void notices.push(JSON.stringify(n)),
+    },
   );
   await expect.poll(() => taken).toEqual(['good']);
+  await expect.poll(() => notices.join()).toContain('same');
+  expect(notices.join()).not.toContain('older');
 });

@@ -6,12 +6,11 @@ import { factsOf } from './window.ts';
 
 /** Those that were walked last; more than leave at a time. */
 const LAYOUTS_MAX = 32;
-/** Then the whole store is read again: a broker that was killed may have brought entries back. */
-const LAYOUT_AGE_MAX_MS = 600_000;
 
 /** Where the channels begin in one member's store, as far as it was walked. */
 export class Layout {
-  readonly sinceMs: number;
+  /** How often the connection had come back when it was begun. */
+  readonly returns: number;
   readonly #firstSeqs = new Map<string, number>();
   /** The latest entry that stays. While it lies there, no sequence before it was given again. */
   last: EntryFacts | undefined;
@@ -19,13 +18,16 @@ export class Layout {
   entries = 0;
   bytes = 0;
 
-  constructor(sinceMs: number) {
-    this.sinceMs = sinceMs;
+  constructor(returns: number) {
+    this.returns = returns;
   }
 
   /** The store sequence from which a walk meets all of that channel. It has to note what stays. */
   begin(channel: string): number {
-    const fromSeq = this.#firstSeqs.get(channel) ?? (this.last?.storeSeq ?? 0) + 1;
+    const provedSeq = this.last?.storeSeq ?? 0;
+    // The last walk may have ended before an earlier one.
+    for (const [c, seq] of this.#firstSeqs) if (seq > provedSeq) this.#firstSeqs.delete(c);
+    const fromSeq = this.#firstSeqs.get(channel) ?? provedSeq + 1;
     this.#firstSeqs.delete(channel);
     return fromSeq;
   }
@@ -45,23 +47,29 @@ export class Layout {
 export class Layouts {
   readonly #term: Term;
   readonly #kept = new Map<LifecycleKey, Layout>();
+  #returns = 0;
 
   constructor(term: Term) {
     this.#term = term;
   }
 
+  /** A broker that was killed may bring back entries anywhere. Answers how to end the watch. */
+  open(): () => void {
+    return this.#term.ports.handOver.onReturn(() => void this.#returns++);
+  }
+
   /** An empty one where none is proved to hold. Only a walk that has succeeded gives it back. */
   async take(member: LifecycleKey): Promise<Layout> {
-    const nowMs = this.#term.nowMs();
     const known = this.#kept.get(member);
     this.#kept.delete(member);
-    if (known?.last !== undefined && nowMs - known.sinceMs < LAYOUT_AGE_MAX_MS) {
+    if (known?.last !== undefined) {
       const read = await readEntry(this.#term, known.last);
       const there = read.kind === 'done' ? read.value : undefined;
       const { storeSeq, storedAt } = known.last;
-      if (there?.storeSeq === storeSeq && there.storedAt === storedAt) return known;
+      const isThere = there?.storeSeq === storeSeq && there.storedAt === storedAt;
+      if (isThere && known.returns === this.#returns) return known;
     }
-    return new Layout(nowMs);
+    return new Layout(this.#returns);
   }
 
   keep(member: LifecycleKey, layout: Layout): void {

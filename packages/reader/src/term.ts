@@ -199,7 +199,8 @@ export class ReaderTerm implements Term {
     if (news.kind !== 'done') return news;
     this.#keep(news.value);
     if (this.#ended) return unknown(ENDED_AT_START);
-    this.#closers.push(this.strays.open(), this.keeper.open(), this.#reconciler.open());
+    for (const part of [this.strays, this.keeper, this.#reconciler, this.layouts])
+      this.#closers.push(part.open());
     void reckon(this, this.charges, this.leaver);
     this.#nextSweep();
     return done(undefined);

@@ -59,3 +59,23 @@ test('earlier generations go with the one that ends, later ones stay', async () 
   for (const generation of [2, 3]) w.put(bob, { channel: 'a', generation });
   expect([await leave('a', 2), await leave('a', 3)]).toEqual([done(2), done(1)]);
 });
+
+test('what a broker has brought back is found', async () => {
+  const { w, a, leave } = await scene();
+  await leave('a');
+  w.store.entries.set(500, { ...a, storeSeq: 500 });
+  w.handOver.comesBack();
+  expect(await leave('a')).toEqual(done(1));
+});
+
+test('nothing is known behind the entry that proves it', async () => {
+  const { w, bob, leave } = await scene();
+  const [given, confirmed] = [w.put(bob, { channel: 'a' }), w.put(bob, { channel: 'c' })];
+  w.put(bob, { channel: 'a' });
+  await leave('none');
+  w.store.entries.delete(confirmed.storeSeq);
+  await leave('a');
+  w.store.entries.set(given.storeSeq, { ...confirmed, storeSeq: given.storeSeq }); // after a power cut
+  await leave('c');
+  expect(w.store.entries.has(given.storeSeq)).toBe(false);
+});
