@@ -63,6 +63,9 @@ async function requireSameKey(
     });
 }
 
+/** The daemon tells more gaps once the first are acknowledged; a full store makes new ones all the time. */
+const GAP_PAGES_MAX = 32;
+
 export async function drain(
   mesh: MeshContext,
   member: Member,
@@ -74,11 +77,12 @@ export async function drain(
   const peek = f.peek === true;
   const untilMs = performance.now() + (f.waitMs ?? 0);
   let shown = 0;
+  let gapPages = 0;
   let last: Received | undefined;
   let told: string | undefined;
   while (shown < max && !signal.aborted) {
     // One look waits for its first message only.
-    const leftMs = shown === 0 ? Math.max(0, untilMs - performance.now()) : 0;
+    const leftMs = shown + gapPages === 0 ? Math.max(0, untilMs - performance.now()) : 0;
     const waitMs = follow ? FOLLOW_WAIT_MS : leftMs;
     const maxEntries = Math.min(64, max - shown);
     last = await member.receive({ maxEntries, waitMs, peek, signal });
@@ -95,7 +99,8 @@ export async function drain(
     if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
-    const goesOn = last.items.length > 0 || last.notices.some(mayHeal);
+    const mayHaveGaps = last.notices.some((n) => n.reason === 'lost') && ++gapPages < GAP_PAGES_MAX;
+    const goesOn = last.items.length > 0 || mayHaveGaps || last.notices.some(mayHeal);
     if (!follow && (!goesOn || peek)) break;
   }
   if (follow) return 0;

@@ -144,3 +144,23 @@ test.each([
   const send = async () => answers[Math.min(tries++, answers.length - 1)] as Outcome<number>;
   expect(await untilTold(send, { isClustered })).toMatchObject({ kind });
 });
+
+test.each([
+  { pages: 2, reads: 3 },
+  { pages: 1_000, reads: 32 },
+])('behind gaps it reads on, without a wait and not for ever: %o', async ({ pages, reads }) => {
+  const waits: number[] = [];
+  const lost = { reason: 'lost', confirm: async () => done(undefined) };
+  const receive = async ({ waitMs }: { waitMs: number }) => {
+    const notices = waits.push(waitMs) <= pages ? [lost] : [];
+    return { items: [], notices, mail: 'answered', more: 0 };
+  };
+  const mesh = { out: { line: async () => true, note: () => {} } } as unknown as MeshContext;
+  await drain(
+    mesh,
+    { receive } as unknown as Member,
+    { waitMs: 9_000 },
+    new AbortController().signal,
+  );
+  expect(waits.slice(1)).toEqual(Array(reads - 1).fill(0));
+});

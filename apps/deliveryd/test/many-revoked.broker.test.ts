@@ -20,7 +20,7 @@ test('keys are not made, and at last not revoked, before the token outgrows the 
   const REJECTED = { kind: 'refused', reason: 'rejected' };
   const add = (actor: string) => world.agents.add({ owner: 'local', actor, read: [], write: [] });
 
-  revoked(20_000, 28_001, -2);
+  revoked(20_000, 31_300, -2);
   must(await add('first'));
 
   revoked(0, 10_499, 20);
@@ -29,4 +29,19 @@ test('keys are not made, and at last not revoked, before the token outgrows the 
   must(await world.agents.retire(eve.lifecycle));
   await expect(world.member(eve)).rejects.toMatchObject({ code: 'credential-refused' });
   expect(await world.agents.retire(mal.lifecycle)).toMatchObject(REJECTED);
+  revoked(10_499, 10_510, 20);
+  must(await world.agents.retire(eve.lifecycle)); // adds none
+});
+
+test('a key is recorded as revoked although another record is damaged', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const eve = await world.agent('eve');
+  const other = 'U'.padEnd(56, 'A');
+  world.trust.revoke('space', other, Date.now());
+  writeFileSync(path.join(spacePaths(world.root, 'main').revokedFolder, other), 'x');
+  await expect(world.agents.revoke(eve.lifecycle)).rejects.toMatchObject({
+    code: 'credential-unreadable',
+  });
+  expect(world.trust.revokedKeys()).toContain(eve.minted.userKey);
 });

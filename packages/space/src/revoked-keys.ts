@@ -65,13 +65,14 @@ export class RevokedKeys {
   }
 
   #all(): (readonly [key: string, entry: Revocation])[] {
-    return this.#keys().flatMap((key) => {
+    return this.keys().flatMap((key) => {
       const entry = readRevocation(join(this.#folder, key));
       return entry === undefined ? [] : [[key, entry] as const];
     });
   }
 
-  #keys(): string[] {
+  /** Of all accounts, by the names of their files: a damaged one stands in nobody's way. */
+  keys(): string[] {
     try {
       return readdirSync(this.#folder).filter((name) => USER_KEY.test(name));
     } catch (e) {

@@ -382,6 +382,11 @@ export class Trust {
     this.#revoked.forgetExpired(brokerMs);
   }
 
+  /** Of all accounts. Unlike {@link revocations} it reads no record, and so throws for no damaged one. */
+  revokedKeys(): string[] {
+    return this.#revoked.keys();
+  }
+
   /** The token that an own broker holds; empty without one. */
   toldBroker(account: Account): string {
     const file = join(this.#paths.resolverFolder, `${this.accountKey(account)}.jwt`);

@@ -1,5 +1,6 @@
+import type { ApiRefusal } from '@plane3/link';
 import { done, type Outcome, refused } from '@plane3/protocol';
-import type { PushRefusal } from './claims.ts';
+import { beginNow } from './direct-begin.ts';
 import type { AdminLinks } from './links.ts';
 
 /**
@@ -13,16 +14,18 @@ export async function roomToRevoke(
   links: AdminLinks,
   act: keyof typeof REVOKED_KEYS_MAX,
   keys: readonly { readonly key: string }[] = [],
-): Promise<Outcome<void, PushRefusal>> {
+): Promise<Outcome<void, ApiRefusal>> {
   const max = REVOKED_KEYS_MAX[act];
-  const fits = () =>
-    new Set([...Object.keys(links.trust.revocations('space')), ...keys.map((k) => k.key)]).size <=
-    max;
+  const fits = (): boolean => {
+    const known = new Set(links.trust.revokedKeys());
+    const more = keys.filter((k) => !known.has(k.key)).length;
+    return known.size + more <= max || (act === 'revoke' && more === 0);
+  };
   if (fits()) return done(undefined);
-  const pushed = await links.push('space'); // drops them by the broker's clock
-  if (pushed.kind !== 'done' || fits()) return pushed;
-  return refused(
-    'rejected',
-    `over ${max} revoked keys: each counts until a day after its credential would have ended`,
-  );
+  const there = await beginNow(links);
+  if (there.kind !== 'done') return there;
+  if (there.value !== undefined) links.trust.forgetExpired(there.value.at);
+  if (fits()) return done(undefined);
+  const why = `over ${max} revoked keys; repeat this when the credentials of some have ended for a day`;
+  return refused('rejected', act === 'revoke' ? `its keys are NOT revoked: ${why}` : why);
 }
