@@ -289,13 +289,19 @@ test('a channel that is durable only while a change to live is written down has 
   expect([at(7), at(8)]).toEqual(['durable', 'either']);
 });
 
-test('a live channel that was durable while no daemon ran loses neither posts nor mentions', async () => {
+/** Mia is a member of `team`, Ned is not. */
+async function ownSpace() {
   const own = await World.start();
   onTestFinished(() => own.stop());
   const [mia, ned] = [await own.agent('mia'), await own.agent('ned')];
   const poster = await own.foreign(await own.agent('poster'));
   const first = await own.daemon();
   await own.joinAs(mia, 'team');
+  return { own, mia, ned, poster, first };
+}
+
+test('a live channel that was durable while no daemon ran loses neither posts nor mentions', async () => {
+  const { own, mia, ned, poster, first } = await ownSpace();
   await first.stop();
   await own.channel('team', 'live');
   await (await own.daemon()).stop();
@@ -335,12 +341,7 @@ test.each([
   { was: 'live', usual: 'durable', key: 'team' },
   { was: undefined, usual: 'live', key: CHANNEL_DEFAULTS_KEY },
 ] as const)('an unreadable row costs no copy, also behind a restart: %o', async (o) => {
-  const own = await World.start();
-  onTestFinished(() => own.stop());
-  const [mia, ned] = [await own.agent('mia'), await own.agent('ned')];
-  const poster = await own.foreign(await own.agent('poster'));
-  const first = await own.daemon();
-  await own.joinAs(mia, 'team');
+  const { own, mia, ned, poster, first } = await ownSpace();
   await own.channel(CHANNEL_DEFAULTS_KEY, o.usual);
   if (o.was !== undefined) await own.channel('team', o.was);
   const channels = await own.links.bucket('channels');

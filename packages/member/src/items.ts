@@ -141,14 +141,15 @@ export class Items {
     const placesOf = (seen: Seen): number => this.#seqs.get(seen)?.size ?? 1;
     let places = 0;
     for (const seen of this.#stuck.keys()) places += placesOf(seen);
+    if (places <= GIVEN_UP_MAX) return;
     const mostFirst = [...this.#stuck].sort(([a], [b]) => placesOf(b) - placesOf(a));
     for (const [gone, why] of mostFirst) {
-      if (places <= GIVEN_UP_MAX) return;
       places -= placesOf(gone);
       this.#seqs.delete(gone);
       this.#answered(gone);
       this.#giveUp(gone, why.reason);
       this.#p.mailbox.notice(why.notice);
+      if (places <= GIVEN_UP_MAX) return;
     }
   }
 

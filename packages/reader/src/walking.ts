@@ -249,13 +249,8 @@ export async function disposeOf(
       }
       return failed === undefined ? 'go-on' : 'stop';
     };
-    const o = await walk(
-      term,
-      d.member,
-      visit,
-      flush,
-      d.channel === undefined ? 1 : layout.begin(d.channel),
-    );
+    const fromSeq = d.channel === undefined ? 1 : layout.begin(d.channel);
+    const o = await walk(term, d.member, visit, flush, fromSeq);
     if (o.kind === 'done' && failed === undefined) layouts.keep(d.member, layout);
     return o;
   });
