@@ -13,6 +13,11 @@ export function proved<T>(o: Outcome<T>): T {
   if (o.reason === 'conflict') throw new Plane3Error('conflict', { detail: o.detail });
   if (o.reason === 'already-exists') throw new Plane3Error('already-exists', { detail: o.detail });
   if (o.reason === 'unknown-agent') throw new Plane3Error('agent-unknown', { detail: o.detail });
+  if (o.reason === 'too-many-revoked')
+    throw new Plane3Error('resource-exhausted', {
+      detail: o.detail,
+      help: 'repeat this when the credentials of some have ended for a day; how many count: cotal doctor',
+    });
   if (o.reason === 'not-found') throw new Plane3Error('stream-missing', { detail: o.detail });
   throw new Plane3Error('failed-precondition', { detail: `${o.reason}: ${o.detail}` });
 }

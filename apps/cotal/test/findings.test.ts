@@ -67,6 +67,8 @@ const WELL: Facts = {
   streams: [],
   durables: [],
   unrecorded: [],
+  unrevoked: [],
+  revokedKeys: 6_000,
   unrefused: 0,
   failedWrite: undefined,
   repairWanted: false,
@@ -273,6 +275,8 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
+  ['a retired agent with a valid key', 'retired-let-in', { unrevoked: ['local.bob.u'] }],
+  ['many revoked keys', 'many-revoked', { revokedKeys: 6_001 }],
   ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
   ['a hidden read', 'hidden-read', { hidden: { name: 'chathist_local-eve', broker: 'n1' } }],
   ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
@@ -312,6 +316,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
   'clock-behind',
+  'many-revoked',
   'stream-unanswered',
   'hidden-read',
   'clocks-apart',

@@ -17,7 +17,7 @@ test('keys are not made, and at last not revoked, before the token outgrows the 
       writeFileSync(path.join(revokedFolder, `U${key.padStart(55, 'A')}`), JSON.stringify(entry));
     }
   };
-  const REJECTED = { kind: 'refused', reason: 'rejected' };
+  const REJECTED = { kind: 'refused', reason: 'too-many-revoked' };
   const add = (actor: string) => world.agents.add({ owner: 'local', actor, read: [], write: [] });
 
   revoked(20_000, 31_300, -2);

@@ -96,6 +96,12 @@ export function keysWith(keys: AgentRow['keys'], key: CredentialKey): AgentRow['
   ];
 }
 
+/** Those that `Trust.revocations` do not cover. One that was renewed beside its revocation outlasts that. */
+export const unrevokedKeys = (
+  row: AgentRow,
+  revoked: Readonly<Record<string, number>>,
+): AgentRow['keys'] => row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
+
 /** The key joins the older ones. */
 export function changedRow(
   row: AgentRow,

@@ -4,6 +4,7 @@ export {
   fixedDifferences,
   type RightsChange,
   TOMBSTONE_MS,
+  unrevokedKeys,
 } from './agents.ts';
 export {
   type BackupFile,
@@ -75,6 +76,7 @@ export {
   userKeyOf,
 } from './mint.ts';
 export { renderGrants } from './render.ts';
+export { keptRevocations } from './revoked-keys.ts';
 export {
   BROKER_LOG_BYTES_MAX,
   type ClusterNode,

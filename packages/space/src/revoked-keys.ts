@@ -19,6 +19,10 @@ type Revocation = z.infer<typeof revocationSchema>;
 
 const wellBeforeS = (ms: number): number => Math.floor(ms / 1000) - KEPT_BEYOND_S;
 
+/** How many of `Trust.revocations` a push at that time would keep. */
+export const keptRevocations = (all: Readonly<Record<string, number>>, nowMs: number): number =>
+  Object.values(all).filter((untilS) => untilS >= wellBeforeS(nowMs)).length;
+
 /** The revocations of a root, a file for each key. The broker judges what has expired, so our clock alone drops none (ADR 77). */
 export class RevokedKeys {
   readonly #folder: string;

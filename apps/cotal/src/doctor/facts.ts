@@ -100,6 +100,10 @@ export interface Facts {
   readonly durables: readonly WrongDurable[] | undefined;
   /** Agents with a valid credential whose key no row names; `lives`: the name has a living row. */
   readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
+  /** Retired lifecycles with a valid credential whose key is not revoked. */
+  readonly unrevoked: readonly string[] | undefined;
+  /** Those that count against the bounds. */
+  readonly revokedKeys: number;
   /** How this machine's clock differs from the broker's, in words. */
   readonly clocksApart: string | undefined;
   /** One of the reads of history that no list shows. */

@@ -6,6 +6,7 @@ import { fullnessText, isFull, shareOf } from '../store-room.ts';
 import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts';
+import { keyFindings } from './key-findings.ts';
 import { NO_MAJORITY, partFindings } from './part-findings.ts';
 import { shardFindings } from './shard-findings.ts';
 import { streamFindings } from './stream-findings.ts';
@@ -51,7 +52,6 @@ export function findingsOf(f: Facts): Finding[] {
     ...observerFindings(f),
     ...credentialFindings(f),
     ...keyFindings(f),
-    ...revocationFindings(f),
     // Without a broker nobody can hold a lease: one cause, one finding.
     ...(hasNoRoom || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
@@ -78,31 +78,6 @@ function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
 /** Until it is finished `up` is refused, or gives up what is not back yet. */
 const followsFromRestore = ({ id, repair }: Finding): boolean =>
   id === 'store-lost' || repair?.startsWith('cotal up') === true;
-
-const keyFindings = ({ unrecorded = [] }: Facts): Finding[] =>
-  unrecorded.map(({ agent, lives }) =>
-    warning(
-      'key-unrecorded',
-      `${agent} has a valid credential that the rights do not know: it may read more than they say`,
-      `cotal agent ${lives ? 'set' : 'retire'} ${agent}`,
-      lives
-        ? 'with the rights that it is to have'
-        : 'unless its row can be restored; what waits for it goes too',
-    ),
-  );
-
-function revocationFindings({ unrefused = 0, broker }: Facts): Finding[] {
-  if (unrefused === 0) return [];
-  const isElsewhere = 'external' in broker && broker.external;
-  return [
-    fault(
-      'revoked-let-in',
-      `the broker lets in ${unrefused} revoked keys, with the rights that they had`,
-      'cotal up',
-      isElsewhere ? 'and keep the folder of its resolver across its starts' : undefined,
-    ),
-  ];
-}
 
 /** No repair: only a person knows whether that agent is meant to send so much. */
 function floodFindings({ loudest }: Facts): Finding[] {

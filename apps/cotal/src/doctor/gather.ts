@@ -5,10 +5,17 @@ import {
   handOverDurable,
   handOverDurableConfig,
   isPlane3Error,
+  lifecycleKey,
   roleDurable,
   samePrincipal,
 } from '@plane3/protocol';
-import { fixedDifferences, type StreamReport, streamSpecs } from '@plane3/space';
+import {
+  fixedDifferences,
+  keptRevocations,
+  type StreamReport,
+  streamSpecs,
+  unrevokedKeys,
+} from '@plane3/space';
 import {
   type AdminLinks,
   type Agent,
@@ -99,6 +106,8 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
+      unrevoked: asked.unrevoked,
+      revokedKeys: asked.revokedKeys ?? 0,
       hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
       unrefused: asked.streams && (await unrefusedKeys(links)),
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
@@ -188,7 +197,18 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
 }
 
 type Asked = Partial<
-  Pick<Facts, 'refused' | 'unread' | 'streams' | 'durables' | 'unrecorded' | 'replays' | 'rooms'>
+  Pick<
+    Facts,
+    | 'refused'
+    | 'unread'
+    | 'streams'
+    | 'durables'
+    | 'unrecorded'
+    | 'unrevoked'
+    | 'revokedKeys'
+    | 'replays'
+    | 'rooms'
+  >
 > & {
   readonly version?: string;
 };
@@ -236,9 +256,10 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
   if (agents.kind !== 'done')
     return { unread: agents.kind === 'unknown' ? agents.cause : agents.detail };
   const living = agents.value.filter((a) => a.row.retiredAt === undefined);
+  const revoked = links.trust.revocations('space');
   const known = new Set([
     ...agents.value.flatMap((a) => a.row.keys.map((k) => k.key)),
-    ...Object.keys(links.trust.revocations('space')),
+    ...Object.keys(revoked),
   ]);
   const lost = [...filed, ...connected].filter(
     (k) => k.expiresAtMs > Date.now() && !known.has(k.publicKey),
@@ -247,9 +268,15 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     agent: actor,
     lives: living.some((a) => samePrincipal(a.lifecycle, { owner: 'local', actor })),
   }));
+  const unrevoked = agents.value
+    .filter(({ row }) => row.retiredAt !== undefined)
+    .filter(({ row }) => unrevokedKeys(row, revoked).some((k) => k.expiresAt > Date.now()))
+    .slice(0, AGENTS_MAX);
   const replays = await replaysOf(mesh.names, links, living);
   return {
     unrecorded,
+    unrevoked: unrevoked.map((a) => lifecycleKey(a.lifecycle)),
+    revokedKeys: keptRevocations(revoked, Date.now()),
     replays,
     ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))),
   };

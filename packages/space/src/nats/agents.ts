@@ -23,6 +23,7 @@ import {
   retiredRow,
   SMALL_MESSAGE_BYTES_MAX,
   sameRights,
+  unrevokedKeys,
 } from '../agents.ts';
 import {
   type Agent,
@@ -59,6 +60,8 @@ export type AgentRefusal =
   | PublishRefusal
   /** A living agent of that name has other rights. */
   | 'already-exists'
+  /** See `REVOKED_KEYS_MAX`. Nothing has changed, but for the row of a retirement. */
+  | 'too-many-revoked'
   | 'unknown-agent';
 
 export interface AgentSettings {
@@ -305,9 +308,7 @@ export class Agents {
     }
     const nowMs = Date.now();
     const expiresAtMs = nowMs + this.#lifetimeMs;
-    const revoked = this.#links.trust.revocations('space');
-    // One that was renewed beside its revocation outlasts that.
-    const unrevoked = agent.row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
+    const unrevoked = unrevokedKeys(agent.row, this.#links.trust.revocations('space'));
     // Only where one looks expired is the broker asked for its time.
     const there = unrevoked.some((k) => k.expiresAt <= nowMs)
       ? await beginNow(this.#links)
