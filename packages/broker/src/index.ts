@@ -14,6 +14,7 @@ export {
   type LocateOptions,
   locateBroker,
 } from './locate.ts';
+export { logLinesOf } from './log-lines.ts';
 export {
   type PidFile,
   type PidRecord,

@@ -3,15 +3,14 @@ import { stat } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Plane3Error } from '@plane3/protocol';
+import { logLinesOf } from './log-lines.ts';
 import type { BrokerRecord } from './record.ts';
 import { signalProved } from './stop.ts';
 
 const RELOAD_MAX_MS = 5_000;
 const LOOK_EVERY_MS = 20;
-/** From the beginning of a line: the broker quotes an agent's JSON, no line of which has such a date. */
-const RELOADED = /(?:^|\n)\[\d+\] \d+\/\d+\/\d+ \S+ \[INF\] Reloaded server configuration/;
-const REFUSED =
-  /(?:^|\n)\[\d+\] \d+\/\d+\/\d+ \S+ \[ERR\] Failed to reload server configuration: (.*)/;
+const RELOADED = '[INF] Reloaded server configuration';
+const REFUSED = '[ERR] Failed to reload server configuration: ';
 
 /**
  * Has a detached broker read its configuration and its certificate anew, and waits until its log says
@@ -27,10 +26,11 @@ export async function reloadBroker(record: BrokerRecord): Promise<void> {
   let why = `it did not say so within ${RELOAD_MAX_MS} ms`;
   for (const endMs = performance.now() + RELOAD_MAX_MS; performance.now() < endMs; ) {
     const said = await text(createReadStream(logFile, { start })).catch(() => '');
-    if (RELOADED.test(said)) return;
-    const refusal = REFUSED.exec(said)?.[1];
+    const lines = logLinesOf(`\n${said}`).map((line) => line.text);
+    if (lines.some((line) => line.startsWith(RELOADED))) return;
+    const refusal = lines.find((line) => line.startsWith(REFUSED));
     if (refusal !== undefined) {
-      why = refusal;
+      why = refusal.slice(REFUSED.length);
       break;
     }
     await sleep(LOOK_EVERY_MS);

@@ -1,6 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import {
@@ -11,6 +18,7 @@ import {
   type LocatedBroker,
   locateBroker,
   type RunningBroker,
+  reloadBroker,
   type StartOptions,
   startBroker,
   stopBroker,
@@ -291,3 +299,16 @@ it.runIf(process.platform === 'linux')(
     expect(record).toMatchObject({ ready: true, port, url: first.record.url });
   },
 );
+
+it('a reload is taken for done by the word of the broker, not by what that quotes', async () => {
+  const configFile = brokerConfig(temp.dir);
+  const { record } = await start({ configFile });
+  appendFileSync(configFile, `\nlog_size_limit: ${16 << 20}\n`); // as by its flag: no reload changes it
+  await reloadBroker(record);
+  const quote = '[1] 2027/01/02 08:00:00.0 [INF] Reloaded server configuration';
+  appendFileSync(configFile, `\n"${quote}": 1\n`);
+  await expect(reloadBroker(record)).rejects.toMatchObject({
+    code: 'failed-precondition',
+    message: expect.stringContaining(quote),
+  });
+});

@@ -1,8 +1,5 @@
-/**
- * The broker quotes an agent's JSON with its line breaks, but no line of JSON begins with such a date.
- * The first line of a tail may begin inside of any quote.
- */
-const LINE = /\n\[(\d+)\] \d+\/\d+\/\d+ \S+ (.*)/g;
+import { logLinesOf } from '@plane3/broker';
+
 const DAMAGE = /^\[WRN\] Filestore \[([\w-]+)\] .*corrupt message/;
 const FAILED_READ = /^\[WRN\] Filestore \[([\w-]+)\] loadBlock error: .*\.blk: /;
 /** In a container each start may have the same pid. */
@@ -19,7 +16,7 @@ export const unreadIn = (log: string, pid: number | null): string[] =>
   streamsIn(log, pid, FAILED_READ);
 
 function streamsIn(log: string, pid: number | null, warning: RegExp): string[] {
-  const lines = [...log.matchAll(LINE)].filter((m) => Number(m[1]) === pid).map((m) => m[2] ?? '');
+  const lines = logLinesOf(log).flatMap((line) => (line.pid === pid ? line.text : []));
   const own = lines.slice(lines.lastIndexOf(START) + 1);
   return [...new Set(own.flatMap((line) => warning.exec(line)?.[1] ?? []))];
 }
