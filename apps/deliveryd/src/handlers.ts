@@ -204,7 +204,7 @@ function memberHandlers(p: HandlerParts): DeliveryHandlers {
     receipt: async (c, a) => (await unknownCaller(c)) ?? p.receipts.answer(c, a),
     health: async () =>
       yes({
-        state: p.state().state,
+        state: p.reader.isQuiet ? 'closing' : p.state().state,
         incarnation: p.incarnation,
         since: p.sinceMs,
         observedAt: Date.now(),

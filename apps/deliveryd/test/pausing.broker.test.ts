@@ -59,6 +59,7 @@ test('drain waits for what is in hand, hands nothing more over, and ends the dae
   const [first] = await at.take(1);
   const drained = world.ask('drain', { waitMs: 50_000 }, 60_000);
   await expect.poll(() => daemon.log.some((l) => l.event === 'daemon.drain')).toBe(true);
+  expect(await world.ask('health', {})).toMatchObject({ state: 'closing' });
   await poster.post('team', 'later');
   expect(await at.pull(1, 300)).toEqual([]);
   await first?.ack();

@@ -339,6 +339,11 @@ export class Reader {
     return done(desks.reduce((open, { state }) => open + state.openEntries, 0));
   }
 
+  /** It hands nothing more over: it drains or stops. */
+  get isQuiet(): boolean {
+    return this.#term?.isQuiet === true;
+  }
+
   /** A membership of the member was opened, activated or closed. */
   membershipChanged(member: LifecycleKey): Promise<void> {
     return this.#rejudge(member);

@@ -87,7 +87,7 @@ export class ReaderTerm implements Term {
   readonly #closers: (() => void)[] = [];
   #ended = false;
   #adopted = false;
-  #quiet = false;
+  isQuiet = false;
   #cancelSweep: () => void = () => {};
   #sweeps = 0;
   #handOverMissing = false;
@@ -149,12 +149,12 @@ export class ReaderTerm implements Term {
   }
 
   get ready(): boolean {
-    return this.#adopted && !this.#ended && !this.#quiet;
+    return this.#adopted && !this.#ended && !this.isQuiet;
   }
 
   /** Takes on nothing new any more. */
   quiesce(): void {
-    this.#quiet = true;
+    this.isQuiet = true;
     for (const desk of this.desks.values()) this.tell(desk, { kind: 'hold' });
   }
 
