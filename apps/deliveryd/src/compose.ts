@@ -146,7 +146,8 @@ class DeliveryEngine implements Engine {
         storedBelow: (member) => this.#progress.storedBelow(member),
         missed: (facts) => this.#fanOut.roomFound(facts.entry.member, facts.bodyBytes),
         removed: (facts, cause) => {
-          this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes);
+          const mentionedBy = facts.kind === 'mention' ? facts.from : undefined;
+          this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes, mentionedBy);
           this.#receipts.removed(facts, cause);
         },
       },

@@ -112,6 +112,26 @@ test('a host is told once by its client what was not kept for it, and the next p
   await daemon.stop();
 });
 
+test('a member that reads its mentions gets them all, though half of its room is withheld for good', async () => {
+  const daemon = await world.daemon({ memberEntriesMax: 64 }); // a sender's reserve is one copy
+  await world.channel('loud', 'live');
+  const sender = await world.foreign(await world.agent('sender', { read: ['shut', 'loud'] }));
+  const before = await world.agent('nia', { read: ['shut', 'loud'] });
+  await world.joinAs(before, 'shut');
+  const nia = must(await world.agents.set(before.lifecycle, { read: ['loud'] }));
+  await world.settled(nia.revision);
+  for (let i = 0; i < 36; i++) await world.fannedOut(await sender.post('shut', 'withheld'));
+  const removed = () => daemon.delivery.status().parts['reader']?.counters?.['confirmed'];
+  const at = await world.foreign(nia);
+  for (let i = 0; i < 5; i++) {
+    await world.fannedOut(await sender.post('loud', 'for nia', { mentions: ['nia'] }));
+    expect(await world.pending(nia), `mention ${i}`).toBe(1);
+    await (await at.take(1))[0]?.ack();
+    await expect.poll(removed).toBe(i + 1);
+  }
+  await daemon.stop();
+});
+
 test('each post meets the class that its channel had when it came, and in doubt it is durable', async () => {
   const daemon = await world.daemon();
   const m2 = await world.agent('m2', { read: CHANNELS });

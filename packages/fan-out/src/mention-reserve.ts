@@ -6,6 +6,8 @@ const SENDER_PART = 1 / 64;
 const ALL_PART = 1 / 16;
 /** The reserve gives nothing to a member that has this part of a limit waiting: the rest is for what it is owed. */
 export const RESERVE_UNTIL_PART = MENTION_PART + MENTION_OVERRUN_PART + ALL_PART;
+/** What sums of fractions leave over: far less than any copy takes. */
+const ROUNDING_PART = 1e-12;
 
 interface Spent {
   all: number;
@@ -34,6 +36,18 @@ export class MentionReserve {
     spent.bySender.set(sender, own);
     this.#spent.set(member, spent);
     return true;
+  }
+
+  /** A mention has left the store. Beside withheld entries the member may never have its usual room again. */
+  giveBack(member: LifecycleKey, sender: string, bytes: number): void {
+    const spent = this.#spent.get(member);
+    const own = spent?.bySender.get(sender);
+    if (spent === undefined || own === undefined) return;
+    const part = Math.min(own, partOf(bytes, this.#limits));
+    spent.all -= part;
+    if (own - part > ROUNDING_PART) spent.bySender.set(sender, own - part);
+    else spent.bySender.delete(sender);
+    if (spent.bySender.size === 0) this.forget(member);
   }
 
   /** The member has its usual room again, or is retired. */

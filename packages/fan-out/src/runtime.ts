@@ -255,9 +255,13 @@ export class FanOut {
     this.state.limits = { ...this.limits, copiesOpenMax };
   }
 
-  /** An entry of the member left the store, and there is room for as many `bytes` as its body had. */
-  roomMade(member: LifecycleKey, bytes: number): void {
+  /**
+   * An entry of the member left the store, and there is room for as many `bytes` as its body had.
+   * @param mentionedBy the sender's principal, if it was a mention
+   */
+  roomMade(member: LifecycleKey, bytes: number, mentionedBy?: string): void {
     this.performer.levels.roomMade(member, bytes);
+    if (mentionedBy !== undefined) this.performer.reserve.giveBack(member, mentionedBy, bytes);
   }
 
   /** Somebody else has removed an entry of the member, with a body of `bytes`; when is not known. */
