@@ -6,10 +6,15 @@ import { promisify } from 'node:util';
 import { test } from 'vitest';
 
 // A process of its own: it loads the built packages, and this one their sources.
-test('a cluster keeps its replicas, and a majority of it takes a revocation', async () => {
+async function run(script) {
   const root = mkdtempSync(path.join(process.env.PLANE3_RUN_DIR, 'cut-'));
   await promisify(execFile)(process.execPath, [
-    fileURLToPath(new URL('./cut-off.mjs', import.meta.url)),
+    fileURLToPath(new URL(script, import.meta.url)),
     root,
   ]);
-});
+}
+
+test('a cluster keeps its replicas, and a majority of it takes a revocation', () =>
+  run('./cut-off.mjs'));
+
+test('the manager leaves a broker that is cut off', () => run('./cut-off-manager.mjs'));

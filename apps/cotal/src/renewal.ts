@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fingerprintOf, type Logger, logLink, RenewalLease, storeProof } from '@plane3/deliveryd';
-import { Bucket, isOfOtherUser, type Link } from '@plane3/link';
+import { Bucket, isOfOtherUser, type Link, leaveIfCutOff } from '@plane3/link';
 import { isPlane3Error, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type StandingCredential, TrustStore, writeSecretFile } from '@plane3/space';
 import { type MeshContext, openStanding } from './context.ts';
@@ -137,6 +137,7 @@ export class Renewal {
     const lease = await this.#leaseLink(own);
     const taken = await lease.seek();
     if (taken !== undefined) {
+      await this.#inCharge().catch(() => {}); // it may be this broker that is in the way
       const isOther = taken.code === 'lease-held' || taken.code === 'lease-not-expired';
       return { state: isOther ? 'standby' : 'failing', reason: taken.message };
     }
@@ -192,10 +193,12 @@ export class Renewal {
     return this.#lease;
   }
 
-  /** Incarnation of the daemon that holds the lease now. */
+  /** Incarnation of the daemon that holds the lease now. A broker that goes on not to say it is left (ADR 109). */
   async #inCharge(): Promise<string | undefined> {
-    if (this.#rows === undefined) return undefined;
-    const row = proved(await this.#rows.get(leaseKey(0)));
+    if (this.#link === undefined || this.#rows === undefined) return undefined;
+    const read = await this.#rows.get(leaseKey(0));
+    leaveIfCutOff(this.#link, read);
+    const row = proved(read);
     return row === undefined ? undefined : parseRecord(leaseRowSchema, row.value)?.incarnation;
   }
 
