@@ -47,9 +47,10 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
 export async function awaitReplicas(mesh: MeshContext): Promise<void> {
   mesh.out.step('waiting until the other brokers have all of it');
   await withAdmin(mesh, async (links) => {
+    // A provisioner's credential would end after five minutes of that wait.
     const api = {
-      space: new JetStreamApi(await links.get('provisioner')),
-      vault: new JetStreamApi(await links.get('provisioner-vault')),
+      space: new JetStreamApi(await links.get('operator')),
+      vault: new JetStreamApi(await links.get('operator-vault')),
     };
     const specs = streamSpecs(mesh.names);
     await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
