@@ -1,5 +1,5 @@
 import { proveSystemPair } from '@plane3/deliveryd';
-import { mint, type Trust, TrustStore, writeSecretFile } from '@plane3/space';
+import { mint, PROFILES, type Trust, TrustStore, writeSecretFile } from '@plane3/space';
 import { endStrays } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { proved } from './proved.ts';
@@ -19,8 +19,15 @@ export async function rotatePair(
   await push(mesh, both, both);
   const next = both.rotated('system');
   const { names, paths, servers, transport } = mesh;
+  const { credentialLifetimeMs = Infinity } = mesh.record;
   const make = (profile: 'membership-observer' | 'connection-evictor') =>
-    mint({ trust: next, names, profile, args: {} });
+    mint({
+      trust: next,
+      names,
+      profile,
+      args: {},
+      lifetimeMs: Math.min(PROFILES[profile].lifetimeMs, credentialLifetimeMs),
+    });
   const observer = await make('membership-observer');
   const evictor = await make('connection-evictor');
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
