@@ -1,7 +1,13 @@
 import { Link } from '@plane3/link';
-import { ERRORS } from '@plane3/protocol';
-import { type MeshRecord, readMeshRecord, serversOf, streamSpecs } from '@plane3/space';
-import { provisionStreams, requireWhole, writeDefaults } from '@plane3/space/nats';
+import { ERRORS, Plane3Error } from '@plane3/protocol';
+import {
+  type MeshRecord,
+  readMeshRecord,
+  type StreamReport,
+  serversOf,
+  streamSpecs,
+} from '@plane3/space';
+import { provisionStreams, requireWhole, verifyStreams, writeDefaults } from '@plane3/space/nats';
 import { decideRecord, ensureBroker, forgetRefused, type UpFlags } from './broker-step.ts';
 import { CLUSTER_WARNING, UNSYNCED_WARNING } from './cluster-config.ts';
 import { type Context, openMeshContext } from './context.ts';
@@ -102,19 +108,25 @@ async function provisionOpen(ctx: Context, record: MeshRecord): Promise<void> {
     const specs = streamSpecs(ctx.names, {
       replicas: record.replicas,
       leaseTtlMs: record.leaseTtlMs,
-    });
-    requireWhole(
-      proved(
-        await provisionStreams(
-          link,
-          specs.filter((s) => s.account === 'space'),
-        ),
-      ),
-    );
+    }).filter((s) => s.account === 'space');
+    for (const found of proved(await verifyStreams(link, specs))) requireOwn(ctx, found);
+    requireWhole(proved(await provisionStreams(link, specs)));
     proved(await writeDefaults(link, ctx.names, 'live'));
   } finally {
     await link.close();
   }
+}
+
+/** Open spaces of one broker share an account, and `DLV_ACK_x` is a stream of space `x` as of space `ACK_x`. */
+function requireOwn({ names }: Context, found: StreamReport): void {
+  if (found.kind !== 'mismatch') return;
+  const subjects = String(found.differences.find((d) => d.field === 'subjects')?.have);
+  const token = /^(?:cotal\.|\$JS\.ACK\.DLV_)([\w-]+)\./.exec(subjects)?.[1];
+  if (token !== undefined && token !== names.token)
+    throw new Plane3Error('settings-invalid', {
+      detail: `${found.name} at this broker is of another space: it stores ${subjects}`,
+      help: 'take another name for one of them, or another broker',
+    });
 }
 
 function report(
