@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runningOf } from '@plane3/broker';
 import { isRepairWanted } from '@plane3/deliveryd';
-import { type ErrorCode, isPlane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
   readMeshRecord,
@@ -86,7 +86,12 @@ export async function ensureMesh(
       ctx.out.note(
         `${replicas} replicas take as many brokers; where there are fewer: cotal up --replicas N`,
       );
-    throw e;
+    if (before !== undefined || !isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+    throw new Plane3Error(e.code, {
+      detail: `${broker.record.server} takes none that the keys of this space have just signed`,
+      help: 'a broker serves one space, whose keys its configuration names: leave --server away, or see cotal cluster-config --help',
+      cause: e,
+    });
   });
   if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
   if (o.acceptRecreated) unmarkRoot(ctx.paths);

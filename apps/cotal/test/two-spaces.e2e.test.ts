@@ -19,3 +19,11 @@ test('an open space takes no stream of another one that has the name of one of i
     });
   expect((await up('main2')).code).toBe(0);
 });
+
+test('a new space is told that the broker of another one does not know its keys', async () => {
+  const { url, other } = await besideMain();
+  expect(await other.run('up', '--server', url)).toMatchObject({
+    code: 7,
+    stderr: expect.stringMatching(/repair: .*one space/),
+  });
+});
