@@ -11,6 +11,8 @@ interface Known {
   confirmed: boolean;
   /** It was tried to have the daemon count it no more, whatever came of that. */
   acknowledged: boolean;
+  /** And it has agreed, since it was last listed. */
+  isTaken?: boolean;
 }
 
 const keyOf = (g: ListedGap): string => `${g.channel} ${g.from} ${g.to} ${g.reason}`;
@@ -49,6 +51,7 @@ export class Losses {
     this.#known = new Map(gaps.map((gap) => [keyOf(gap), before.get(keyOf(gap)) ?? fresh(gap)]));
     for (const [key, known] of this.#known) {
       known.acknowledged = false;
+      known.isTaken = false;
       if (before.has(key)) continue;
       const { gap } = known;
       const { channel, from, to, reason: why } = gap;
@@ -75,9 +78,14 @@ export class Losses {
     const known = [...this.#known.values()];
     const upTo = coveredUpTo(known);
     if (upTo === undefined) return done(undefined);
+    const covered = known.filter((k) => k.gap.to <= upTo);
+    if (covered.every((k) => k.isTaken)) return done(undefined);
     const answer = heard.kind === 'done' ? await this.#p.acknowledge(upTo) : heard;
     // Also unanswered: were it counted on, the same number would hide that it has grown or been replaced.
-    for (const k of known) if (k.gap.to <= upTo) k.acknowledged = true;
+    for (const k of covered) {
+      k.acknowledged = true;
+      k.isTaken = answer.kind === 'done';
+    }
     return answer;
   }
 }

@@ -98,3 +98,23 @@ test('a lost membership is noticed soon after a reconnect though the first look 
   await link.nc.reconnect();
   await expect.poll(() => second.joins).toHaveLength(1);
 });
+
+test('what the daemon has taken is not acknowledged again with each later confirm', async () => {
+  const link = await provisioned();
+  const gaps = [1, 2].flatMap((to) => ['a', 'b', 'c'].map((channel) => gap(channel, to)));
+  const acknowledged: number[] = [];
+  await startDaemon(link, {
+    handlers: {
+      list: async () => ({ ok: true, data: { memberships: [], gaps, channels: [] } }),
+      'ack-gaps': async (_, { upTo }) => {
+        acknowledged.push(upTo);
+        return { ok: true, data: {} };
+      },
+    },
+  });
+  const alice = await openAlice(link, { handOver: 'dlv' });
+  onTestFinished(() => alice.close());
+  await alice.list();
+  for (const n of (await alice.receive()).notices) if (n.reason === 'lost') await n.confirm();
+  expect(acknowledged).toEqual([1, 2]);
+});
