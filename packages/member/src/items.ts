@@ -4,6 +4,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import { CLOSED } from './closed.ts';
 import { confirmSeen, giveUpSeen, refuseSeen, type Seen } from './dedup.ts';
 import { lastTokens } from './direct-tokens.ts';
+import { PULL_BYTES_MAX } from './durable-reader.ts';
 import { reasonOf } from './handling.ts';
 import type { Held } from './held.ts';
 import type { Waiting } from './lanes.ts';
@@ -17,6 +18,8 @@ type Confirmed = Outcome<void, ConfirmRefusal>;
 
 /** A direct message comes again each minute: after so many refusals it has had as long as one whose handler fails. */
 const REFUSALS_MAX = 4;
+/** So long after its last refusal a stuck one is passed over where it would end the pulls for what is behind it. */
+const PASSED_OVER_MS = 600_000;
 
 const isVain = (o: Confirmed): boolean => o.kind !== 'done';
 
@@ -35,6 +38,7 @@ export class Items {
   /** Direct messages that nobody here takes, oldest first, without their content. */
   readonly #stuck = new Map<Seen, { readonly notice: Notice; readonly reason: string }>();
   readonly #refusals = new WeakMap<Seen, number>();
+  readonly #refusedAtMs = new WeakMap<Seen, number>();
   /** Where a stuck one is stored: its sender may have repeated it, and each takes a place of the durable. */
   readonly #seqs = new WeakMap<Seen, Set<number>>();
   /** Copies of stuck ones that have come so far. */
@@ -68,6 +72,14 @@ export class Items {
   cameDirect(seen: Seen, seq: number): void {
     if (!this.#stuck.has(seen)) return;
     this.stuckCame++;
+    const { mailbox, held } = this.#p;
+    const isRecent =
+      performance.now() - (this.#refusedAtMs.get(seen) ?? -Infinity) < PASSED_OVER_MS;
+    if (isRecent && seen.stage === 'waiting' && mailbox.bytes('direct') >= PULL_BYTES_MAX) {
+      held.drop(seen);
+      mailbox.withdraw(seen);
+      seen.stage = 'back';
+    }
     const seqs = this.#seqs.get(seen) ?? new Set();
     this.#seqs.set(seen, seqs.add(seq));
     if (seqs.size > 1) this.#boundStuck();
@@ -171,6 +183,7 @@ export class Items {
     seen.stage = 'back';
     const refusals = (this.#refusals.get(seen) ?? 0) + 1;
     this.#refusals.set(seen, refusals);
+    this.#refusedAtMs.set(seen, performance.now());
     if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason);
   }
 

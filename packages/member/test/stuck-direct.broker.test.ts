@@ -55,3 +55,18 @@ test('not where one of them is stored as often as the durable has places', async
   await expect.poll(() => notices.join()).toContain('same');
   expect(notices.join()).not.toContain('older');
 });
+
+test('not where they fill the bytes of a pull', async () => {
+  const { alice, tell } = await scene(500);
+  for (const id of 'abcdef') await tell(id, 'x'.repeat(900_000));
+  await tell('good', 'good');
+  const seen: string[] = [];
+  while (!seen.includes('good') && seen.length < 60) {
+    for (const item of (await alice.receive()).items) {
+      seen.push(item.id);
+      await item.refuse('no');
+    }
+    await sleep(600); // nothing tells that the ack wait is over
+  }
+  expect(seen).toContain('good');
+});
