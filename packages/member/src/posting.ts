@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import type { Link, Publisher, Stored } from '@plane3/link';
 import {
   done,
@@ -36,9 +36,12 @@ export class Posting {
   readonly #sender: PostSender;
   /**
    * When messages were made that may be stored or not, by target and id. The broker passes a repeat on to whoever
-   * listens, and only the very same message is taken for the one that they have.
+   * listens, and only the very same message is taken for the one that they have. No `digest`: the tries differed.
    */
-  readonly #unanswered = new Map<string, number>();
+  readonly #unanswered = new Map<
+    string,
+    { readonly ts: number; readonly digest: string | undefined }
+  >();
 
   constructor(ports: PostingPorts) {
     this.#p = ports;
@@ -98,19 +101,29 @@ export class Posting {
     o: PostOptions & { readonly id: string },
   ): Promise<Outcome<Stored & { readonly isOurs: boolean }, PostRefusal>> {
     const key = `${'to' in target ? `@${principalId(target.to)}` : target.channel} ${o.id}`;
-    const madeAt = this.#unanswered.get(key);
-    const ts = o.ts ?? madeAt ?? Date.now();
+    const tried = this.#unanswered.get(key);
+    const ts = o.ts ?? tried?.ts ?? Date.now();
     const isSent = this.#p.link.connected;
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     this.#p.onWritten(stored);
+    const isSame = tried !== undefined && tried.digest === digestOf(text, o);
     if (stored.kind === 'done') this.#unanswered.delete(key);
-    if (stored.kind === 'unknown' && isSent) this.#unanswered.set(key, ts);
+    if (stored.kind === 'unknown' && isSent)
+      this.#unanswered.set(key, {
+        ts,
+        digest: tried === undefined || isSame ? digestOf(text, o) : undefined,
+      });
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);
     if (stored.kind !== 'done') return stored;
-    return done({ ...stored.value, isOurs: !stored.value.duplicate || madeAt !== undefined });
+    return done({ ...stored.value, isOurs: !stored.value.duplicate || isSame });
   }
 }
+
+const digestOf = (text: string, o: PostOptions): string =>
+  createHash('sha256')
+    .update(JSON.stringify([text, o.data, o.mentions, o.replyTo, o.contextId]))
+    .digest('base64');
 
 const directGuarantee = (seen: Outcome<Presence | undefined>): DirectGuarantee => {
   if (seen.kind !== 'done') return 'unknown';

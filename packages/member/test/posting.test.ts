@@ -3,12 +3,13 @@ import { expect, test } from 'vitest';
 import { Posting, type PostingPorts } from '../src/posting.ts';
 
 test.each([
-  ['went unanswered', true, 'team', 'durable'],
-  ['was never sent', false, 'team', 'unknown'],
-  ['went to another channel', true, 'talk', 'unknown'],
+  ['went unanswered', true, 'team', 'x', 'durable'],
+  ['had another text', true, 'team', 'y', 'unknown'],
+  ['was never sent', false, 'team', 'x', 'unknown'],
+  ['went to another channel', true, 'talk', 'x', 'unknown'],
 ])(
   'the guarantee of a duplicate, where the first try %s',
-  async (_, connected, first, guarantee) => {
+  async (_, connected, first, text, guarantee) => {
     const answers = [unknown('timeout'), done({ seq: 1, duplicate: true })];
     const posting = new Posting({
       link: { connected, maxPayload: 1 << 20 },
@@ -25,7 +26,7 @@ test.each([
       name: 'alice',
       onWritten: () => {},
     } as unknown as PostingPorts);
-    await posting.post(first, 'x', { id: 'job-1' });
+    await posting.post(first, text, { id: 'job-1' });
     expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({
       value: { guarantee },
     });
