@@ -12,7 +12,7 @@ import { contentDigest, PostKeys } from './post-key.ts';
  */
 const LIVE_BUFFER_MAX = 1_000;
 const LIVE_BYTES_MAX = 8 << 20;
-/** Notices that wait at most. */
+/** Notices that wait at most, beside those of losses. */
 const NOTICES_MAX = 256;
 
 /**
@@ -226,10 +226,10 @@ export class Mailbox {
 
   notice(n: Notice): void {
     this.#notices.push(n);
-    if (this.#notices.length <= NOTICES_MAX) return;
     // The daemon bounds the losses, and none is told twice: without one nothing is acknowledged.
-    const oldest = this.#notices.findIndex((other) => other.reason !== 'lost');
-    if (oldest >= 0) this.#notices.splice(oldest, 1);
+    const mayGo = (other: Notice): boolean => other.reason !== 'lost';
+    if (mayGo(n) && this.#notices.filter(mayGo).length > NOTICES_MAX)
+      this.#notices.splice(this.#notices.findIndex(mayGo), 1);
   }
 
   /** Those that nobody has read, and that hold no more. */

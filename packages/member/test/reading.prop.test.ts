@@ -218,8 +218,8 @@ test('of too many notices no loss is dropped: it is told only once, and holds up
   const loss = { from: 1, to: 9, why: 'evicted', confirm: async () => ({ kind: 'done' }) as never };
   for (let n = 0; n < 300; n++) box.notice(lost({ channel: `c${n}`, ...loss }));
   const notices = box.takeNotices();
-  expect(notices).toHaveLength(300);
-  expect(new Set(notices.map((n) => n.reason))).toEqual(new Set(['lost']));
+  expect(notices).toHaveLength(301);
+  expect(new Set(notices.map((n) => n.reason))).toEqual(new Set(['history-unknown', 'lost']));
 });
 
 test('however often the connection goes while nobody reads, no other notice is lost by it', () => {
