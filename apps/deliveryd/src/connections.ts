@@ -36,6 +36,7 @@ export async function openConnections(
   mesh: Mesh,
   { streams, buckets }: SpaceNames,
   log: Logger,
+  orStopped: <T>(step: Promise<T>) => Promise<T> = (step) => step,
 ): Promise<Connections> {
   const lost = new Set<string>();
   const waiting: (() => void)[] = [];
@@ -47,7 +48,15 @@ export async function openConnections(
     credential: MeshCredential,
     needed: string[],
   ): Promise<Link> => {
-    const link = await standing.open(name, credential, needed, { delivers: true });
+    const opening = standing.open(name, credential, needed, { delivers: true });
+    // A dial of the host's may never end.
+    const link = await orStopped(opening).catch((e: unknown) => {
+      opening.then(
+        (late) => late.close(),
+        () => {},
+      );
+      throw e;
+    });
     link.onLost(() => {
       losses++;
       lost.add(name);

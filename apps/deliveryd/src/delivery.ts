@@ -98,14 +98,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       const { registerMetrics } = await import('./host-metrics.ts');
       removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
     }
-    const opening = openConnections(mesh, names, log);
-    connections = await orStopped(opening).catch((e: unknown) => {
-      opening.then(
-        (c) => c.close(),
-        () => {},
-      );
-      throw e;
-    });
+    connections = await openConnections(mesh, names, log, orStopped);
     await orStopped(requireStreams(connections, names));
     const observer = await orStopped(admit(mesh, log));
     const count = await orStopped(shardCount(connections, names, settings));
