@@ -47,6 +47,15 @@ test('the row of a retired agent goes after 30 days, once a daemon has cleaned u
   await expect.poll(known).toEqual(['alive', 'lately', 'unsettled']);
 });
 
+test('rows of one day go together, none before its time: every view loads anew then', async () => {
+  const today = (Date.now() % DAY_MS) / DAY_MS;
+  await retired('morning', today + 0.75);
+  value(await expireTombstones(links, await retired('evening', today + 0.25)));
+  const [evening, morning] = value(await agents.list()).filter((a) => /ning$/.test(a.row.name));
+  expect(morning?.row.goesAt).toBe(evening?.row.goesAt);
+  expect(evening?.row.goesAt).toBeGreaterThan(Number(evening?.row.retiredAt) + 30 * DAY_MS);
+});
+
 test('S102 a durable that a daemon made anew before it saw the retirement goes then', async () => {
   const { lifecycle } = await add('repaired');
   const [gone] = value(await agents.retire(lifecycle)) as [Agent];

@@ -6,9 +6,11 @@ import type { AdminLinks } from './links.ts';
 
 /** Rows written by one call: the daemon reads each of them again. */
 const ROWS_MAX = 1_000;
+/** Rows of so long a time go at once: each view of the rights loads anew when one has gone. */
+const TOGETHER_MS = 86_400_000;
 
 /**
- * Has the broker remove the rows of retired agents 30 days after that. Only those up to a revision
+ * Has the broker remove the rows of retired agents 30 to 31 days after that. Only those up to a revision
  * that the daemon has settled: it cleans up after them, and without the row nobody would know of whom.
  * Until it saw such a row it may have made the hand-over durable anew, which it cannot remove: that goes now.
  * Answers how many; where there are more the next call goes on.
@@ -27,7 +29,8 @@ export async function expireTombstones(
     const { retiredAt, goesAt } = row;
     if (retiredAt === undefined || goesAt !== undefined || revision > settled) continue;
     if (writes.length === ROWS_MAX) break;
-    const endsAt = Math.max(nowMs, retiredAt + TOMBSTONE_MS);
+    const dueAt = Math.ceil((retiredAt + TOMBSTONE_MS) / TOGETHER_MS) * TOGETHER_MS;
+    const endsAt = Math.max(nowMs, dueAt);
     const value = new TextEncoder().encode(JSON.stringify({ ...row, goesAt: endsAt }));
     const ttlSeconds = Math.ceil((endsAt - nowMs) / 1_000) + 1;
     const write = async () => {
