@@ -2,7 +2,7 @@ import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
 import type { LeaseRuntime } from '@plane3/lease';
 import type { Publisher } from '@plane3/link';
 import type { Outcome, Plane3Error, SpaceNames } from '@plane3/protocol';
-import type { EntryFacts, EntryState, Reader } from '@plane3/reader';
+import type { EntryFacts, EntryState, Reader, Unremoved } from '@plane3/reader';
 import type { Connections } from './connections.ts';
 import type { Time } from './host.ts';
 import type { Logger } from './log.ts';
@@ -38,6 +38,7 @@ export interface EngineParts {
   /** Earlier terms of this process that ended at a fence, as for a hand-over stream made anew. */
   readonly fencesLost: number;
   readonly recollection: Recollection;
+  readonly unremoved: Unremoved;
   readonly observer: { readonly evictor: 'present' | 'absent' };
   readonly observerTrouble: () => string | undefined;
   readonly schedules: () => StatusPart;

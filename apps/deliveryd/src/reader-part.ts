@@ -100,6 +100,7 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
         bucket: names.buckets.state,
       }),
     ),
+    unremoved: p.unremoved,
     ...failurePorts({ connections, names, shard: shard.index, holdsFence: n.holdsFence }),
     durables: new NatsDurables({ link, names, ackWaitMs }),
     memberships: {

@@ -13,7 +13,7 @@ import {
   Plane3Error,
   type SpaceNames,
 } from '@plane3/protocol';
-import type { EntryFacts, EntryState } from '@plane3/reader';
+import type { EntryFacts, EntryState, Unremoved } from '@plane3/reader';
 import { newUid } from '@plane3/space';
 import type { Admitted } from './admission.ts';
 import { IN_THE_WAY_MS_MAX } from './broker-watch.ts';
@@ -101,6 +101,7 @@ export class ShardDaemon {
   readonly #feed: MembershipFeed;
   readonly #host: DeliveryHandlers;
   readonly #recollection: Recollection = {};
+  readonly #unremoved: Unremoved = new Map();
   #lease!: LeaseRuntime;
   #engine: Engine | undefined;
   /** Of the hand-over stream in the last terms. */
@@ -315,6 +316,7 @@ export class ShardDaemon {
       acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isTakenOver,
       fencesLost: this.#fencesLost,
       recollection: this.#recollection,
+      unremoved: this.#unremoved,
       observer: this.#p.observer,
       observerTrouble: () => this.#observation.trouble,
       schedules: () => this.#ofSpace(() => this.#lodger.part()),

@@ -37,6 +37,7 @@ export type {
   RecallCause,
   Stepped,
   StoredEntry,
+  Unremoved,
 } from './model.ts';
 export type {
   AttachmentNews,

@@ -89,6 +89,10 @@ export class Leaver {
     return storeSeqs.flatMap((storeSeq) => this.#known.get(storeSeq) ?? []);
   }
 
+  get membersWithConfirmed(): Iterable<LifecycleKey> {
+    return this.#confirmed.keys();
+  }
+
   confirmedOf(member: LifecycleKey): Amount | undefined {
     return this.#confirmed.get(member);
   }

@@ -18,6 +18,9 @@ export interface EntryFacts {
   readonly bodyBytes: number;
 }
 
+/** Confirmed and perhaps still stored, by store sequence: what a term leaves to the next one of its process. */
+export type Unremoved = Map<LifecycleKey, Map<number, EntryFacts>>;
+
 /** With the frame that is handed over as it is. Bodies are shared between copies: not to be changed. */
 export interface StoredEntry extends EntryFacts {
   readonly body: Uint8Array;

@@ -1,6 +1,6 @@
 import type { EndNote, LifecycleKey, Outcome, RightsRow } from '@plane3/protocol';
 import type { AckSeen } from './confirmation.ts';
-import type { EntryFacts, FailureReason, LeaveCause, StoredEntry } from './model.ts';
+import type { EntryFacts, FailureReason, LeaveCause, StoredEntry, Unremoved } from './model.ts';
 import type { GenerationState } from './release-policy.ts';
 
 /**
@@ -379,6 +379,7 @@ export interface ReaderPorts {
   readonly durables?: Durables;
   /** Absent: such a confirmation is lost with the process, and the entry comes again. */
   readonly marks?: ConfirmedMarks;
+  readonly unremoved?: Unremoved | undefined;
   /** Absent: failures are forgotten with the process. */
   readonly charges?: ChargeStore;
   /** Whether a member could read a body at all; absent: by the wire contract section 5. */

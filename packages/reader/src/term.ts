@@ -35,6 +35,7 @@ import { type Disposal, judgeRelease, type Verdict } from './release-policy.ts';
 import { limitsOf, type ReaderSettings } from './settings.ts';
 import { Strays } from './strays.ts';
 import { Turns } from './turns.ts';
+import { confirmUnremoved, keepUnremoved } from './unremoved.ts';
 
 /** Sweeps between two looks at what is handed over. */
 const SWEEPS_PER_REJUDGE = 10;
@@ -190,6 +191,7 @@ export class ReaderTerm implements Term {
     const confirmed = await this.#marker.adopt();
     if (confirmed.kind !== 'done') return confirmed;
     this.counters.confirmedAtStart += confirmed.value;
+    await confirmUnremoved(this, leaver);
     const fenced = await this.ports.dead?.open();
     if (fenced !== undefined && fenced.kind !== 'done') return mine(fenced);
     if (this.#ended) return unknown(ENDED_AT_START);
@@ -216,6 +218,7 @@ export class ReaderTerm implements Term {
   end(): void {
     if (this.#ended) return;
     this.#ended = true;
+    keepUnremoved(this, this.leaver);
     this.#cancelSweep();
     for (const close of this.#closers.splice(0)) close();
     for (const desk of this.desks.values()) for (const look of desk.looks) look();

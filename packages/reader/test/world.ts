@@ -1,5 +1,11 @@
 import { done, entryId, lifecycleKey, MENTION_GENERATION, refused } from '@plane3/protocol';
-import { type EntryFacts, Reader, type ReaderSettings, type StoredEntry } from '@plane3/reader';
+import {
+  type EntryFacts,
+  Reader,
+  type ReaderSettings,
+  type StoredEntry,
+  type Unremoved,
+} from '@plane3/reader';
 import {
   MemoryAttachments,
   MemoryCharges,
@@ -87,6 +93,7 @@ export class World {
         attachments,
         ...(this.looksAtDurables ? { durables: handOver.durables } : {}),
         marks: this.marks,
+        unremoved: this.unremoved,
         charges: this.charges.forDaemon(),
         journal: this.journal,
         isFrame: (body) => body[0] !== 0xff,
@@ -108,6 +115,8 @@ export class World {
     return reader;
   }
 
+  /** Set: the next readers are terms of one process. */
+  unremoved: Unremoved | undefined;
   /** Whether the next reader sees to it that every member has its durable. */
   looksAtDurables = false;
   /** Whether entries may be removed many at a time; each waits a little then. */

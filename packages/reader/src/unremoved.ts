@@ -1,0 +1,50 @@
+import type { LifecycleKey } from '@plane3/protocol';
+import { eachOf, type Term } from './desk.ts';
+import type { Leaver } from './leaving.ts';
+import type { EntryFacts, StoredEntry } from './model.ts';
+import { walk } from './walking.ts';
+
+/** Members looked at together at start. */
+const MEMBERS_AT_ONCE = 8;
+
+/** At the end of a term. What has cost it the lease has mostly kept it from writing marks, too. */
+export function keepUnremoved({ ports: { unremoved } }: Term, leaver: Leaver): void {
+  for (const member of leaver.membersWithConfirmed) {
+    const confirmed = leaver.of(member).filter((d) => d.cause === 'confirmed');
+    const kept = unremoved?.get(member) ?? new Map<number, EntryFacts>();
+    for (const { facts } of confirmed) kept.set(facts.storeSeq, facts);
+    unremoved?.set(member, kept);
+  }
+}
+
+/** What earlier terms have kept counts as a late ack. It fails no start: what cannot be read only comes again. */
+export async function confirmUnremoved(term: Term, leaver: Leaver): Promise<void> {
+  const { unremoved } = term.ports;
+  let isReadable = true;
+  await eachOf(term, [...(unremoved ?? [])], MEMBERS_AT_ONCE, async ([member, kept]) => {
+    if (isReadable && !(await confirmOf(term, leaver, member, kept))) isReadable = false;
+  });
+  if (!term.ended) unremoved?.clear();
+}
+
+async function confirmOf(
+  term: Term,
+  leaver: Leaver,
+  member: LifecycleKey,
+  kept: ReadonlyMap<number, EntryFacts>,
+): Promise<boolean> {
+  const storeSeqs = [...kept.keys()].sort((a, b) => a - b);
+  const visit = (e: StoredEntry): 'go-on' | 'stop' => {
+    const facts = kept.get(e.storeSeq);
+    // After a power cut another post may have its place and its id (ADR 91). An estimated time proves nothing.
+    const isSame = facts?.entryId === e.entryId && facts.storedAt === e.storedAt;
+    if (isSame && !term.ended && leaver.causeOf(e.storeSeq) === undefined) {
+      term.counters.confirmedAtStart++;
+      const desk = term.desks.get(member);
+      if (desk === undefined) leaver.leave({ facts, cause: 'confirmed', copySeq: undefined });
+      else term.tell(desk, { kind: 'late', facts, nowMs: term.nowMs() });
+    }
+    return e.storeSeq < (storeSeqs.at(-1) ?? 0) ? 'go-on' : 'stop';
+  };
+  return (await walk(term, member, visit, undefined, storeSeqs[0])).kind === 'done';
+}
