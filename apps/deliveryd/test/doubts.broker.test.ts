@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { LeaseRuntime } from '@plane3/lease';
-import { Bucket, openLink } from '@plane3/link';
-import { leaseKey } from '@plane3/protocol';
+import { Bucket, Link, openLink } from '@plane3/link';
+import { leaseKey, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { eventually, startRelay } from '@plane3/testkit';
@@ -207,4 +207,23 @@ test('a start in which that happens is refused like any that is in doubt, and no
   const d = await regainedWhileTold(1);
   await expect(d.starting).rejects.toMatchObject({ code: 'lease-lost' });
   expect([d.told(), d.count('registry.loaded')]).toEqual([1, 0]);
+});
+
+test('a term is begun anew where a bucket of a cluster has no leader to take a write', async () => {
+  const d = await start();
+  const { put } = Bucket.prototype;
+  const clustered = vi.spyOn(Link.prototype, 'isClustered', 'get');
+  const puts = vi.spyOn(Bucket.prototype, 'put');
+  for (const spy of [clustered, puts]) onTestFinished(() => spy.mockRestore());
+  puts.mockImplementation(async function (this: Bucket, key, ...rest) {
+    if (!key.startsWith('svc.delivery.')) return put.call(this, key, ...rest);
+    puts.mockRestore();
+    clustered.mockReturnValue(true);
+    setImmediate(() => clustered.mockRestore());
+    return refused('no-stream', 'nobody listens on the subject');
+  });
+  await d.doubt();
+  await expect.poll(() => d.count('daemon.ready')).toBe(2);
+  expect(d.count('term.cut-off')).toBe(1);
+  await d.end();
 });
