@@ -2,7 +2,7 @@ import type { StatusData } from '@plane3/endpoint';
 import { DELIVERY_ENDPOINT } from '@plane3/endpoint';
 import { type EndpointServer, serve } from '@plane3/endpoint/nats';
 import type { FanOut, FanOutEvent } from '@plane3/fan-out';
-import { done, type Outcome, Plane3Error, unknown } from '@plane3/protocol';
+import { done, type Outcome, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
 import { ChannelClasses } from './channel-classes.ts';
@@ -247,10 +247,7 @@ class DeliveryEngine implements Engine {
       const answer = await begin();
       if (answer.kind === 'refused' && answer.reason === 'end-lost')
         await askForRepair(this.#p, this.#stores.stream.lives[0]);
-      // Nobody takes a write while its stream elects a leader.
-      const isUntaken = answer.kind === 'refused' && answer.reason === 'no-stream';
-      const mayCome = isUntaken && this.#p.connections.vault.isClustered;
-      if (!this.#stopped) return must(what, mayCome ? unknown(answer.detail) : answer);
+      if (!this.#stopped) return must(what, answer);
       await this.#endParts(true);
     }
     const detail = `in doubt while it started: ${what}`;

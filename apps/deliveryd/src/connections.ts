@@ -36,7 +36,7 @@ export async function openConnections(
   mesh: Mesh,
   { streams, buckets }: SpaceNames,
   log: Logger,
-  orStopped: <T>(step: Promise<T>) => Promise<T> = (step) => step,
+  orStopped: <T>(step: Promise<T>) => Promise<T>,
 ): Promise<Connections> {
   const lost = new Set<string>();
   const waiting: (() => void)[] = [];

@@ -26,13 +26,14 @@ import { LeaseDisplay } from './lease-display.ts';
 import type { Logger } from './log.ts';
 import { MembershipFeed } from './membership-feed.ts';
 import type { Mesh } from './mesh.ts';
-import { whyNot } from './must.ts';
+import { orElecting, whyNot } from './must.ts';
 import { Observation } from './observation.ts';
 import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
 import { type Settings, sharesSpace } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
+import { requireStreams } from './streams.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Recollection } from './witness.ts';
@@ -285,8 +286,13 @@ export class ShardDaemon {
     return { leaseReleased: !rowLeft };
   }
 
+  #serveTerm(): Promise<void> {
+    const { connections, names } = this.#p;
+    return this.#beginTerm().catch((e) => orElecting(e, () => requireStreams(connections, names)));
+  }
+
   /** Fence, engine, ready; everything is new in each term. */
-  async #serveTerm(): Promise<void> {
+  async #beginTerm(): Promise<void> {
     const { log, settings, shard, connections, mesh, time } = this.#p;
     const doubts = this.#doubts;
     await this.#p.onHeld?.(this.incarnation); // another one may have served since the last time

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { LeaseRuntime } from '@plane3/lease';
-import { Bucket, Link, openLink } from '@plane3/link';
+import { Bucket, openLink, Publisher } from '@plane3/link';
 import { leaseKey, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
@@ -209,21 +209,21 @@ test('a start in which that happens is refused like any that is in doubt, and no
   expect([d.told(), d.count('registry.loaded')]).toEqual([1, 0]);
 });
 
-test('a term is begun anew where a bucket of a cluster has no leader to take a write', async () => {
+test('a term is begun anew whichever of its writes nobody takes, as while a stream elects its leader', async () => {
   const d = await start();
-  const { put } = Bucket.prototype;
-  const clustered = vi.spyOn(Link.prototype, 'isClustered', 'get');
-  const puts = vi.spyOn(Bucket.prototype, 'put');
-  for (const spy of [clustered, puts]) onTestFinished(() => spy.mockRestore());
-  puts.mockImplementation(async function (this: Bucket, key, ...rest) {
-    if (!key.startsWith('svc.delivery.')) return put.call(this, key, ...rest);
-    puts.mockRestore();
-    clustered.mockReturnValue(true);
-    setImmediate(() => clustered.mockRestore());
-    return refused('no-stream', 'nobody listens on the subject');
+  const { publishWith } = Publisher.prototype;
+  const writes = vi.spyOn(Publisher.prototype, 'publishWith');
+  onTestFinished(() => writes.mockRestore());
+  const untaken = new Set<string>();
+  writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
+    if (untaken.has(subject) || subject.endsWith(leaseKey(0)))
+      return publishWith.call(this, subject, body, headers, onAnswer);
+    untaken.add(subject);
+    queueMicrotask(() => onAnswer(refused('no-stream', 'nobody listens on the subject')));
   });
   await d.doubt();
-  await expect.poll(() => d.count('daemon.ready')).toBe(2);
-  expect(d.count('term.cut-off')).toBe(1);
+  const isReady = eventually(() => d.count('daemon.ready') === 2);
+  expect(await Promise.race([isReady, d.delivery.ended])).toBe(true);
+  expect(d.count('term.cut-off')).toBeGreaterThan(1);
   await d.end();
 });

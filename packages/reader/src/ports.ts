@@ -379,6 +379,7 @@ export interface ReaderPorts {
   readonly durables?: Durables;
   /** Absent: such a confirmation is lost with the process, and the entry comes again. */
   readonly marks?: ConfirmedMarks;
+  /** The same map for each reader of a shard in this process. Absent: those entries come again. */
   readonly unremoved?: Unremoved | undefined;
   /** Absent: failures are forgotten with the process. */
   readonly charges?: ChargeStore;
