@@ -7,6 +7,7 @@
 //   node scripts/crash.mjs --kills 10 --faults credential-lifetime --creds-lifetime-s 20
 // Three brokers instead of one, of which the leader dies, one is cut off, all are restarted in turn:
 //   node scripts/crash.mjs --cluster --kills 10
+// Copies live two ack waits. Only with a daemon's own (`--ack-wait-ms 60000`) do they outlast a partition, and are adopted.
 // Power cuts of a real file system beneath `--sync always`; takes Linux, root and `mkfs.TYPE`:
 //   node scripts/crash.mjs --disk ext4 --kills 20
 // The same beneath three brokers: of one at a time, or with `--sync always` of up to all at once.
@@ -46,8 +47,6 @@ const DURABLE = ['alpha', 'beta', 'gamma.deep'];
 const LIVE = 'lobby';
 const NARROWED = 'beta';
 const ROAMING = ['bob', 'gus', 'old'];
-/** The members have all they will get once nothing more surfaces for so long. */
-const DRAIN_IDLE_MAX_MS = 60_000;
 /** The next fault strikes while the last one is being mended, this often. */
 const IMPATIENCE = 0.5;
 /** A fault may repeat what is unconfirmed, and what is confirmed and still in the store (ADR 40). */
@@ -76,12 +75,16 @@ const { values: flags } = parseArgs({
     shards: { type: 'string', default: '1' },
     rate: { type: 'string', default: '8' },
     'lease-ttl-ms': { type: 'string', default: '3000' },
+    'ack-wait-ms': { type: 'string', default: '6000' },
     crowd: { type: 'string', default: '0' },
     'creds-lifetime-s': { type: 'string', default: '86400' },
     json: { type: 'string' },
     keep: { type: 'boolean', default: false },
   },
 });
+
+/** The members have all they will get once nothing more surfaces for so long. */
+const DRAIN_IDLE_MAX_MS = Math.max(60_000, 3 * Number(flags['ack-wait-ms']));
 
 const NAMED = ['ann', 'bob', 'cyd', 'dan', 'fox', 'gus', 'old', 'pat', 'sue'];
 /** More members who read all durable channels. */
@@ -261,7 +264,7 @@ async function main() {
   const random = seeded(Number(flags.seed));
   const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-crash-'));
   const settings = {
-    DELIVERYD_ACK_WAIT_MS: '6000',
+    DELIVERYD_ACK_WAIT_MS: flags['ack-wait-ms'],
     DELIVERYD_DETACH_GRACE_MS: '3000',
     DELIVERYD_MENTIONS_PER_MINUTE: '10000',
     DELIVERYD_SHARDS: flags.shards,
