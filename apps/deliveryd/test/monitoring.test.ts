@@ -60,3 +60,7 @@ test('every alert has its place in the runbook, and no other is there', () => {
   const named = [...alerts.matchAll(/- alert: (\w+)/g)].map((m) => m[1]);
   expect(told).toEqual(named);
 });
+
+test.each(['evicted', 'buried'])('posts %s before the first scrape raise their alert', (how) => {
+  expect(alerts).toMatch(new RegExp(` or .*posts_${how}_total.*process_start_time_seconds`));
+});
