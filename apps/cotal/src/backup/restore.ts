@@ -241,7 +241,7 @@ const told = (s: StreamCopy, result: Restored['result']): Restored => ({
 
 /** A daemon would go on with what it remembers of another store. */
 async function requireStill(ctx: Context): Promise<void> {
-  const daemon = await daemonProcess(ctx);
+  const daemon = await daemonProcess(ctx, () => true); // a spare has no lease, and would take it
   const supervisor = await readPidFile(ctx.paths.supervisorPid);
   if (daemon.kind === 'none' && supervisor.kind === 'absent') return;
   throw new Plane3Error('failed-precondition', {
