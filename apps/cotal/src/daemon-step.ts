@@ -169,6 +169,16 @@ async function servingInstead(
   return serving;
 }
 
+/** One that stands by is waited for only if it was started here and nobody holds a shard. */
+async function requireNext(mesh: MeshContext, pid: number, child?: ChildProcess): Promise<true> {
+  if (child !== undefined && (await lookAtSeats(mesh)).every((l) => l.seat.kind === 'nobody'))
+    return true;
+  throw new Plane3Error('lease-held', {
+    detail: `process ${pid} stands by, and takes over what nobody serves`,
+    help: 'there is nothing to repair; who serves: cotal status',
+  });
+}
+
 /** `child`: it was started just now. Without, it was found running; `undefined`: it has ended since. */
 async function awaitServing(
   mesh: MeshContext,
@@ -179,17 +189,14 @@ async function awaitServing(
   const untilMs = performance.now() + timeoutMs;
   let degradedAtMs: number | undefined;
   let holder: Holder | undefined;
+  let isNext = false;
   try {
     while (performance.now() < untilMs) {
       if (child !== undefined && (child.exitCode !== null || child.signalCode !== null))
         throw exitReason('daemon', mesh.paths.deliveryLog, child);
       const own = await daemonProcess(mesh, (daemon) => daemon.pid === pid);
       if (own.kind === 'running' && own.pid === pid && own.incarnation !== undefined) {
-        if (own.incarnation === '')
-          throw new Plane3Error('lease-held', {
-            detail: `process ${pid} stands by, and takes over what nobody serves`,
-            help: 'there is nothing to repair; who serves: cotal status',
-          });
+        if (own.incarnation === '' && !isNext) isNext = await requireNext(mesh, pid, child);
         holder ??= await Holder.open(mesh);
         const told = await holder.statusOf(own.incarnation);
         if (told !== undefined && told.status.state !== 'starting') {

@@ -15,3 +15,10 @@ it('no restore begins beside a spare of its root that has outlived the daemon', 
   const { code, stderr } = await mesh.run('restore', folder, '--older');
   expect([code, stderr]).toEqual([3, expect.stringContaining('the mesh runs')]);
 });
+
+it('up waits for the spare that it has started, where nobody else serves', async () => {
+  const mesh = new Mesh();
+  onTestFinished(() => mesh.end());
+  const line = `DELIVERYD_STANDBY=0 DELIVERYD_STANDBY_MS=500 cotal up --root ${mesh.root}`;
+  expect(await mesh.type(line)).toBe(0);
+});
