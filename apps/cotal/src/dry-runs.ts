@@ -6,6 +6,7 @@ import { ask } from './operator-verbs.ts';
 import { proved } from './proved.ts';
 import { revokerOf } from './revoking.ts';
 import { seatText } from './seat.ts';
+import { unservedShard } from './shards.ts';
 
 /** What a verb that destroys would do, from the same lists that it works on; nothing is changed. */
 
@@ -35,7 +36,9 @@ export async function wouldRetire(mesh: MeshContext, actor: string): Promise<voi
 export async function wouldDrain(mesh: MeshContext): Promise<void> {
   requireAuth(mesh, 'drain');
   let unconfirmed = 0;
-  for (const { status, seat } of await lookAtSeats(mesh)) {
+  const looks = await lookAtSeats(mesh);
+  for (const [shard, { status, seat }] of looks.entries()) {
+    if (seat.kind === 'nobody' && looks.length > 1) throw unservedShard(shard);
     if (status === undefined) throw new Plane3Error('not-serving', { detail: seatText(seat) });
     unconfirmed += status.parts['reader']?.counters?.['handed_over_now'] ?? 0;
   }

@@ -112,7 +112,7 @@ export async function leave(mesh: MeshContext, channel: string, name: string): P
   if (left.kind === 'unknown')
     throw new Plane3Error(left.code === 'deadline-exceeded' ? left.code : 'unavailable', {
       detail: `the leave is not confirmed: ${left.cause}`,
-      help: `the daemon may still be at it; ask again: cotal leave ${channel} --as ${name}; if that does not help: cotal status`,
+      help: `the daemon may still be at it, or nobody serves this agent's shard; ask again: cotal leave ${channel} --as ${name}; if that does not help: cotal status`,
     });
   if (left.kind === 'refused')
     throw new Plane3Error(left.reason === 'rejected' ? 'failed-precondition' : left.reason, {

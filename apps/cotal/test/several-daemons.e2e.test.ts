@@ -50,5 +50,6 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   expect(await mesh.type(`DELIVERYD_SHARD=0 cotal up --root ${mesh.root}`)).toBe(0);
   rmSync(spacePaths(mesh.root, 'main').deliveryPid); // as a standby that has come and gone leaves it
   expect((await mesh.run('up')).code).toBe(3);
+  expect((await mesh.run('drain', '--dry-run')).stderr).toContain('deliver --shard 1');
   expect((await mesh.run('drain')).stderr).toMatch(/may be stopping.*deliver --shard 1/s);
 });
