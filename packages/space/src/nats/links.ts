@@ -1,6 +1,6 @@
 import { Bucket, type Link, openLink, type Transport } from '@plane3/link';
 import { isPlane3Error, type Outcome, Plane3Error, type SpaceNames } from '@plane3/protocol';
-import type { ProfileArguments, ProfileName } from '../grants.ts';
+import { PROFILES, type ProfileArguments, type ProfileName } from '../grants.ts';
 import { mint } from '../mint.ts';
 import type { StreamSpec } from '../streams.ts';
 import type { Account, Trust } from '../trust.ts';
@@ -24,16 +24,23 @@ export interface AdminOptions {
   readonly replicas?: number;
 }
 
+/** For this share of its credential's life a connection is given out. The rest is for the step that has it. */
+const GIVEN_SHARE = 0.2;
+/** No timer takes the 30 days of some profiles. */
+const OPEN_MS_MAX = 86_400_000;
+
 /**
- * Connections for one administrative act, each under a credential of the one profile that the
- * step needs, minted on the spot and never written to a file. Opened on first use, closed after the
- * act: some of these credentials end after five minutes.
+ * Connections for administrative acts, each under a credential of the one profile that the
+ * step needs, minted on the spot and never written to a file. Opened on first use. Ask anew for each
+ * step: some of these credentials end after five minutes, and what is given has four of them left.
  */
 export class AdminLinks {
   readonly trust: Trust;
   readonly names: SpaceNames;
   readonly #options: AdminOptions;
-  readonly #open = new Map<PlainProfile, Promise<Link>>();
+  readonly #given = new Map<PlainProfile, { link: Promise<Link>; untilMs: number }>();
+  /** Each with what closes it when its credential ends. */
+  readonly #open = new Map<Promise<Link>, NodeJS.Timeout>();
 
   constructor(options: AdminOptions) {
     this.trust = options.trust;
@@ -43,10 +50,15 @@ export class AdminLinks {
 
   /** @throws Plane3Error `broker-unreachable`, `transport-refused` or `credential-refused` */
   get(profile: PlainProfile): Promise<Link> {
-    const known = this.#open.get(profile);
-    if (known !== undefined) return known;
+    const known = this.#given.get(profile);
+    if (known !== undefined && this.#open.has(known.link) && Date.now() < known.untilMs)
+      return known.link;
+    const lifetimeMs = Math.min(PROFILES[profile].lifetimeMs, OPEN_MS_MAX);
     const link = this.#connect(profile);
-    this.#open.set(profile, link);
+    const end = () => this.#end(link);
+    this.#given.set(profile, { link, untilMs: Date.now() + GIVEN_SHARE * lifetimeMs });
+    this.#open.set(link, setTimeout(end, lifetimeMs).unref());
+    link.catch(end);
     return link;
   }
 
@@ -70,9 +82,14 @@ export class AdminLinks {
   }
 
   async close(): Promise<void> {
-    const links = await Promise.allSettled(this.#open.values());
-    this.#open.clear();
-    await Promise.all(links.map((l) => (l.status === 'fulfilled' ? l.value.close() : undefined)));
+    await Promise.allSettled(this.#open.keys());
+    await Promise.all([...this.#open.keys()].map((link) => this.#end(link)));
+  }
+
+  async #end(link: Promise<Link>): Promise<void> {
+    clearTimeout(this.#open.get(link));
+    this.#open.delete(link);
+    await (await link.catch(() => undefined))?.close();
   }
 
   async #connect(profile: PlainProfile): Promise<Link> {
