@@ -24,6 +24,8 @@ export interface InboxFlags {
 /** Of one look; who follows stays. */
 const INBOX_MAX_DEFAULT = 1_000;
 const FOLLOW_WAIT_MS = 5_000;
+/** No read of the client waits longer. */
+const READ_WAIT_MAX_MS = 600_000;
 
 /** Surfaces on standard output, then confirms; a peek confirms nothing. */
 export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Promise<number> {
@@ -99,6 +101,7 @@ export async function drain(
     if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
+    if (waitMs > READ_WAIT_MAX_MS && isEmpty(last)) continue;
     const mayHaveGaps = last.notices.some((n) => n.reason === 'lost') && ++gapPages < GAP_PAGES_MAX;
     const goesOn = last.items.length > 0 || mayHaveGaps || last.notices.some(mayHeal);
     if (!follow && (!goesOn || peek)) break;
@@ -113,6 +116,8 @@ export async function drain(
   if (more === 0 && shown === 0) mesh.out.note('no mail');
   return 0;
 }
+
+const isEmpty = (r: Received): boolean => r.items.length + r.notices.length === 0;
 
 /** It has ended a wait early, and a renewed credential would be taken up. */
 const mayHeal = (n: Notice): boolean => n.reason === 'credential' && !n.isNewKey;

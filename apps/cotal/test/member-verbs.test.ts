@@ -1,6 +1,6 @@
 import { type Item, Member } from '@plane3/member';
 import { done, type Outcome, refused, unknown } from '@plane3/protocol';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MeshContext } from '../src/context.ts';
 import { drain } from '../src/inbox-verbs.ts';
 import { leave, notJoined, untilTold } from '../src/member-verbs.ts';
@@ -163,4 +163,17 @@ test.each([
     new AbortController().signal,
   );
   expect(waits.slice(1)).toEqual(Array(reads - 1).fill(0));
+});
+
+test('a wait may be longer than one read takes', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const receive = async ({ waitMs }: { waitMs: number }) => {
+    vi.advanceTimersByTime(Math.min(waitMs, 600_000));
+    return { items: [], notices: [], mail: 'answered', more: 0 };
+  };
+  const mesh = { out: { note: () => {} } } as unknown as MeshContext;
+  const { signal } = new AbortController();
+  await drain(mesh, { receive } as unknown as Member, { waitMs: 3_600_000 }, signal);
+  expect(performance.now()).toBe(3_600_000);
 });
