@@ -1,10 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** Some 25 days. A longer timer fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /** What `work` answers, or `undefined` when it takes longer than that. The work itself goes on. */
 export async function within<T>(ms: number, work: Promise<T> | undefined): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((ok) => {
-    timer = setTimeout(() => ok(undefined), ms);
+    const arm = (leftMs: number): void => {
+      const next = () => (leftMs > TIMER_MS_MAX ? arm(leftMs - TIMER_MS_MAX) : ok(undefined));
+      timer = setTimeout(next, Math.min(leftMs, TIMER_MS_MAX));
+    };
+    arm(ms);
   });
   try {
     return await Promise.race([work, late]);

@@ -1,6 +1,6 @@
 import { pause, racing, within } from '@plane3/link';
 import { liveBytes } from '@plane3/testkit';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 
 test('work is waited for within a bound, and what it throws is thrown', async () => {
   expect(await within(60_000, Promise.resolve(1))).toBe(1);
@@ -38,4 +38,16 @@ test('races that are over leave nothing with an end that has not come', async ()
   for (let i = 0; i < races; i++) await orEnded(Promise.resolve());
   expect((liveBytes() - before) / races).toBeLessThan(40);
   expect(await orEnded(Promise.resolve(1))).toBe(1);
+});
+
+test('a bound of a month is waited for, though no timer takes over 2^31 ms', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const monthMs = 30 * 86_400_000;
+  const ended = vi.fn();
+  void within(monthMs, new Promise(() => {})).then(ended);
+  await vi.advanceTimersByTimeAsync(monthMs - 1);
+  expect(ended).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(ended).toHaveBeenCalledOnce();
 });
