@@ -177,16 +177,18 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     write: a.row.allowPublish,
     small_messages: a.row.smallMessages === true,
     stream_info: a.row.streamInfo === true,
+    expires_at: isoOf(a.row.keys.at(-1)?.expiresAt),
     retired_at: isoOf(a.row.retiredAt),
   }));
   mesh.out.data(value, () =>
     table(
-      ['principal', 'uid', 'read', 'write', 'state'],
+      ['principal', 'uid', 'read', 'write', 'credential ends', 'state'],
       value.map((a) => [
         a.principal,
         a.uid,
         [...a.read, ...(a.stream_info ? ['(stream info)'] : [])].join(' '),
         [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),
+        a.retired_at === null ? (a.expires_at ?? '') : '',
         a.retired_at === null ? 'living' : 'retired',
       ]),
     ),

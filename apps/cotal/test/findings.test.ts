@@ -67,7 +67,7 @@ const WELL: Facts = {
   streams: [],
   durables: [],
   unrecorded: [],
-  unrevoked: [],
+  issued: [],
   revokedKeys: 6_000,
   unrefused: 0,
   failedWrite: undefined,
@@ -275,7 +275,6 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
-  ['a retired agent with a valid key', 'retired-let-in', { unrevoked: ['local.bob.u'] }],
   ['many revoked keys', 'many-revoked', { revokedKeys: 6_001 }],
   ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
   ['a hidden read', 'hidden-read', { hidden: { name: 'chathist_local-eve', broker: 'n1' } }],
@@ -329,6 +328,20 @@ const BY_HAND = [
   'store-full',
   'posts-lost',
 ];
+
+test.each([
+  [73, false, []],
+  [71, false, ['agent-credential-ends']],
+  [-23, false, ['agent-credential-ends']],
+  [-25, false, []],
+  [1, true, ['retired-let-in']],
+  [-1, true, []],
+])('a credential of 30 days with %i h left, retired: %s', (leftH, isRetired, ids) => {
+  const lifecycle = { owner: 'local', actor: 'bob', uid: 'u' };
+  const untilMs = NOW_MS + leftH * HOUR_MS;
+  const issued = [{ lifecycle, isRetired, sinceMs: untilMs - 720 * HOUR_MS, untilMs }];
+  expect(findingsOf({ ...WELL, issued }).map((f) => f.id)).toEqual(ids);
+});
 
 test('agents that have filled their account hide no daemon that is down', () => {
   const full = { name: 'the account of the agents', usedBytes: 99, maxBytes: 100 };

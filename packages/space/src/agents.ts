@@ -102,6 +102,15 @@ export const unrevokedKeys = (
   revoked: Readonly<Record<string, number>>,
 ): AgentRow['keys'] => row.keys.filter((k) => k.expiresAt > (revoked[k.key] ?? 0) * 1_000);
 
+/** When the last credential ends that is not revoked, in epoch ms; `undefined`: there is none. */
+export function credentialEnd(
+  row: AgentRow,
+  revoked: Readonly<Record<string, number>>,
+): number | undefined {
+  const ends = unrevokedKeys(row, revoked).map((k) => k.expiresAt);
+  return ends.length === 0 ? undefined : Math.max(...ends);
+}
+
 /** The key joins the older ones. */
 export function changedRow(
   row: AgentRow,

@@ -1,10 +1,10 @@
 export {
   type AgentRequest,
   type AgentRow,
+  credentialEnd,
   fixedDifferences,
   type RightsChange,
   TOMBSTONE_MS,
-  unrevokedKeys,
 } from './agents.ts';
 export {
   type BackupFile,

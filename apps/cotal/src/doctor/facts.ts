@@ -1,5 +1,5 @@
 import type { StatusData } from '@plane3/endpoint';
-import type { ErrorCode } from '@plane3/protocol';
+import type { ErrorCode, Lifecycle } from '@plane3/protocol';
 import type { StreamReport } from '@plane3/space';
 import type { HiddenRead } from '@plane3/space/nats';
 import type { CertificateTerm } from '../certificate.ts';
@@ -48,6 +48,15 @@ export interface WrongDurable {
   readonly detail: string;
   /** Gone with each start of a single broker, and made again by the daemon. */
   readonly comesWithDaemon?: true;
+}
+
+/** A lifecycle with a credential that is not revoked. */
+export interface Issued {
+  readonly lifecycle: Lifecycle;
+  readonly isRetired: boolean;
+  /** The last change of its row, which for a living one is its last credential. */
+  readonly sinceMs: number;
+  readonly untilMs: number;
 }
 
 /** An agent's read of history that has given out more than there is. */
@@ -100,8 +109,7 @@ export interface Facts {
   readonly durables: readonly WrongDurable[] | undefined;
   /** Agents with a valid credential whose key no row names; `lives`: the name has a living row. */
   readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
-  /** Retired lifecycles with a valid credential whose key is not revoked. */
-  readonly unrevoked: readonly string[] | undefined;
+  readonly issued: readonly Issued[] | undefined;
   /** Those that count against the bounds. */
   readonly revokedKeys: number;
   /** How this machine's clock differs from the broker's, in words. */

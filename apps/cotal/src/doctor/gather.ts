@@ -5,16 +5,15 @@ import {
   handOverDurable,
   handOverDurableConfig,
   isPlane3Error,
-  lifecycleKey,
   roleDurable,
   samePrincipal,
 } from '@plane3/protocol';
 import {
+  credentialEnd,
   fixedDifferences,
   keptRevocations,
   type StreamReport,
   streamSpecs,
-  unrevokedKeys,
 } from '@plane3/space';
 import {
   type AdminLinks,
@@ -106,7 +105,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
-      unrevoked: asked.unrevoked,
+      issued: asked.issued,
       revokedKeys: asked.revokedKeys ?? 0,
       hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
       unrefused: asked.streams && (await unrefusedKeys(links)),
@@ -204,7 +203,7 @@ type Asked = Partial<
     | 'streams'
     | 'durables'
     | 'unrecorded'
-    | 'unrevoked'
+    | 'issued'
     | 'revokedKeys'
     | 'replays'
     | 'rooms'
@@ -268,14 +267,15 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     agent: actor,
     lives: living.some((a) => samePrincipal(a.lifecycle, { owner: 'local', actor })),
   }));
-  const unrevoked = agents.value
-    .filter(({ row }) => row.retiredAt !== undefined)
-    .filter(({ row }) => unrevokedKeys(row, revoked).some((k) => k.expiresAt > Date.now()))
-    .slice(0, AGENTS_MAX);
+  const issued = agents.value.flatMap(({ lifecycle, row }) => {
+    const untilMs = credentialEnd(row, revoked);
+    const isRetired = row.retiredAt !== undefined;
+    return untilMs === undefined ? [] : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs }];
+  });
   const replays = await replaysOf(mesh.names, links, living);
   return {
     unrecorded,
-    unrevoked: unrevoked.map((a) => lifecycleKey(a.lifecycle)),
+    issued,
     revokedKeys: keptRevocations(revoked, Date.now()),
     replays,
     ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))),

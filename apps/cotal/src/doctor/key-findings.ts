@@ -1,16 +1,25 @@
+import { lifecycleKey, principalId } from '@plane3/protocol';
 import { REVOKED_KEYS_MAX } from '@plane3/space/nats';
+import { ago } from '../output.ts';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, warning } from './finding.ts';
 
 /** Of the revoked keys at which no agent can be added. At a steady rate that is a week before. */
 const MANY_REVOKED_SHARE = 0.75;
+/** Of the life of an agent's credential: three days of thirty. */
+const ENDS_SOON_SHARE = 0.1;
+/** No longer than its revocation would be kept: nobody is advised to let in whom they have kept out. */
+const ENDED_TOLD_MS = 86_400_000;
+/** Agents that get a finding each. */
+const NAMED_MAX = 20;
 
-/** Keys of agents that the broker takes and should not, or soon cannot be made to refuse. */
+/** Keys of agents that the broker takes and should not, or soon takes no more. */
 export const keyFindings = (f: Facts): Finding[] => [
   ...manyRevoked(f),
   ...unrecordedKeys(f),
   ...retiredLetIn(f),
   ...revokedLetIn(f),
+  ...endingCredentials(f),
 ];
 
 function manyRevoked({ revokedKeys }: Facts): Finding[] {
@@ -26,15 +35,33 @@ function manyRevoked({ revokedKeys }: Facts): Finding[] {
   ];
 }
 
-const retiredLetIn = ({ unrevoked = [] }: Facts): Finding[] =>
-  unrevoked.map((lifecycle) =>
-    fault(
-      'retired-let-in',
-      `${lifecycle} is retired and its key is not revoked: it reads and posts as before`,
-      // Not by its name, which somebody may have been given since.
-      `cotal evict ${lifecycle} --revoke`,
-    ),
-  );
+const retiredLetIn = ({ issued = [], nowMs }: Facts): Finding[] =>
+  issued
+    .filter((a) => a.isRetired && a.untilMs > nowMs)
+    .slice(0, NAMED_MAX)
+    .map(({ lifecycle }) =>
+      fault(
+        'retired-let-in',
+        `${lifecycleKey(lifecycle)} is retired and its key is not revoked: it reads and posts as before`,
+        // Not by its name, which somebody may have been given since.
+        `cotal evict ${lifecycleKey(lifecycle)} --revoke`,
+      ),
+    );
+
+/** Nobody renews these by itself, and agents that were added together drop out together. */
+const endingCredentials = ({ issued = [], nowMs }: Facts): Finding[] =>
+  issued
+    .filter((a) => !a.isRetired && nowMs < a.untilMs + ENDED_TOLD_MS)
+    .filter((a) => a.untilMs - nowMs < (a.untilMs - a.sinceMs) * ENDS_SOON_SHARE)
+    .slice(0, NAMED_MAX)
+    .map(({ lifecycle, untilMs }) =>
+      warning(
+        'agent-credential-ends',
+        `the credential of ${principalId(lifecycle)} ${untilMs > nowMs ? `ends in ${ago(untilMs - nowMs)}` : 'has ended'}`,
+        lifecycle.owner === 'local' ? `cotal agent renew ${lifecycle.actor}` : null,
+        'one that runs elsewhere needs the new file; all ends: cotal agent list',
+      ),
+    );
 
 const unrecordedKeys = ({ unrecorded = [] }: Facts): Finding[] =>
   unrecorded.map(({ agent, lives }) =>
