@@ -35,7 +35,7 @@ groups:
           summary: "{{ $labels.view }} is not proved current, so nothing is decided by it"
       - alert: DeliveryPostsLost
         # What a daemon finds at its start is counted before its first scrape, and is no increase.
-        expr: increase(deliveryd_posts_evicted_total[15m]) > 0 or (deliveryd_posts_evicted_total > 0 and time() - deliveryd_process_start_time_seconds < 900)
+        expr: increase(deliveryd_posts_evicted_total[15m]) > 0 or (deliveryd_posts_evicted_total > 0 and deliveryd_uptime_seconds < 900)
         labels: { severity: critical }
         annotations:
           summary: Posts left the channel stream before they were copied
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: Dead letters wait for a person
       - alert: DeliveryPostsBuried
-        expr: sum without (reason) (increase(deliveryd_posts_buried_total[15m])) > 0 or (sum without (reason) (deliveryd_posts_buried_total) > 0 and time() - deliveryd_process_start_time_seconds < 900)
+        expr: sum without (reason) (increase(deliveryd_posts_buried_total[15m])) > 0 or (sum without (reason) (deliveryd_posts_buried_total) > 0 and deliveryd_uptime_seconds < 900)
         labels: { severity: warning }
         annotations:
           summary: Malformed, forged or too large posts were put aside

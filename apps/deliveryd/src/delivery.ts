@@ -15,6 +15,7 @@ import { type Closed, stoppable } from './shard-daemon.ts';
 import { ShardSet } from './shard-set.ts';
 import { lookAtStore } from './store-look.ts';
 import { requireStreams, watchStreams } from './streams.ts';
+import { Totals } from './totals.ts';
 import { lookAtWithheld } from './withheld-look.ts';
 
 /** One look serves a whole scrape. */
@@ -74,7 +75,13 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   let shards: ShardSet | undefined;
   const store = async () => connections && lookAtStore(new JetStreamApi(connections.vault), names);
   const report = () => shards?.status() ?? startingReport(settings.space);
-  const facts = remembered(async () => ({ report: report(), store: await store() }), FACTS_MS);
+  const totals = new Totals();
+  const sinceMs = performance.now();
+  const lasting = () => ({ totals: totals.read(), upMs: performance.now() - sinceMs });
+  const facts = remembered(
+    async () => ({ ...lasting(), report: report(), store: await store() }),
+    FACTS_MS,
+  );
   // HTTP and metrics are loaded only where they are asked for: they take several MiB (ADR 54).
   const http =
     settings.http === undefined
@@ -83,6 +90,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
           address: settings.http,
           token: settings.httpToken,
           report,
+          lasting,
           shards: () => shards?.reports() ?? [],
           store,
           withheld: async () =>
@@ -106,7 +114,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
     const onClosed = removeMetrics;
     const parts = { ...o, log, time, mesh, names, connections, observer, http, count, onClosed };
     const streams = watchStreams(connections, names, log);
-    shards = new ShardSet({ ...parts, streams });
+    shards = new ShardSet({ ...parts, streams, totals });
     await shards.start(orStopped);
     streams.start();
     return shards;

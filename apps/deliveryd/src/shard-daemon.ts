@@ -36,6 +36,7 @@ import { WITH_SHARD_0 } from './shard-report.ts';
 import { requireStreams } from './streams.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
+import type { Totals } from './totals.ts';
 import type { Recollection } from './witness.ts';
 
 /** The daemon's principal, as its lease row and its credential name it. */
@@ -79,6 +80,7 @@ export interface DaemonParts {
   readonly connections: Connections;
   readonly streams: StreamsWatch;
   readonly observer: Admitted;
+  readonly totals: Totals;
   /** It does not begin with its process. */
   readonly isTakenOver: boolean;
   /** Called whenever the lease is taken, before anything is served; what it throws ends the daemon. */
@@ -331,6 +333,7 @@ export class ShardDaemon {
       onBegun: (engine) => {
         begun = engine;
         this.#engine = engine;
+        this.#p.totals.follow(shard.index, () => engine.look().parts);
       },
       // What one of an earlier term had under way says nothing of this one.
       onFenceLost: (detail) => {

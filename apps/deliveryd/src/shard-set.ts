@@ -227,6 +227,7 @@ export class ShardSet {
     const closing = daemon.close().then(() => void this.#starting.delete(index));
     this.#starting.set(index, closing);
     await closing;
+    this.#p.totals.end(index);
     if (this.#closing !== undefined) return;
     void this.#identity.lost(index);
   }
@@ -289,6 +290,7 @@ export class ShardSet {
       .then(
         () => log.warn({ event: 'shard.taken', ...at }, 'nobody served it'),
         (e: unknown) => {
+          this.#p.totals.end(index);
           if (this.#closing !== undefined) return;
           void this.#identity.lost(index);
           // The next start repairs that. Who only stands in for another goes on with its own shards.

@@ -51,8 +51,10 @@ test('board and alerts ask for metrics and labels that exist', () => {
   }
 });
 
-test('every metric of the catalogue is on the board', () => {
-  expect(CATALOGUE.map((m) => m.name).filter((name) => !board.includes(name))).toEqual([]);
+test('every metric of the catalogue is on the board or in a rule', () => {
+  expect(CATALOGUE.map((m) => m.name).filter((name) => !(board + alerts).includes(name))).toEqual(
+    [],
+  );
 });
 
 test('every alert has its place in the runbook, and no other is there', () => {
@@ -62,5 +64,5 @@ test('every alert has its place in the runbook, and no other is there', () => {
 });
 
 test.each(['evicted', 'buried'])('posts %s before the first scrape raise their alert', (how) => {
-  expect(alerts).toMatch(new RegExp(` or .*posts_${how}_total.*process_start_time_seconds`));
+  expect(alerts).toMatch(new RegExp(` or .*posts_${how}_total.*deliveryd_uptime_seconds`));
 });

@@ -14,6 +14,7 @@ export type {
   CaughtUp,
 } from './catch-up.ts';
 export { entryOf, type HeaderLines } from './copy.ts';
+export { noCounts } from './counters.ts';
 export { type DecideContext, decide } from './decide.ts';
 export {
   type Concerned,

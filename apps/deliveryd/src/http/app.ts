@@ -6,7 +6,7 @@ import type { DeliveryReport } from '../report.ts';
 import type { StoreLook } from '../store-look.ts';
 import type { WithheldLook } from '../withheld-look.ts';
 import { namesUs } from './access.ts';
-import { scrape } from './metrics.ts';
+import { type Lasting, scrape } from './metrics.ts';
 import type { Motion } from './motion.ts';
 import type { PageFile } from './page-files.ts';
 
@@ -14,6 +14,7 @@ export interface SurfaceParts {
   readonly host: string;
   readonly token: string;
   readonly report: () => DeliveryReport;
+  readonly lasting: () => Lasting;
   /** Of each shard, as far as there are any. */
   readonly shards: () => readonly DeliveryReport[];
   readonly store: () => Promise<StoreLook | undefined>;
@@ -70,7 +71,7 @@ export function surface(p: SurfaceParts): Hono {
     return c.json({ ...p.report(), not_ready: whyNotReady(p), store, withheld });
   });
   app.get('/metrics', guarded, async (c) => {
-    const facts = { report: p.report(), store: await p.store() };
+    const facts = { ...p.lasting(), report: p.report(), store: await p.store() };
     const text = await scrape(facts, p.processMetrics);
     return c.body(text, 200, { 'Content-Type': p.processMetrics.contentType });
   });

@@ -1,9 +1,16 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { DeliveryReport } from '../report.ts';
 import type { StoreLook } from '../store-look.ts';
+import type { Counts } from '../totals.ts';
+
+/** What is known with or without a term. */
+export interface Lasting {
+  readonly totals: Counts;
+  readonly upMs: number;
+}
 
 /** What a scrape sees: the daemon's own facts and a look at the store of some seconds ago. */
-export interface Facts {
+export interface Facts extends Lasting {
   readonly report: DeliveryReport;
   readonly store: StoreLook | undefined;
 }
@@ -19,15 +26,22 @@ export interface Metric {
 }
 
 /** One counter of a part, or all below a name that ends in a dot, by the rest of their name. */
+function pick(counters: Counts[string] | undefined, name: string): ReturnType<Metric['read']> {
+  if (counters === undefined) return undefined;
+  if (!name.endsWith('.')) return counters[name];
+  const below = Object.entries(counters).filter(([n]) => n.startsWith(name));
+  return Object.fromEntries(below.map(([n, value]) => [n.slice(name.length), value]));
+}
+
 const of =
   (part: string, name: string): Metric['read'] =>
-  ({ report }) => {
-    const counters = report.parts[part]?.counters;
-    if (counters === undefined) return undefined;
-    if (!name.endsWith('.')) return counters[name];
-    const below = Object.entries(counters).filter(([n]) => n.startsWith(name));
-    return Object.fromEntries(below.map(([n, value]) => [n.slice(name.length), value]));
-  };
+  ({ report }) =>
+    pick(report.parts[part]?.counters, name);
+
+const total =
+  (part: string, name: string): Metric['read'] =>
+  ({ totals }) =>
+    pick(totals[part], name);
 
 const seconds = (ms: number | null | undefined): number | undefined =>
   typeof ms === 'number' ? ms / 1_000 : undefined;
@@ -70,6 +84,7 @@ export const CATALOGUE: readonly Metric[] = [
   gauge('deliveryd_standing_by', '1 while others hold all of its shards', ({ report }) =>
     report.stands_by ? 1 : 0,
   ),
+  gauge('deliveryd_uptime_seconds', 'Since the daemon was started', (f) => seconds(f.upMs)),
   gauge('deliveryd_lease_trusted_seconds', 'How long the lease holds without a renewal', (f) =>
     seconds(f.report.lease?.trusted_for_ms),
   ),
@@ -83,28 +98,28 @@ export const CATALOGUE: readonly Metric[] = [
     'part',
   ),
   gauge('deliveryd_view_age_seconds', 'Since this view was proved current', viewAges, 'view'),
-  counter('deliveryd_posts_total', 'Posts decided', of('fan_out', 'posts')),
-  counter('deliveryd_copies_total', 'Copies written and proved stored', of('fan_out', 'copies')),
+  counter('deliveryd_posts_total', 'Posts decided', total('fan_out', 'posts')),
+  counter('deliveryd_copies_total', 'Copies written and proved stored', total('fan_out', 'copies')),
   gauge(
     'deliveryd_posts_waiting',
     'Posts the stored cursor does not cover',
     of('fan_out', 'cursor_lag'),
   ),
-  counter('deliveryd_posts_buried_total', 'Posts put aside', of('fan_out', 'buried.'), 'reason'),
+  counter('deliveryd_posts_buried_total', 'Posts put aside', total('fan_out', 'buried.'), 'reason'),
   counter(
     'deliveryd_posts_evicted_total',
     'Posts lost before they were copied',
-    of('fan_out', 'evicted'),
+    total('fan_out', 'evicted'),
   ),
   counter(
     'deliveryd_copies_over_limit_total',
     'Copies refused to full members',
-    of('fan_out', 'over_limit'),
+    total('fan_out', 'over_limit'),
   ),
   counter(
     'deliveryd_mentions_total',
     'Mentions, by outcome',
-    of('fan_out', 'mentions.'),
+    total('fan_out', 'mentions.'),
     'outcome',
   ),
   gauge(
@@ -117,35 +132,45 @@ export const CATALOGUE: readonly Metric[] = [
     'Members whose part of the store is full',
     of('fan_out', 'members_full'),
   ),
-  counter('deliveryd_handed_over_total', 'Copies handed over', of('reader', 'handed_over')),
+  counter('deliveryd_handed_over_total', 'Copies handed over', total('reader', 'handed_over')),
   counter(
     'deliveryd_redelivered_total',
     'Of these, not for the first time',
-    of('reader', 'redelivered'),
+    total('reader', 'redelivered'),
   ),
   counter(
     'deliveryd_confirmed_total',
     'Entries confirmed by their member',
-    of('reader', 'confirmed'),
+    total('reader', 'confirmed'),
   ),
-  counter('deliveryd_disposed_total', 'Entries owed no more', of('reader', 'disposed.'), 'reason'),
+  counter(
+    'deliveryd_disposed_total',
+    'Entries owed no more',
+    total('reader', 'disposed.'),
+    'reason',
+  ),
   gauge(
     'deliveryd_withheld_entries',
     'Entries withheld from members that are there',
     of('reader', 'withheld.'),
     'reason',
   ),
-  counter('deliveryd_taken_back_total', 'Copies taken back', of('reader', 'taken_back.'), 'cause'),
+  counter(
+    'deliveryd_taken_back_total',
+    'Copies taken back',
+    total('reader', 'taken_back.'),
+    'cause',
+  ),
   counter(
     'deliveryd_acks_ignored_total',
     'Acks that confirm nothing',
-    of('reader', 'acks_ignored.'),
+    total('reader', 'acks_ignored.'),
     'why',
   ),
   counter(
     'deliveryd_repairs_total',
     'Stalls of a member that were repaired',
-    of('reader', 'watchdog_repairs'),
+    total('reader', 'watchdog_repairs'),
   ),
   gauge('deliveryd_members_attached', 'Members that are there', of('reader', 'attached')),
   gauge('deliveryd_memberships', 'Memberships, by state', of('registry', 'by_state.'), 'state'),

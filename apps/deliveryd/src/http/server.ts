@@ -7,7 +7,7 @@ import type { DeliveryReport } from '../report.ts';
 import type { StoreLook } from '../store-look.ts';
 import type { WithheldLook } from '../withheld-look.ts';
 import { surface } from './app.ts';
-import { processMetrics } from './metrics.ts';
+import { type Lasting, processMetrics } from './metrics.ts';
 import { Motion } from './motion.ts';
 import { pageFiles } from './page-files.ts';
 
@@ -17,6 +17,7 @@ export interface HttpOptions {
   /** Unset: a new one for this process. */
   readonly token?: string | undefined;
   readonly report: () => DeliveryReport;
+  readonly lasting: () => Lasting;
   /** Of each shard, as far as there are any. */
   readonly shards: () => readonly DeliveryReport[];
   readonly store: () => Promise<StoreLook | undefined>;
@@ -43,6 +44,7 @@ export async function serveHttp(o: HttpOptions): Promise<HttpSurface> {
     host,
     token,
     report: o.report,
+    lasting: o.lasting,
     shards: o.shards,
     store: remembered(o.store, STORE_LOOK_MS),
     withheld: remembered(o.withheld, WITHHELD_LOOK_MS),

@@ -1,0 +1,41 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { RunningDaemon } from './running-daemon.ts';
+import { NAMES, World } from './world.ts';
+
+const HTTP = { http: '127.0.0.1:0', httpToken: 'let-me-look-at-it' };
+let world: World;
+beforeEach(async () => {
+  world = await World.start();
+});
+afterEach(() => world.stop());
+
+async function metric({ delivery }: RunningDaemon, name: string): Promise<number> {
+  const headers = { Authorization: `Bearer ${HTTP.httpToken}` };
+  const text = await (await fetch(new URL('/metrics', delivery.http?.url), { headers })).text();
+  const line = text.split('\n').find((l) => l.startsWith(`deliveryd_${name} `));
+  return Number(line?.split(' ')[1]);
+}
+
+async function standby(): Promise<RunningDaemon> {
+  await world.daemon();
+  return world.daemon({ ...HTTP, standby: '0' });
+}
+
+test('a standby counts losses from 0, so that what it finds at a take-over is an increase', async () => {
+  const idle = await standby();
+  expect(await metric(idle, 'posts_evicted_total')).toBe(0);
+  expect(await metric(idle, 'posts_buried_total{reason="crashed"}')).toBe(0);
+  expect(await metric(idle, 'uptime_seconds')).toBeGreaterThan(0);
+});
+
+test.each([1, 2])('what a term has counted stays counted, with %i shards', async (shards) => {
+  const daemon = await world.daemon({ ...HTTP, shards });
+  const poster = await world.foreign(await world.agent('poster'));
+  await world.fannedOut(await poster.post('team', 'one'));
+  await expect.poll(() => metric(daemon, 'posts_total')).toBe(shards);
+  await world.remakeStream(NAMES.streams.dlv);
+  const terms = () => daemon.log.filter((l) => l.event === 'daemon.ready').length;
+  await expect.poll(terms).toBeGreaterThan(shards);
+  await poster.post('team', 'two');
+  await expect.poll(() => metric(daemon, 'posts_total')).toBeGreaterThanOrEqual(2 * shards);
+});
