@@ -45,6 +45,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} members get no new copies: their part of the store is full"
+      - alert: DeliveryCopiesRefused
+        expr: increase(deliveryd_copies_over_limit_total[15m]) > 0 or (deliveryd_copies_over_limit_total > 0 and deliveryd_uptime_seconds < 900)
+        labels: { severity: warning }
+        annotations:
+          summary: Posts were not stored for members that had no room
+      - alert: DeliveryMentionsDropped
+        expr: increase(deliveryd_mentions_total{outcome="over-budget"}[15m]) > 0 or (deliveryd_mentions_total{outcome="over-budget"} > 0 and ignoring (outcome) deliveryd_uptime_seconds < 900)
+        labels: { severity: warning }
+        annotations:
+          summary: Mentions beyond the budget of their sender were not copied
       - alert: DeliveryDeadLetters
         expr: deliveryd_dead_letter_oldest_seconds > 3600
         labels: { severity: warning }

@@ -63,6 +63,9 @@ test('every alert has its place in the runbook, and no other is there', () => {
   expect(told).toEqual(named);
 });
 
-test.each(['evicted', 'buried'])('posts %s before the first scrape raise their alert', (how) => {
-  expect(alerts).toMatch(new RegExp(` or .*posts_${how}_total.*deliveryd_uptime_seconds`));
-});
+test.each(['posts_evicted', 'posts_buried', 'copies_over_limit', 'mentions'])(
+  '%s before the first scrape raise their alert',
+  (how) => {
+    expect(alerts).toMatch(new RegExp(` or .*${how}_total.*deliveryd_uptime_seconds`));
+  },
+);

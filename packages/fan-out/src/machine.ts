@@ -163,6 +163,9 @@ function apply(s: State, event: Event, out: Decision[]): void {
       s.storeSeq = Math.max(s.storeSeq, event.storeSeq);
       s.counters.caughtUp++;
       break;
+    case 'catch-up-over-limit':
+      s.counters.overLimit += event.copies;
+      break;
     case 'stored-beside':
       s.isCursorOvertaken = true;
       if (s.phase === 'running') writeCursorIfBehind(s, out);

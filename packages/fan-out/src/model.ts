@@ -395,6 +395,7 @@ export type Event =
   | { readonly kind: 'rechecked'; readonly copy: Copy; readonly owed: boolean }
   /** Entries were stored that move no cursor: by a catch-up, or by somebody else. */
   | { readonly kind: 'stored-beside' }
+  | { readonly kind: 'catch-up-over-limit'; readonly copies: number }
   | { readonly kind: 'caught-up'; readonly storeSeq: number }
   | { readonly kind: 'fence-lost'; readonly detail: string }
   | { readonly kind: 'stop' };

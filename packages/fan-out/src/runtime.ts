@@ -199,6 +199,8 @@ export class FanOut {
       hasRoom: (bytes) => this.performer.hasRoom(request.member, request.channel, bytes),
       noteLosses: (losses) =>
         new Promise((told) => {
+          const copies = losses.filter((l) => l.reason === 'store-limit').length;
+          this.dispatch({ kind: 'catch-up-over-limit', copies });
           this.ports.losses.note(losses, told);
         }),
       onStored: (post, storeSeq, signature) => {

@@ -264,6 +264,7 @@ describe('S149 the limit of a member’s part of the store', () => {
     expect(await f.catchUp({ ...at, from: 3, to: 4 })).toMatchObject({ value: { copied: 1 } });
     const o = await f.catchUp({ ...at, from: 4, to: 6 });
     expect(o).toMatchObject({ value: { copied: 0, overLimit: 2 } });
+    expect(f.status().counters.overLimit).toBe(2);
     expect(w.gaps.gapsOf(BOB, [])).toEqual([
       { channel: 'team', from: 5, to: 6, reason: 'store-limit' },
     ]);
