@@ -14,7 +14,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The daemon runs and does not serve as holder of the lease
+          summary: The daemon runs without the lease, or is degraded
       - alert: DeliveryStandsStill
         expr: deliveryd_posts_waiting > 0 and rate(deliveryd_posts_total[5m]) == 0
         for: 2m
@@ -72,10 +72,11 @@ groups:
         annotations:
           summary: "{{ $value }} timers are due and did not fire"
       - alert: DeliveryCredentialEnds
-        expr: deliveryd_credential_left_seconds < 7200
+        # Before the last tenth of 24 hours, in which the daemon is degraded.
+        expr: deliveryd_credential_left_seconds < 14400
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.credential }} ends within two hours and is not renewed"
+          summary: "{{ $labels.credential }} ends within four hours and is not renewed"
       - alert: DeliveryRepairs
         expr: increase(deliveryd_repairs_total[15m]) > 10
         labels: { severity: warning }

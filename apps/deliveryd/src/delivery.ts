@@ -77,7 +77,11 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   const report = () => shards?.status() ?? startingReport(settings.space);
   const totals = new Totals();
   const sinceMs = performance.now();
-  const lasting = () => ({ totals: totals.read(), upMs: performance.now() - sinceMs });
+  const lasting = () => ({
+    totals: totals.read(),
+    upMs: performance.now() - sinceMs,
+    credentials: connections?.standing.part().counters,
+  });
   const facts = remembered(
     async () => ({ ...lasting(), report: report(), store: await store() }),
     FACTS_MS,

@@ -39,3 +39,8 @@ test.each([1, 2])('what a term has counted stays counted, with %i shards', async
   await poster.post('team', 'two');
   await expect.poll(() => metric(daemon, 'posts_total')).toBeGreaterThanOrEqual(2 * shards);
 });
+
+test('a standby tells when its credentials end', async () => {
+  const name = 'credential_left_seconds{credential="delivery"}';
+  expect(await metric(await standby(), name)).toBeGreaterThan(0);
+});

@@ -7,6 +7,8 @@ import type { Counts } from '../totals.ts';
 export interface Lasting {
   readonly totals: Counts;
   readonly upMs: number;
+  /** The counters of that part. */
+  readonly credentials?: Counts[string] | undefined;
 }
 
 /** What a scrape sees: the daemon's own facts and a look at the store of some seconds ago. */
@@ -186,7 +188,7 @@ export const CATALOGUE: readonly Metric[] = [
   gauge(
     'deliveryd_credential_left_seconds',
     'Until a credential in force ends',
-    ({ report }) => endingIn(report.parts['credentials']?.counters, '.left_seconds'),
+    ({ credentials }) => endingIn(credentials, '.left_seconds'),
     'credential',
   ),
   counter('deliveryd_timers_armed_total', 'Timers armed', of('schedule_writer', 'armed')),
