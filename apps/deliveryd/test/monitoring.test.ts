@@ -69,3 +69,7 @@ test.each(['posts_evicted', 'posts_buried', 'copies_over_limit', 'mentions'])(
     expect(alerts).toMatch(new RegExp(` or .*${how}_total.*deliveryd_uptime_seconds`));
   },
 );
+
+test('the board does not add up what each daemon, and each standby, says of the whole store', () => {
+  expect(board).not.toMatch(/sum\(deliveryd_(store_|dead_letters)/);
+});
