@@ -15,6 +15,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The daemon runs without the lease, or is degraded
+      - alert: DeliveryShardUnserved
+        expr: sum by (job, space) (deliveryd_shards_held_ratio) < 0.999
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No daemon that is scraped has some shard
       - alert: DeliveryStandsStill
         expr: deliveryd_posts_waiting > 0 and rate(deliveryd_posts_total[5m]) == 0
         for: 2m

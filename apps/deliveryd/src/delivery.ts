@@ -80,6 +80,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   const lasting = () => ({
     totals: totals.read(),
     upMs: performance.now() - sinceMs,
+    heldShare: shards?.heldShare,
     credentials: connections?.standing.part().counters,
   });
   const facts = remembered(

@@ -144,6 +144,10 @@ export class ShardSet {
     return this.#isDraining ? { ...all, state: 'closing', reason: 'it was told to drain' } : all;
   }
 
+  get heldShare(): number {
+    return this.#daemons.size / this.#p.count;
+  }
+
   /** Of each shard by itself. */
   reports(): DeliveryReport[] {
     return this.#inOrder().map((d) => d.status());

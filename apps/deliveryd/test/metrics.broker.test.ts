@@ -25,6 +25,7 @@ test('a standby counts losses from 0, so that what it finds at a take-over is an
   const idle = await standby();
   expect(await metric(idle, 'posts_evicted_total')).toBe(0);
   expect(await metric(idle, 'posts_buried_total{reason="crashed"}')).toBe(0);
+  expect(await metric(idle, 'shards_held_ratio')).toBe(0);
   expect(await metric(idle, 'uptime_seconds')).toBeGreaterThan(0);
 });
 
@@ -43,4 +44,9 @@ test.each([1, 2])('what a term has counted stays counted, with %i shards', async
 test('a standby tells when its credentials end', async () => {
   const name = 'credential_left_seconds{credential="delivery"}';
   expect(await metric(await standby(), name)).toBeGreaterThan(0);
+});
+
+test('the shares of all daemons tell a shard that nobody has', async () => {
+  const first = await world.daemon({ ...HTTP, shards: 2, shard: '0' });
+  expect(await metric(first, 'shards_held_ratio')).toBe(0.5);
 });

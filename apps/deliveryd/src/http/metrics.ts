@@ -7,6 +7,8 @@ import type { Counts } from '../totals.ts';
 export interface Lasting {
   readonly totals: Counts;
   readonly upMs: number;
+  /** Of the space's shards, from 0 to 1. */
+  readonly heldShare?: number | undefined;
   /** The counters of that part. */
   readonly credentials?: Counts[string] | undefined;
 }
@@ -85,6 +87,11 @@ export const CATALOGUE: readonly Metric[] = [
   ),
   gauge('deliveryd_standing_by', '1 while others hold all of its shards', ({ report }) =>
     report.stands_by ? 1 : 0,
+  ),
+  gauge(
+    'deliveryd_shards_held_ratio',
+    'Its share of the shards; of all daemons together 1',
+    (f) => f.heldShare ?? 0,
   ),
   gauge('deliveryd_uptime_seconds', 'Since the daemon was started', (f) => seconds(f.upMs)),
   gauge('deliveryd_lease_trusted_seconds', 'How long the lease holds without a renewal', (f) =>
