@@ -1,5 +1,5 @@
 import { Publisher } from '@plane3/link';
-import { unknown } from '@plane3/protocol';
+import { deadFenceSubject, refused, unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsHandOver } from '@plane3/reader/nats';
 import { Registry } from '@plane3/registry';
@@ -176,6 +176,29 @@ test('a letter that nobody answered for does not arrive behind a leave', async (
   await poster.post('talk', 'refused', { mentions: ['bob'] });
   for (const frame of await taker.take(1)) await frame.term();
   await expect.poll(() => held).not.toEqual([]);
+  await world.callAs(bob, 'leave', { channel: 'talk' });
+  for (const arrive of held) await arrive();
+  expect([await entries(), await letters()]).toEqual([0, []]);
+});
+
+/** Nobody takes the next such write, as while its stream elects a leader. */
+function electAt(part: string): void {
+  const { publishWith } = Publisher.prototype;
+  const writes = vi.spyOn(Publisher.prototype, 'publishWith');
+  writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
+    if (!subject.includes(part)) return publishWith.call(this, subject, body, headers, onAnswer);
+    writes.mockRestore();
+    queueMicrotask(() => onAnswer(refused('no-stream', 'nobody listens on the subject')));
+  });
+}
+
+test('nor does it where the fence against it meets an election', async () => {
+  const held = holdBack((subject) => subject.includes('.dead.local.bob.'), Infinity);
+  const taker = await world.foreign(bob);
+  await poster.post('talk', 'refused', { mentions: ['bob'] });
+  for (const frame of await taker.take(1)) await frame.term();
+  await expect.poll(() => held).not.toEqual([]);
+  electAt(deadFenceSubject(world.names.prefix, 0));
   await world.callAs(bob, 'leave', { channel: 'talk' });
   for (const arrive of held) await arrive();
   expect([await entries(), await letters()]).toEqual([0, []]);
