@@ -211,6 +211,14 @@ test('a retry that nobody answered for does not arrive behind a leave', async ()
   expect(await entries()).toBe(0);
 });
 
+test('nor does it where its repetition meets an election', async () => {
+  const arrive = await retryUnanswered((await refuse('talk')).ids);
+  electAt('.dinbox.local.bob.');
+  await expect.poll(() => world.callAs(bob, 'leave', { channel: 'talk' })).toBeDefined();
+  await arrive();
+  expect(await entries()).toBe(0);
+});
+
 test.each(['before', 'during'])(
   'what arrives %s a second retry is handed over, and no leave brings it back once it is confirmed',
   async (when) => {
