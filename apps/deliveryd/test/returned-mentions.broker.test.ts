@@ -1,5 +1,5 @@
-import { JetStreamApi, Publisher } from '@plane3/link';
-import { lifecycleKey } from '@plane3/protocol';
+import { Bucket, JetStreamApi, Link, Publisher } from '@plane3/link';
+import { lifecycleKey, refused } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
@@ -148,3 +148,23 @@ test.each([
     expect((await next(1)).map((f) => f.text)).toEqual(['after']);
   },
 );
+
+test('a leave is not answered without its note where the bucket elects a leader', async () => {
+  await aloneInABlock('inbox', () => mention('before'));
+  await mention('elsewhere', 'other');
+  const { put } = Bucket.prototype;
+  vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
+  const puts = vi.spyOn(Bucket.prototype, 'put');
+  puts.mockImplementation(async function (this: Bucket, ...a) {
+    if (!a[0].startsWith('left.')) return put.apply(this, a);
+    return refused('no-stream', 'nobody listens on the subject');
+  });
+  const isAnswered = await leave().then(Boolean, () => false);
+  vi.restoreAllMocks();
+  if (!isAnswered) await leave();
+  await mention('after');
+  await killBroker();
+  expect(await entriesOf(world, bob), 'the broker has brought it back').toBe(3);
+  await world.daemon();
+  expect((await next(2)).map((f) => f.text)).toEqual(['elsewhere', 'after']);
+});
