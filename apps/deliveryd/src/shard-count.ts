@@ -50,7 +50,9 @@ export async function shardCount(
     const record = new TextEncoder().encode(JSON.stringify({ v: 1, count: first }));
     const written = await bucket.put(KEY, record, 0);
     if (written.kind === 'done') return first;
-    if (written.kind === 'refused' && written.reason !== 'wrong-sequence') must('shards', written);
+    // Nobody takes a write during an election; of a bucket that is missing the next read tells.
+    if (written.kind === 'unknown' || written.reason === 'no-stream') continue;
+    if (written.reason !== 'wrong-sequence') must('shards', written);
   }
   throw new Plane3Error('broker-unreachable', { detail: 'the number of shards cannot be read' });
 }

@@ -227,3 +227,15 @@ test('a term is begun anew whichever of its writes nobody takes, as while a stre
   expect(d.count('term.cut-off')).toBeGreaterThan(1);
   await d.end();
 });
+
+test.each(['shards', leaseKey(0)])('a start repeats an untaken write of %s', async (key) => {
+  const { put } = Bucket.prototype;
+  const puts = vi.spyOn(Bucket.prototype, 'put');
+  onTestFinished(() => puts.mockRestore());
+  puts.mockImplementation(async function (this: Bucket, ...a) {
+    if (a[0] !== key) return put.apply(this, a);
+    puts.mockRestore();
+    return refused('no-stream', 'nobody listens on the subject');
+  });
+  expect((await world.daemon()).isRunning).toBe(true);
+});
