@@ -74,7 +74,7 @@ export class ChannelDirectory {
         value === undefined ? [['KV-Operation', 'DEL']] : undefined,
         (o) => {
           // Once more at the next change; nobody decides by this copy.
-          if (o.kind === 'unknown') this.#due.add(key);
+          if (o.kind !== 'done') this.#due.add(key);
         },
       );
     }
