@@ -51,7 +51,7 @@ export interface WrongDurable {
 }
 
 /** A lifecycle with a credential that is not revoked. */
-export interface Issued {
+interface Issued {
   readonly lifecycle: Lifecycle;
   readonly isRetired: boolean;
   /** The last change of its row, which for a living one is its last credential. */
