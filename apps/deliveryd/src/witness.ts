@@ -133,7 +133,8 @@ export class Witness {
     if (stored.kind !== 'done' && told === undefined && recollection.seen !== undefined) {
       // This may be the only one who knows, and it can begin another term. A first start cannot.
       const why = whyNot(`a note that ${detail}`, stored);
-      if (why.code === 'broker-unreachable' || why.code === 'lease-lost') throw why;
+      const mayPass = why.code === 'broker-unreachable' || 'untaken' in why.context;
+      if (mayPass || why.code === 'lease-lost') throw why;
     }
     throw new Plane3Error('rights-lost', { detail });
   }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket } from '@plane3/link';
-import { bucketStream, lifecycleKey, unknown } from '@plane3/protocol';
+import { bucketStream, lifecycleKey, type NotDone, refused, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
@@ -119,7 +119,11 @@ test.each([
 );
 
 /** The first such call about the note goes unanswered, after `meanwhile`. */
-function loseAnswer(method: 'get' | 'put', meanwhile: (send: () => unknown) => unknown): void {
+function loseAnswer(
+  method: 'get' | 'put',
+  meanwhile: (send: () => unknown) => unknown,
+  answer: NotDone<'no-stream'> = unknown('timeout'),
+): void {
   const send = Bucket.prototype[method];
   const spy = vi.spyOn(Bucket.prototype, method);
   onTestFinished(() => spy.mockRestore());
@@ -128,20 +132,28 @@ function loseAnswer(method: 'get' | 'put', meanwhile: (send: () => unknown) => u
     if (args[0] !== 'seen' || (method === 'put' && !`${args[1]}`.includes('"lost"'))) return call();
     spy.mockRestore();
     await meanwhile(call);
-    return unknown('timeout');
+    return answer;
   });
 }
 
-test.each(['get', 'put'] as const)(
-  'and does not end before the broker has its note of that, though a %s fails and the sign is written over',
-  async (method) => {
+test.each([
+  ['get', unknown('timeout')],
+  ['put', unknown('timeout')],
+  ['put', refused('no-stream')],
+] as const)(
+  'and does not end before the broker has its note of that, though a %s fails (%j) and the sign is written over',
+  async (method, answer) => {
     const daemon = await world.daemon();
     const cutPower = world.synced(ACL, STATE);
     await takeRightAway();
-    loseAnswer(method, async () => {
-      const nora = await world.agent('nora');
-      must(await world.agents.set(nora.lifecycle, { read: [] }));
-    });
+    loseAnswer(
+      method,
+      async () => {
+        const nora = await world.agent('nora');
+        must(await world.agents.set(nora.lifecycle, { read: [] }));
+      },
+      answer,
+    );
     await cutPower();
     expect(await Promise.race([daemon.delivery.ended, sleep(15_000)])).toMatchObject(RIGHTS_LOST);
     await daemon.stop();
