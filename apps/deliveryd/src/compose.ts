@@ -146,8 +146,8 @@ class DeliveryEngine implements Engine {
         storedBelow: (member) => this.#progress.storedBelow(member),
         missed: (facts) => this.#fanOut.roomFound(facts.entry.member, facts.bodyBytes),
         removed: (facts, cause) => {
-          const mentionedBy = facts.kind === 'mention' ? facts.from : undefined;
-          this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes, mentionedBy);
+          const mentionSeq = facts.kind === 'mention' ? facts.entry.seq : undefined;
+          this.#fanOut.roomMade(facts.entry.member, facts.bodyBytes, mentionSeq);
           this.#receipts.removed(facts, cause);
         },
       },

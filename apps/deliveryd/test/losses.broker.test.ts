@@ -132,6 +132,29 @@ test('a member that reads its mentions gets them all, though half of its room is
   await daemon.stop();
 });
 
+test('I14 a mention that took nothing of the reserve gives its sender nothing back', async () => {
+  const daemon = await world.daemon({ memberEntriesMax: 64 });
+  await world.channel('loud', 'live');
+  const sender = async (name: string) =>
+    world.foreign(await world.agent(name, { read: ['owed', 'loud'] }));
+  const [eve, friend] = [await sender('eve'), await sender('friend')];
+  const ole = await world.agent('ole', { read: ['owed', 'loud'] });
+  await world.joinAs(ole, 'owed');
+  const mention = async (by: ForeignAgent): Promise<number> => {
+    const before = await world.pending(ole);
+    await world.fannedOut(await by.post('loud', 'for ole', { mentions: ['ole'] }));
+    return (await world.pending(ole)) - before;
+  };
+  while ((await mention(eve)) === 1);
+  while ((await world.pending(ole)) < 44) await world.fannedOut(await friend.post('owed', 'x')); // where the reserve ends
+  await (await (await world.foreign(ole)).take(1))[0]?.ack();
+  await expect
+    .poll(() => daemon.delivery.status().parts['reader']?.counters?.['confirmed'])
+    .toBe(1);
+  expect({ eve: await mention(eve), friend: await mention(friend) }).toEqual({ eve: 0, friend: 1 });
+  await daemon.stop();
+});
+
 test('each post meets the class that its channel had when it came, and in doubt it is durable', async () => {
   const daemon = await world.daemon();
   const m2 = await world.agent('m2', { read: CHANNELS });

@@ -198,7 +198,7 @@ export class Performer {
       hasRoom: (owed, { seq, channel, from, frame }) =>
         term.isFound(owed, seq) ||
         (owed.kind === 'mention'
-          ? this.hasMentionRoom(owed.member, from, frame.length, nowMs)
+          ? this.hasMentionRoom(owed.member, from, seq, frame.length, nowMs)
           : this.hasRoom(owed.member, channel, frame.length, nowMs)),
       ...(sign === undefined ? {} : { sign }),
     };
@@ -236,6 +236,7 @@ export class Performer {
   private hasMentionRoom(
     member: LifecycleKey,
     from: string,
+    seq: number,
     bytes: number,
     nowMs: number,
   ): boolean {
@@ -243,7 +244,7 @@ export class Performer {
     if (!levels.takes(member, MENTION_PART)) reserve.forget(member);
     if (this.heed(member, levels.admitMention(member, bytes, nowMs))) return true;
     const admit = () => this.heed(member, levels.admit(member, bytes, nowMs, RESERVE_UNTIL_PART));
-    return reserve.take(member, from, bytes, admit);
+    return reserve.take(member, from, seq, bytes, admit);
   }
 
   /** Whether the copy may be written; the level is measured beside it when it has to be. */

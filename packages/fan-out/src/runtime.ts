@@ -259,11 +259,11 @@ export class FanOut {
 
   /**
    * An entry of the member left the store, and there is room for as many `bytes` as its body had.
-   * @param mentionedBy the sender's principal, if it was a mention
+   * @param mentionSeq the sequence of its post, if it was a mention
    */
-  roomMade(member: LifecycleKey, bytes: number, mentionedBy?: string): void {
+  roomMade(member: LifecycleKey, bytes: number, mentionSeq?: number): void {
     this.performer.levels.roomMade(member, bytes);
-    if (mentionedBy !== undefined) this.performer.reserve.giveBack(member, mentionedBy, bytes);
+    if (mentionSeq !== undefined) this.performer.reserve.giveBack(member, mentionSeq);
   }
 
   /** Somebody else has removed an entry of the member, with a body of `bytes`; when is not known. */
