@@ -141,10 +141,12 @@ function onWritten(
   // Whether it landed is read back: the row then says so, and its anchor with it.
   if (answer.kind === 'unknown') return read(s);
   // Nobody takes a write during an election; of a bucket that is missing the next read tells.
-  if (answer.reason === 'missing')
-    return nowMs - s.startedMs < s.timing.startMaxMs
-      ? wait(s, nowMs + s.timing.retryMs)
+  if (answer.reason === 'missing') {
+    const { untakenSinceMs = nowMs } = s;
+    return nowMs - untakenSinceMs < s.timing.startMaxMs
+      ? wait({ ...s, untakenSinceMs }, nowMs + s.timing.retryMs)
       : refuse(s, { kind: 'unreachable', detail: answer.detail });
+  }
   if (answer.reason !== 'conflict') return refuse(s, bucketRefusal(answer.reason, answer.detail));
   const conflicts = s.conflicts + 1;
   if (conflicts >= CONFLICTS_MAX)

@@ -124,6 +124,23 @@ describe('taking the lease', () => {
     expect(rig.time.monotonicMs()).toBeLessThanOrEqual(TTL_MS + 200);
   });
 
+  test.each([
+    [1, { kind: 'held' }],
+    [Infinity, { refusal: { kind: 'unreachable' } }],
+  ])('after a long wait for a silent holder %d writes meet an election', async (count, end) => {
+    const rig = new Rig({ ttlMs: 10_000 });
+    rig.bucket.force(rig.foreignRow('silent'));
+    const d = rig.daemon('d');
+    let writes = 0;
+    d.onWrite = () => {
+      if (++writes <= count) d.fault = 'missing';
+      queueMicrotask(() => {
+        d.fault = undefined;
+      });
+    };
+    expect(await d.acquire({ waitMs: 20_000 })).toMatchObject(end);
+  });
+
   test('S109: a row that the broker never expires is superseded after a TTL of silence', async () => {
     const rig = new Rig();
     rig.bucket.expires = false;
