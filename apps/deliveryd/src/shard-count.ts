@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, JetStreamApi, type Link } from '@plane3/link';
 import {
   done,
@@ -18,6 +19,7 @@ import { SHARDS_MAX } from './shard.ts';
 const KEY = 'shards';
 /** Two daemons that start a new space at a time; the second finds what the first wrote. */
 const ATTEMPTS_MAX = 3;
+const ELECTION_PAUSE_MS = 1_000;
 
 const recordSchema = z.looseObject({
   v: z.literal(1),
@@ -50,9 +52,10 @@ export async function shardCount(
     const record = new TextEncoder().encode(JSON.stringify({ v: 1, count: first }));
     const written = await bucket.put(KEY, record, 0);
     if (written.kind === 'done') return first;
+    if (written.kind === 'unknown') continue;
     // Nobody takes a write during an election; of a bucket that is missing the next read tells.
-    if (written.kind === 'unknown' || written.reason === 'no-stream') continue;
-    if (written.reason !== 'wrong-sequence') must('shards', written);
+    if (written.reason === 'no-stream') await sleep(ELECTION_PAUSE_MS);
+    else if (written.reason !== 'wrong-sequence') must('shards', written);
   }
   throw new Plane3Error('broker-unreachable', { detail: 'the number of shards cannot be read' });
 }

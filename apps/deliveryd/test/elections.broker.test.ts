@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, Publisher } from '@plane3/link';
 import { bucketSubject, lifecycleKey, refused } from '@plane3/protocol';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
@@ -20,6 +21,17 @@ function electing(bucket: string) {
     queueMicrotask(() => onAnswer(refused('no-stream')));
   });
 }
+
+test('the first start of a space outlasts an election of the state bucket', async () => {
+  const election = electing(NAMES.buckets.state);
+  const elected = async () => {
+    await vi.waitFor(() => expect(election).toHaveBeenCalled(), 5_000);
+    await sleep(300);
+    election.mockRestore();
+  };
+  const [daemon] = await Promise.all([world.daemon(), elected()]);
+  await daemon.stop();
+});
 
 test('a display copy that nobody took is written with the next one', async () => {
   await world.channel('first', 'live');
