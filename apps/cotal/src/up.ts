@@ -18,7 +18,6 @@ import {
   unservedShards,
 } from './daemon-step.ts';
 import { inForeground } from './foreground.ts';
-import { keepingShards } from './kept-shards.ts';
 import { requireToldAgain } from './made-before.ts';
 import { inTurn } from './mesh-lock.ts';
 import { proved } from './proved.ts';
@@ -33,6 +32,7 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
   const wishes: DaemonWishes = {
     wait: flags.wait === true,
     acceptRecreated: flags.acceptRecreated === true,
+    shards: flags.shards,
     serveTimeoutMs: flags.timeoutMs ?? SERVE_TIMEOUT_MS,
     follows: flags.foreground === true,
   };
@@ -44,9 +44,11 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
       const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;
       if (wanted.mode === 'open') return upOpen(ctx, wanted, isNew);
       const asked = isFirst ? wishes : { ...wishes, acceptRecreated: false };
-      const whole = await keepingShards(ctx, { said: flags.shards, isNew }, (shards) =>
-        ensureMesh(ctx, wanted, { ...asked, shards }),
-      );
+      const whole = await ensureMesh(ctx, wanted, asked).catch((e: unknown) => {
+        if (isNew && flags.shards !== undefined)
+          ctx.out.warn(`say --shards ${flags.shards} again: only a daemon's start records that`);
+        throw e;
+      });
       if (isFirst && !whole.daemon.started) await warnOfUnread(ctx);
       if (isFirst && flags.sync === 'always' && wanted.broker === 'external')
         ctx.out.warn(

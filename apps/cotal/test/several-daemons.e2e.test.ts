@@ -11,9 +11,10 @@ it('I44: down ends every daemon of its root in order, and no record stays', asyn
   const records = () =>
     readdirSync(path.join(mesh.root, '.cotal')).filter((f) => /^delivery.*\.pid$/.test(f));
   const mistyped = mesh.startAfter(`process.env.DELIVERYD_SHARD = '9';`, 'up', '--shards', '2');
-  expect((await mistyped.exit()).code).toBe(9);
-  await mesh.ok('up');
-  expect(await mesh.ok('status')).toMatchObject({ warnings: [], shards: [{}, {}] });
+  await mistyped.waitFor(/say --shards 2 again/);
+  await mistyped.exit();
+  await mesh.ok('up', '--shards', '2');
+  expect(await mesh.ok('status')).toMatchObject({ warnings: [] });
   await killRecorded(spacePaths(mesh.root, 'main').deliveryPid);
   const daemons = [mesh.start('deliver', '--shard', '0')];
   await daemons[0]?.waitFor(/daemon\.ready/);
