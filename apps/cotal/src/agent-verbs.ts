@@ -168,6 +168,7 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
 
 export async function listAgents(mesh: MeshContext): Promise<void> {
   const agents = await withAdmin(mesh, async (l) => proved(await new Agents(l).list()));
+  const revoked = new Set(new TrustStore(mesh.root).open(mesh.space).revokedKeys());
   const value = agents.map((a) => ({
     principal: principalId(a.lifecycle),
     uid: a.lifecycle.uid,
@@ -177,7 +178,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     write: a.row.allowPublish,
     small_messages: a.row.smallMessages === true,
     stream_info: a.row.streamInfo === true,
-    expires_at: isoOf(a.row.keys.at(-1)?.expiresAt),
+    expires_at: isoOf(a.row.keys.findLast((k) => !revoked.has(k.key))?.expiresAt),
     retired_at: isoOf(a.row.retiredAt),
   }));
   mesh.out.data(value, () =>
@@ -188,7 +189,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
         a.uid,
         [...a.read, ...(a.stream_info ? ['(stream info)'] : [])].join(' '),
         [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),
-        a.retired_at === null ? (a.expires_at ?? '') : '',
+        a.expires_at ?? '',
         a.retired_at === null ? 'living' : 'retired',
       ]),
     ),

@@ -34,5 +34,7 @@ test('a retirement whose revocation had no room is told until it is made up for,
   await mesh.ok('agent', 'add', 'eve', '--read', 'team');
   await mesh.ok(...(/cotal (evict .*)/.exec(told)?.[1] ?? '').split(' '));
   expect(await doctor()).not.toContain('[retired-let-in]');
+  const ends = [{ expires_at: null }, { expires_at: expect.any(String) }];
+  expect(await mesh.ok('agent', 'list')).toMatchObject(ends);
   expect(await mesh.run('history', 'team', '--as', 'eve')).toMatchObject({ code: 0 });
 });

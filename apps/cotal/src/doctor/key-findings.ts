@@ -59,7 +59,7 @@ const endingCredentials = ({ issued = [], nowMs }: Facts): Finding[] =>
         'agent-credential-ends',
         `the credential of ${principalId(lifecycle)} ${untilMs > nowMs ? `ends in ${ago(untilMs - nowMs)}` : 'has ended'}`,
         lifecycle.owner === 'local' ? `cotal agent renew ${lifecycle.actor}` : null,
-        'one that runs elsewhere needs the new file; all ends: cotal agent list',
+        'for one on another host export and import it again instead; all ends: cotal agent list',
       ),
     );
 
