@@ -1,5 +1,5 @@
 import { Bucket, JetStreamApi, type Link, openLink, Publisher, Puller } from '@plane3/link';
-import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
+import { checkpointStatusKey, refused, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { EndpointTimers, type Expiry } from '@plane3/timers';
@@ -143,6 +143,25 @@ describe('what a run says of its timer', () => {
     expect(answers.map((o) => (o.kind === 'refused' ? o.reason : o.kind))).toEqual(
       deadline === atMs ? ['done', 'done', 'waiting'] : ['waiting', 'waiting', 'done'],
     );
+  });
+
+  it('a request that falls into an election takes back none that was told done', async () => {
+    const [t, atMs] = [instance(), Date.now() + HOUR_MS];
+    const { publish } = Publisher.prototype;
+    let twin: Promise<unknown> | undefined;
+    using _cluster = vi.spyOn(link, 'isClustered', 'get').mockReturnValue(true);
+    using writes = vi.spyOn(Publisher.prototype, 'publish');
+    writes.mockImplementation(async function (this: Publisher, subject, ...rest) {
+      if (twin !== undefined || !subject.endsWith('.schedule'))
+        return publish.call(this, subject, ...rest);
+      twin = t.request('elect', atMs);
+      await twin;
+      return refused('no-stream');
+    });
+    const first = await t.request('elect', atMs);
+    expect(await twin).toMatchObject({ kind: 'done' });
+    expect(await status('elect')).toMatchObject({ state: 'waiting' });
+    expect(first.kind).toBe('unknown');
   });
 
   it('a bad one is refused at once, before anything is written', async () => {
