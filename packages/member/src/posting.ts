@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import type { Link, Publisher, Stored } from '@plane3/link';
 import {
+  causeOf,
   done,
   type Lifecycle,
   type Outcome,
@@ -10,6 +11,7 @@ import {
   type Refused,
   refused,
   type SpaceNames,
+  unknown,
 } from '@plane3/protocol';
 import type { Listing } from './listing.ts';
 import type { DirectGuarantee, DirectReceipt, PostOptions, Receipt } from './model.ts';
@@ -115,6 +117,9 @@ export class Posting {
       });
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);
+    // The leader that has left the earlier try unanswered may have stored it.
+    if (tried !== undefined && stored.kind === 'refused' && stored.reason === 'no-stream')
+      return unknown(causeOf(stored));
     if (stored.kind !== 'done') return stored;
     return done({ ...stored.value, isOurs: !stored.value.duplicate || isSame });
   }

@@ -1,6 +1,23 @@
-import { done, spaceNames, unknown } from '@plane3/protocol';
+import { done, refused, spaceNames, unknown } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { Posting, type PostingPorts } from '../src/posting.ts';
+
+const postingWith = (answers: unknown[], connected = true) =>
+  new Posting({
+    link: { connected, maxPayload: 1 << 20 },
+    publisher: { publish: async () => answers.shift() },
+    listing: {
+      recent: async () => ({
+        ok: true,
+        data: { channels: [{ channel: 'team', class: 'durable' }] },
+      }),
+    },
+    names: spaceNames('main'),
+    space: 'main',
+    lifecycle: { owner: 'local', actor: 'alice', uid: 'a'.repeat(26) },
+    name: 'alice',
+    onWritten: () => {},
+  } as unknown as PostingPorts);
 
 test.each([
   ['went unanswered', true, 'team', 'x', 'durable'],
@@ -11,24 +28,16 @@ test.each([
   'the guarantee of a duplicate, where the first try %s',
   async (_, connected, first, text, guarantee) => {
     const answers = [unknown('timeout'), done({ seq: 1, duplicate: true })];
-    const posting = new Posting({
-      link: { connected, maxPayload: 1 << 20 },
-      publisher: { publish: async () => answers.shift() },
-      listing: {
-        recent: async () => ({
-          ok: true,
-          data: { channels: [{ channel: 'team', class: 'durable' }] },
-        }),
-      },
-      names: spaceNames('main'),
-      space: 'main',
-      lifecycle: { owner: 'local', actor: 'alice', uid: 'a'.repeat(26) },
-      name: 'alice',
-      onWritten: () => {},
-    } as unknown as PostingPorts);
+    const posting = postingWith(answers, connected);
     await posting.post(first, text, { id: 'job-1' });
     expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({
       value: { guarantee },
     });
   },
 );
+
+test('a post that may be stored is not called refused when its repeat falls into an election', async () => {
+  const posting = postingWith([refused('no-stream'), unknown('timeout'), refused('no-stream')]);
+  for (const kind of ['refused', 'unknown', 'unknown'])
+    expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({ kind });
+});
