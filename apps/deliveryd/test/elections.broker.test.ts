@@ -25,7 +25,7 @@ function electing(bucket: string) {
 test('the first start of a space outlasts an election of the state bucket', async () => {
   const election = electing(NAMES.buckets.state);
   const elected = async () => {
-    await vi.waitFor(() => expect(election).toHaveBeenCalled(), 5_000);
+    await expect.poll(() => election.mock.calls.length).toBeGreaterThan(0);
     await sleep(300);
     election.mockRestore();
   };
