@@ -1,4 +1,12 @@
-import type { HistoryPost, Item, Member, Notice, Received, Shown } from '@plane3/member';
+import {
+  type HistoryPost,
+  type Item,
+  type Member,
+  type Notice,
+  RECEIVE_WAIT_MAX_MS,
+  type Received,
+  type Shown,
+} from '@plane3/member';
 import { ERRORS, headerText, Plane3Error } from '@plane3/protocol';
 import type { MeshContext } from './context.ts';
 import {
@@ -24,8 +32,6 @@ export interface InboxFlags {
 /** Of one look; who follows stays. */
 const INBOX_MAX_DEFAULT = 1_000;
 const FOLLOW_WAIT_MS = 5_000;
-/** No read of the client waits longer. */
-const READ_WAIT_MAX_MS = 600_000;
 
 /** Surfaces on standard output, then confirms; a peek confirms nothing. */
 export async function inbox(mesh: MeshContext, name: string, f: InboxFlags): Promise<number> {
@@ -101,7 +107,7 @@ export async function drain(
     if (follow && doubt !== told && !signal.aborted)
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
-    if (waitMs > READ_WAIT_MAX_MS && isEmpty(last)) continue;
+    if (waitMs > RECEIVE_WAIT_MAX_MS && isEmpty(last)) continue;
     const mayHaveGaps = last.notices.some((n) => n.reason === 'lost') && ++gapPages < GAP_PAGES_MAX;
     const goesOn = last.items.length > 0 || mayHaveGaps || last.notices.some(mayHeal);
     if (!follow && (!goesOn || peek)) break;

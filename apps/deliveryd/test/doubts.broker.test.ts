@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { LeaseRuntime } from '@plane3/lease';
-import { Bucket, openLink, Publisher } from '@plane3/link';
+import { Bucket, openLink } from '@plane3/link';
 import { leaseKey, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
@@ -14,6 +14,7 @@ import {
   type SettingsInput,
   startDelivery,
 } from '../src/index.ts';
+import { untakenWrites } from './untaken.ts';
 import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
 
 let world: World;
@@ -211,15 +212,11 @@ test('a start in which that happens is refused like any that is in doubt, and no
 
 test('a term is begun anew whichever of its writes nobody takes, as while a stream elects its leader', async () => {
   const d = await start();
-  const { publishWith } = Publisher.prototype;
-  const writes = vi.spyOn(Publisher.prototype, 'publishWith');
-  onTestFinished(() => writes.mockRestore());
   const untaken = new Set<string>();
-  writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
-    if (untaken.has(subject) || subject.endsWith(leaseKey(0)))
-      return publishWith.call(this, subject, body, headers, onAnswer);
+  untakenWrites((subject) => {
+    if (untaken.has(subject) || subject.endsWith(leaseKey(0))) return false;
     untaken.add(subject);
-    queueMicrotask(() => onAnswer(refused('no-stream', 'nobody listens on the subject')));
+    return true;
   });
   await d.doubt();
   const isReady = eventually(() => d.count('daemon.ready') === 2);

@@ -1,26 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Bucket, Publisher } from '@plane3/link';
-import { bucketSubject, lifecycleKey, refused } from '@plane3/protocol';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { Bucket } from '@plane3/link';
+import { bucketSubject, lifecycleKey } from '@plane3/protocol';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { untakenWrites } from './untaken.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
 beforeAll(async () => {
   world = await World.start();
 });
-afterEach(() => void vi.restoreAllMocks());
 afterAll(() => world.stop());
 
-/** Nobody takes a write to that bucket, as while it elects its leader. */
-function electing(bucket: string) {
-  const { publishWith } = Publisher.prototype;
-  const writes = vi.spyOn(Publisher.prototype, 'publishWith');
-  return writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
-    if (!subject.startsWith(bucketSubject(bucket, '')))
-      return publishWith.call(this, subject, body, headers, onAnswer);
-    queueMicrotask(() => onAnswer(refused('no-stream')));
-  });
-}
+const electing = (bucket: string) =>
+  untakenWrites((subject) => subject.startsWith(bucketSubject(bucket, '')));
 
 test('the first start of a space outlasts an election of the state bucket', async () => {
   const election = electing(NAMES.buckets.state);

@@ -1,5 +1,5 @@
 import { Publisher } from '@plane3/link';
-import { deadFenceSubject, refused, unknown } from '@plane3/protocol';
+import { deadFenceSubject, unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsHandOver } from '@plane3/reader/nats';
 import { Registry } from '@plane3/registry';
@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { DeadLetterBook } from '../src/dead-letters.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
+import { untakenWrites } from './untaken.ts';
 import { World } from './world.ts';
 
 /** What is asked for takes several steps, and the space does not stand still between them. */
@@ -170,12 +171,17 @@ async function retryUnanswered(ids: number[]): Promise<() => Promise<unknown>> {
   return async () => held[0]?.();
 }
 
-test('a letter that nobody answered for does not arrive behind a leave', async () => {
+async function buryUnanswered() {
   const held = holdBack((subject) => subject.includes('.dead.local.bob.'), Infinity);
   const taker = await world.foreign(bob);
   await poster.post('talk', 'refused', { mentions: ['bob'] });
   for (const frame of await taker.take(1)) await frame.term();
   await expect.poll(() => held).not.toEqual([]);
+  return held;
+}
+
+test('a letter that nobody answered for does not arrive behind a leave', async () => {
+  const held = await buryUnanswered();
   await world.callAs(bob, 'leave', { channel: 'talk' });
   for (const arrive of held) await arrive();
   expect([await entries(), await letters()]).toEqual([0, []]);
@@ -183,21 +189,15 @@ test('a letter that nobody answered for does not arrive behind a leave', async (
 
 /** Nobody takes the next such write, as while its stream elects a leader. */
 function electAt(part: string): void {
-  const { publishWith } = Publisher.prototype;
-  const writes = vi.spyOn(Publisher.prototype, 'publishWith');
-  writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
-    if (!subject.includes(part)) return publishWith.call(this, subject, body, headers, onAnswer);
+  const writes = untakenWrites((subject): boolean => {
+    if (!subject.includes(part)) return false;
     writes.mockRestore();
-    queueMicrotask(() => onAnswer(refused('no-stream', 'nobody listens on the subject')));
+    return true;
   });
 }
 
 test('nor does it where the fence against it meets an election', async () => {
-  const held = holdBack((subject) => subject.includes('.dead.local.bob.'), Infinity);
-  const taker = await world.foreign(bob);
-  await poster.post('talk', 'refused', { mentions: ['bob'] });
-  for (const frame of await taker.take(1)) await frame.term();
-  await expect.poll(() => held).not.toEqual([]);
+  const held = await buryUnanswered();
   electAt(deadFenceSubject(world.names.prefix, 0));
   await world.callAs(bob, 'leave', { channel: 'talk' });
   for (const arrive of held) await arrive();

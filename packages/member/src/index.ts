@@ -54,6 +54,7 @@ export type {
   Shown,
   Slice,
 } from './model.ts';
+export { RECEIVE_WAIT_MAX_MS } from './model.ts';
 export type { LossNotice, Notice } from './notices.ts';
 export type { PostRefusal } from './post.ts';
 export { PostKeys } from './post-key.ts';

@@ -86,6 +86,7 @@ export interface ReceiveOptions {
 }
 export const RECEIVE_ENTRIES_MAX = 256;
 export const RECEIVE_BYTES_MIN = 256;
+/** No `receive` waits longer, whatever its `waitMs`. */
 export const RECEIVE_WAIT_MAX_MS = 600_000;
 
 export interface Received {

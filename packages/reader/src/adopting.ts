@@ -12,7 +12,7 @@ import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
 
 /** Members looked at together at start. */
-const MEMBERS_AT_ONCE = 8;
+export const MEMBERS_AT_ONCE = 8;
 const NS_PER_MS = 1_000_000n;
 
 /**

@@ -1,11 +1,9 @@
 import type { LifecycleKey } from '@plane3/protocol';
+import { MEMBERS_AT_ONCE } from './adopting.ts';
 import { eachOf, type Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, StoredEntry } from './model.ts';
 import { walk } from './walking.ts';
-
-/** Members looked at together at start. */
-const MEMBERS_AT_ONCE = 8;
 
 /** At the end of a term. What has cost it the lease has mostly kept it from writing marks, too. */
 export function keepUnremoved({ ports: { unremoved } }: Term, leaver: Leaver): void {
