@@ -67,6 +67,7 @@ export const HARD_CASES = [
   'old connection late',
   'a replica is behind',
   'a replica is ahead',
+  'a new leader applied what nobody answered',
   'channel stream trimmed',
   'store full',
   'reads fail',

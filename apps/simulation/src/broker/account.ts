@@ -1,6 +1,7 @@
 import { answerApi } from './api.ts';
 import type { BrokerClock } from './clock.ts';
 import type { Connection, Home, Subscription } from './connection.ts';
+import type { Dropped } from './election.ts';
 import { ERROR } from './errors.ts';
 import { JetStream, type StreamWatch } from './jetstream.ts';
 import { Interest } from './subjects.ts';
@@ -10,9 +11,6 @@ const NOBODY = headerBlock('503', []);
 const EMPTY = Buffer.alloc(0);
 /** Answers that cause answers: an agent may aim one at the next, but not for ever. */
 const CHAIN_MAX = 64;
-
-/** As by a stream that has no leader or is overrun: without a word, as if nobody were there, with an error. */
-export type Dropped = 'silently' | 'unheard' | 'refused';
 
 /** One account: who listens, and what is kept. Nothing crosses its border. */
 export class Account implements Home {
@@ -53,7 +51,7 @@ export class Account implements Home {
   /** From a client. */
   publish(from: Connection, m: Message): void {
     const isDropped = this.#oneIn(this.drops.oneIn) && this.jetstream.isWriteOrCall(m.subject);
-    const taken = isDropped ? this.#drop(m) : this.#route(m.subject, m, from);
+    const taken = isDropped ? this.#drop(m, this.drops.how) : this.#route(m.subject, m, from);
     if (!taken && m.reply !== '' && from.wantsNoResponders)
       this.send(m.reply, { subject: m.reply, reply: '', headers: NOBODY, body: EMPTY });
     this.#work();
@@ -64,8 +62,7 @@ export class Account implements Home {
   }
 
   /** Whether it seems to its sender that somebody took it. */
-  #drop(m: Message): boolean {
-    const { how } = this.drops;
+  #drop(m: Message, how: Dropped): boolean {
     if (how === 'refused') this.jetstream.reply(m.reply, { error: ERROR.unavailable });
     return how !== 'unheard';
   }
@@ -102,7 +99,8 @@ export class Account implements Home {
 
   /** Whether anybody took it. */
   #route(to: string, m: Message, from: Connection | undefined): boolean {
-    const kept = this.jetstream.take(to, m);
+    const unled = from === undefined ? undefined : this.jetstream.meetElection(m);
+    const kept = unled === undefined ? this.jetstream.take(to, m) : this.#drop(m, unled);
     const listeners = this.#interest.of(to);
     if (listeners.length === 0) return kept;
     if (this.#oneIn(this.losesOneIn)) return true;

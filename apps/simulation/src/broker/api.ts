@@ -128,7 +128,7 @@ function createStream(js: JetStream, q: Query): object | string {
   return streamInfo(js, js.add(config), {});
 }
 
-function streamInfo(js: JetStream, { stream, consumers }: Kept, q: Query): string {
+function streamInfo(js: JetStream, { stream, consumers, ledSince }: Kept, q: Query): string {
   const { shelf } = stream;
   const first = shelf.get(shelf.first);
   const last = shelf.get(shelf.last);
@@ -159,7 +159,7 @@ function streamInfo(js: JetStream, { stream, consumers }: Kept, q: Query): strin
   return (
     `{"config":${stream.configText},"type":"io.nats.jetstream.api.v1.stream_info_response",` +
     `${page},"created":"${rfc3339(stream.created)}","state":{${state}},` +
-    `"cluster":{"leader":"simulated","leader_since":"${js.ledSince}"},` +
+    `"cluster":{"leader":"simulated","leader_since":"${ledSince}"},` +
     `"ts":"${isoTime(js.clock.wallMs())}"}`
   );
 }

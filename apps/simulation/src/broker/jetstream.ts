@@ -1,5 +1,6 @@
 import { type BrokerClock, isoTime, type Stamp } from './clock.ts';
 import { Consumer, type ConsumerConfig, type Surroundings } from './consumer.ts';
+import type { Dropped, Election } from './election.ts';
 import type { ApiError } from './errors.ts';
 import { Schedules } from './schedules.ts';
 import type { Shelf, Stored } from './shelf.ts';
@@ -10,6 +11,8 @@ import type { Message } from './wire.ts';
 const API = '$JS.API.';
 /** Under this name an account may import the part of the API that destroys. */
 const PRIVATE_API = /^_API_[0-9a-f]+\./;
+/** A call that the leader of the stream answers, with that stream. */
+const CALL_OF_LEADER = /^(?:\$JS\.API|_API_\w+)\.STREAM\.(?:INFO|PURGE|MSG\.\w+)\.([^.]+)$/;
 const ACK = '$JS.ACK.';
 const TIDY_EVERY_MS = 5_000;
 
@@ -41,14 +44,15 @@ export interface Kept {
   readonly consumers: Map<string, Consumer>;
   /** What answers the next batched read in place of the leader, if anything: a replica that differs. */
   replica?: (() => Shelf | undefined) | undefined;
+  election?: Election | undefined;
+  /** In RFC 3339. */
+  ledSince: string;
 }
 
 /** Streams and consumers of one account. */
 export class JetStream {
   readonly streams = new Map<string, Kept>();
   readonly clock: BrokerClock;
-  /** The broker's last start, in RFC 3339. */
-  ledSince: string;
   readonly #account: string;
   readonly #ports: Ports;
   readonly #schedules: Schedules;
@@ -63,7 +67,6 @@ export class JetStream {
     this.#account = account;
     this.#watch = watch;
     this.clock = clock;
-    this.ledSince = isoTime(clock.wallMs());
     this.#ports = ports;
     this.#schedules = new Schedules(clock, (m) => this.#ports.send(m.subject, m));
     const look = (): void => {
@@ -96,6 +99,23 @@ export class JetStream {
     );
   }
 
+  /** `undefined`: no election is in the way of that message of a client. */
+  meetElection(m: Message): Dropped | undefined {
+    const name = CALL_OF_LEADER.exec(m.subject)?.[1];
+    if (name !== undefined) return this.streams.get(name)?.election?.meet(m, true);
+    if (m.subject.startsWith(ACK)) return undefined; // its consumer has a leader of its own
+    return this.#keeperOf(m.subject)?.election?.meet(m, false);
+  }
+
+  /** The stream has a new leader, whose log has those changes. */
+  elected(kept: Kept, log: readonly Message[]): void {
+    kept.election = undefined;
+    kept.ledSince = isoTime(this.clock.wallMs());
+    if (this.streams.get(kept.stream.name) !== kept) return;
+    for (const m of log) this.take(m.subject, m);
+    kept.stream.batches.clear();
+  }
+
   #keeperOf(subject: string): Kept | undefined {
     if (!this.#heads.has(headOf(subject)) && !this.#heads.has('>')) return undefined;
     const known = this.#keepers.get(subject);
@@ -116,7 +136,7 @@ export class JetStream {
 
   add(config: StreamConfig, created: Stamp = this.#stamp()): Kept {
     const stream = new Stream(config, this.clock, created);
-    const kept: Kept = { stream, consumers: new Map() };
+    const kept: Kept = { stream, consumers: new Map(), ledSince: isoTime(this.clock.wallMs()) };
     stream.shelf.onRemoved = (m: Stored) => {
       for (const c of kept.consumers.values()) c.removed(m);
       this.#watch?.removed(stream.name, m);
@@ -186,8 +206,8 @@ export class JetStream {
    * `forgets` acknowledgements that were not on disk yet are gone too.
    */
   restart(forgets: () => boolean): void {
-    this.ledSince = isoTime(this.clock.wallMs());
     for (const kept of this.streams.values()) {
+      this.elected(kept, []);
       kept.stream.restart();
       for (const c of [...kept.consumers.values()])
         if (c.config.mem_storage === true || c.config.durable_name === undefined)

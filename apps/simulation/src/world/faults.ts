@@ -6,6 +6,7 @@ import { headerBlock } from '../broker/wire.ts';
 import type { Chance } from '../host/chance.ts';
 import type { Line } from '../host/network.ts';
 import type { Process } from '../host/process.ts';
+import { elect } from './elections.ts';
 import { failReads } from './failing-reads.ts';
 import { LEASE_TTL_MS } from './stage.ts';
 import type { World } from './world.ts';
@@ -265,6 +266,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     failReads(world, chance, struck);
     if (chance.often(0.3)) process?.kill(); // a start reads most
   },
+  election: elect,
   'replica lags': (world, chance) => {
     const { inbox, dead } = world.names.streams;
     if (!world.isClustered) return;
@@ -295,6 +297,7 @@ const HINDER_ANSWERS = [
   'requests lost',
   'slow network',
   'last words late',
+  'election',
 ];
 
 /** Those that take nothing but posts out of a store, and leave the broker's clock alone. */
@@ -319,6 +322,7 @@ const BESIDE_BLACKOUTS = [
   'acks forged',
   'credentials torn',
   'replica lags',
+  'election',
   'channel stream trimmed',
 ];
 

@@ -24,6 +24,7 @@ import { isMentioned, type Post, postOf } from './post.ts';
 import { pair, RightsLedger } from './rights-ledger.ts';
 import { SpellLedger } from './spell-ledger.ts';
 import { DURABLE, LIVE } from './stage.ts';
+import { TextLedger } from './text-ledger.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
 
@@ -88,7 +89,7 @@ export class Ledger {
   #paused: Hold | undefined;
   #frontier = 0;
   readonly #acked = new Set<string>();
-  readonly #seqOfText = new Map<string, number>();
+  readonly #texts = new TextLedger();
   /** The frontier when a leave was answered. */
   readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
@@ -207,8 +208,7 @@ export class Ledger {
 
   /** A live copy names no sequence; each post has a text of its own. */
   surfacedByText(member: LifecycleKey, text: string): void {
-    const seq = this.#seqOfText.get(text);
-    if (seq !== undefined) this.surfaced(member, seq);
+    this.#texts.onceStored(text, (seq) => this.surfaced(member, seq));
   }
 
   /** A member is about to send a confirmation; it may get lost. */
@@ -216,7 +216,7 @@ export class Ledger {
     this.#acked.add(`${seq} ${member}`);
   }
   ackedByText(member: LifecycleKey, text: string): void {
-    this.acked(member, this.#seqOfText.get(text));
+    this.#texts.onceStored(text, (seq) => this.acked(member, seq));
   }
 
   /** A member is about to say that it will not take the post. */
@@ -406,7 +406,7 @@ export class Ledger {
 
   #posted(m: Stored): void {
     const post = postOf(this.#names.prefix, m);
-    for (const text of post.texts) this.#seqOfText.set(text, m.seq);
+    for (const text of post.texts) this.#texts.stored(text, m.seq);
     this.posts.set(m.seq, post);
     this.losses.posted(m.seq);
     this.#frontier = m.seq;

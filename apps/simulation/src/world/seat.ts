@@ -97,6 +97,8 @@ export class Seat {
       world.ledger.saw(`refused: ${code}`);
       if (code === 'defect') world.broke({ law: 'no defects', detail: String((e as Error).stack) });
     }
+    if (code === 'stream-missing')
+      world.broke({ law: 'no stream is missing', detail: process.name });
     if (code === 'rights-lost' && world.hasBlackouts) {
       world.grantAgain();
       this.#acceptsLosses = true;
