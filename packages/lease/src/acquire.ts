@@ -1,4 +1,4 @@
-import { answers, isMine, read, stay, took, wait, write } from './claim.ts';
+import { answers, isMine, read, readBack, stay, took, wait, write } from './claim.ts';
 import type {
   Acquiring,
   Ask,
@@ -100,7 +100,7 @@ function onRival(s0: Acquiring, seen: RowSeen, verdict: HostVerdict, nowMs: numb
     known?.revision === seen.revision
       ? known
       : { revision: seen.revision, firstSeenMs: nowMs, isRenewed: known !== undefined };
-  const s = { ...s0, rival };
+  const s = { ...s0, rival, ...(rival === known ? {} : { unwrittenSinceMs: undefined }) };
   const watchedMs = nowMs - rival.firstSeenMs;
   if (verdict === 'dead' || watchedMs >= timing.ttlMs)
     return write(s, { expectedRevision: seen.revision, how: 'superseded', ready: false, nowMs });
@@ -139,13 +139,11 @@ function onWritten(
   const { answer, nowMs } = e;
   if (answer.kind === 'done') return took(s, answer.value, ask, nowMs);
   // Whether it landed is read back: the row then says so, and its anchor with it.
-  if (answer.kind === 'unknown') return read(s);
-  // Nobody takes a write during an election; of a bucket that is missing the next read tells.
-  if (answer.reason === 'missing') {
-    const { untakenSinceMs = nowMs } = s;
-    return nowMs - untakenSinceMs < s.timing.startMaxMs
-      ? wait({ ...s, untakenSinceMs }, nowMs + s.timing.retryMs)
-      : refuse(s, { kind: 'unreachable', detail: answer.detail });
+  if (answer.kind === 'unknown') {
+    const { unwrittenSinceMs = nowMs } = s;
+    return nowMs - unwrittenSinceMs < s.timing.startMaxMs
+      ? readBack({ ...s, unwrittenSinceMs }, ask.row, nowMs)
+      : refuse(s, { kind: 'unreachable', detail: answer.cause });
   }
   if (answer.reason !== 'conflict') return refuse(s, bucketRefusal(answer.reason, answer.detail));
   const conflicts = s.conflicts + 1;

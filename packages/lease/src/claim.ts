@@ -38,6 +38,12 @@ export function read<S extends Asking>(s: S): Step {
 export const wait = <S extends Asking>(s: S, atMs: number): Step =>
   stay({ ...s, ask: { kind: 'none', atMs } });
 
+/** Whether an unanswered write landed. Paced: a leader without its majority says `unknown` at once, and answers reads. */
+export function readBack<S extends Asking>(s: S, { attemptMs }: StoredRow, nowMs: number): Step {
+  const atMs = attemptMs + s.timing.retryMs;
+  return nowMs >= atMs ? read(s) : wait(s, atMs);
+}
+
 export function write<S extends Asking>(
   s: S,
   o: { expectedRevision: number; how: How; ready: boolean; nowMs: number },

@@ -1,4 +1,4 @@
-import { answers, isMine, read, stay, took, wait, write } from './claim.ts';
+import { answers, isMine, read, readBack, stay, took, wait, write } from './claim.ts';
 import type {
   Ask,
   Decision,
@@ -71,7 +71,7 @@ function onWritten(
   const { answer, nowMs } = e;
   if (answer.kind === 'done')
     return confirmed(s, answer.value, ask.row.attemptMs, ask.row.ready, nowMs);
-  if (answer.kind === 'unknown') return read({ ...s, unsure: true });
+  if (answer.kind === 'unknown') return readBack({ ...s, unsure: true }, ask.row, nowMs);
   if (answer.reason === 'conflict') return doubt(s, 'renewal-refused', nowMs);
   // Not written, and the row is untouched: the window still counts. It ends the term if this stays.
   return wait(s, nowMs + s.timing.retryMs);
@@ -132,8 +132,11 @@ export function doubting(s: Doubting, e: LeaseEvent): Step {
       if (s.ask.kind !== 'write' || !answers(s.ask, e.request)) return stay(s);
       const { answer } = e;
       if (answer.kind === 'done') return took(s, answer.value, s.ask, e.nowMs);
-      if (answer.kind === 'unknown' || answer.reason === 'conflict') return read(s);
-      return unanswered(s, answer.detail, e.nowMs);
+      if (answer.kind === 'refused')
+        return answer.reason === 'conflict' ? read(s) : unanswered(s, answer.detail, e.nowMs);
+      return isOverdue(s, e.nowMs)
+        ? lose(s, 'unreachable', answer.cause)
+        : readBack(s, s.ask.row, e.nowMs);
     }
     case 'noticed':
       return s.quiesced && s.ask.kind === 'none' ? read(s) : stay(s);
@@ -155,8 +158,10 @@ function onAnswer(s: Doubting, seen: RowSeen | undefined, nowMs: number): Step {
   return lose(s, 'taken', `by ${seen.row?.incarnation ?? 'an unreadable row'}`);
 }
 
+const isOverdue = (s: Doubting, nowMs: number): boolean => nowMs - s.sinceMs >= s.timing.doubtMaxMs;
+
 function unanswered(s: Doubting, why: string, nowMs: number): Step {
-  if (nowMs - s.sinceMs >= s.timing.doubtMaxMs) return lose(s, 'unreachable', why);
+  if (isOverdue(s, nowMs)) return lose(s, 'unreachable', why);
   return wait(s, nowMs + s.timing.retryMs);
 }
 

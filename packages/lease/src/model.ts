@@ -122,8 +122,8 @@ export interface Acquiring extends Common {
   readonly waitUntilMs: number;
   /** Until then a holder that lives may give it back. */
   readonly giveBackUntilMs: number;
-  /** When nobody took a write for the first time. */
-  readonly untakenSinceMs?: number;
+  /** When a write went unanswered for the first time since a rival has written. */
+  readonly unwrittenSinceMs?: number | undefined;
   /** Last time that anything was answered. */
   readonly answeredMs: number;
   readonly ask: Ask;

@@ -68,11 +68,11 @@ test.each([
     const { tell, asked } = held();
     const renewal = asked(tell({ kind: 'tick', nowMs: 1_400 }));
     const request = asked(
-      tell({ kind: 'written', nowMs: 1_500, request: renewal, answer: unknown('timeout') }),
+      tell({ kind: 'written', nowMs: 2_400, request: renewal, answer: unknown('timeout') }),
     );
     const row = { ...identity, incarnation, ready: false, attemptMs: 1_400 };
     const answer = done({ revision, row, ageMs: 0 });
-    expect(tell({ kind: 'read', nowMs: 1_510, request, answer })).toMatchObject([next]);
+    expect(tell({ kind: 'read', nowMs: 2_410, request, answer })).toMatchObject([next]);
   },
 );
 

@@ -10,6 +10,7 @@ import {
   type StoredRow,
 } from '@plane3/lease';
 import { ManualTime, type MemoryFault, MemoryFence, MemoryLeaseBucket } from '@plane3/lease/memory';
+import { unknown } from '@plane3/protocol';
 
 /** One bucket, two fenced streams, one manual time, and daemons that share them. */
 export class Rig {
@@ -48,6 +49,8 @@ export class Daemon {
   readonly log: string[] = [];
   readonly notices: LeaseNotice[] = [];
   fault: MemoryFault | undefined;
+  /** So many writes are answered `unknown` at once, as during an election. */
+  untaken = 0;
   /** Set: the next quiesce waits for it. */
   quiescing: Promise<void> = Promise.resolve();
   armed: () => void = () => {};
@@ -70,7 +73,9 @@ export class Daemon {
           write: (r, expected) => {
             this.log.push('write');
             this.onWrite();
-            return row.write(r, expected);
+            if (this.untaken === 0) return row.write(r, expected);
+            this.untaken--;
+            return Promise.resolve(unknown('no leader'));
           },
           watch: (listener) => this.watching(() => row.watch(listener)),
         },

@@ -126,19 +126,23 @@ describe('taking the lease', () => {
 
   test.each([
     [1, { kind: 'held' }],
-    [Infinity, { refusal: { kind: 'unreachable' } }],
+    [100, { refusal: { kind: 'unreachable' } }],
   ])('after a long wait for a silent holder %d writes meet an election', async (count, end) => {
     const rig = new Rig({ ttlMs: 10_000 });
     rig.bucket.force(rig.foreignRow('silent'));
     const d = rig.daemon('d');
-    let writes = 0;
-    d.onWrite = () => {
-      if (++writes <= count) d.fault = 'missing';
-      queueMicrotask(() => {
-        d.fault = undefined;
-      });
-    };
+    d.untaken = count;
     expect(await d.acquire({ waitMs: 20_000 })).toMatchObject(end);
+  });
+
+  test('writes that are not taken while reads are answered: a holder repeats them at its pace, and not for ever', async () => {
+    const rig = new Rig({ ttlMs: 10_000 });
+    const d = rig.daemon('d');
+    await d.acquire();
+    d.untaken = 1_000;
+    await rig.time.pass(320_000);
+    expect(d.notices.at(-1)).toMatchObject({ kind: 'lost', reason: 'unreachable' });
+    expect(d.untaken).toBeGreaterThan(0);
   });
 
   test('S109: a row that the broker never expires is superseded after a TTL of silence', async () => {
