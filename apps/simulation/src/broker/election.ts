@@ -1,5 +1,6 @@
-import type { Message } from './wire.ts';
+import { headersOf, type Message } from './wire.ts';
 
+const EXPECTS = 'Nats-Expected-Last-Subject-Sequence';
 const REMOVAL = /\.STREAM\.(MSG\.DELETE|PURGE)\./;
 
 /** As by a stream that has no leader or is overrun: without a word, as if nobody were there, with an error. */
@@ -14,12 +15,23 @@ export class Election {
   vacant: Dropped | undefined;
   /** Nobody will answer these. */
   readonly log: Message[] = [];
+  readonly #underWay = new Set<string>();
 
   /** `undefined`: it is carried out as ever. */
   meet(m: Message, isCall: boolean): Dropped | undefined {
     if (this.vacant !== undefined) return isCall ? this.vacant : 'unheard';
     if (isCall && !REMOVAL.test(m.subject)) return undefined;
+    const claims = claimsOf(m);
+    if (claims.some((c) => this.#underWay.has(c))) return 'refused';
+    for (const c of claims) this.#underWay.add(c);
     this.log.push({ ...m, reply: '' });
     return 'silently';
   }
+}
+
+/** Its id, and the subject that it expects something of: a leader takes one write at a time with either. */
+function claimsOf(m: Message): string[] {
+  const h = headersOf(m.headers);
+  const expected = h.has(EXPECTS) ? (h.get(`${EXPECTS}-Subject`) ?? m.subject) : undefined;
+  return [h.get('Nats-Msg-Id'), expected].filter((c) => c !== undefined);
 }
