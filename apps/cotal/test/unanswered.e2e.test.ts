@@ -1,7 +1,7 @@
 // What could not be read, as during an election, is not taken for absent.
 import path from 'node:path';
-import { Bucket, BucketView, JetStreamApi, Link } from '@plane3/link';
-import { done, refused, unknown } from '@plane3/protocol';
+import { Bucket, BucketView, JetStreamApi, Link, NO_STREAM } from '@plane3/link';
+import { done, unknown } from '@plane3/protocol';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
 import { openContext, openMeshContext } from '../src/context.ts';
@@ -52,7 +52,7 @@ test('a start asks a cluster again that is not ready, at each of its steps', asy
     .spyOn(Bucket.prototype, 'get')
     .mockResolvedValueOnce(unknown('no leader'))
     .mockResolvedValueOnce(done(undefined));
-  vi.spyOn(Bucket.prototype, 'put').mockResolvedValueOnce(refused('no-stream'));
+  vi.spyOn(Bucket.prototype, 'put').mockResolvedValueOnce(NO_STREAM);
   let asked = 0;
   vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
     this: JetStreamApi,

@@ -210,8 +210,6 @@ export class DeadLetterBook {
     const o = await this.#write(entry, id);
     if (o.kind === 'done' && !o.value.duplicate)
       this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
-    // As while the store elects its leader, who would still take the first write.
-    if (o.kind === 'refused' && o.reason === 'no-stream') return unknown(o.detail);
     return o.kind === 'unknown' ? o : done(undefined);
   }
 

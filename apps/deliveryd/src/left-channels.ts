@@ -1,13 +1,6 @@
 import type { SoundPost } from '@plane3/fan-out';
 import { type Bucket, type Link, readBucket } from '@plane3/link';
-import {
-  done,
-  type LifecycleKey,
-  OneAtATime,
-  type Outcome,
-  parseRecord,
-  unknown,
-} from '@plane3/protocol';
+import { done, type LifecycleKey, OneAtATime, type Outcome, parseRecord } from '@plane3/protocol';
 import type { EntryFacts } from '@plane3/reader';
 import * as z from 'zod';
 import { fingerprintOf } from './fingerprint.ts';
@@ -120,15 +113,9 @@ export class LeftChannels {
       const notes = withLeave(this.#notes.get(member) ?? [], leave);
       this.#notes.set(member, notes);
       const row = Buffer.from(JSON.stringify({ v: 1, notes }));
-      const o = this.#orElecting(await this.#bucket.put(LEFT_PREFIX + member, row));
+      const o = await this.#bucket.put(LEFT_PREFIX + member, row);
       return o.kind === 'unknown' ? o : done(undefined);
     });
-  }
-
-  /** A bucket that elects its leader counts as silent. */
-  #orElecting(o: Outcome<number>): Outcome<number> {
-    const isUntaken = o.kind === 'refused' && o.reason === 'no-stream';
-    return isUntaken && this.#link.isClustered ? unknown(o.detail) : o;
   }
 
   has(member: LifecycleKey): boolean {
@@ -139,7 +126,7 @@ export class LeftChannels {
   forget(member: LifecycleKey): Promise<Outcome<void>> {
     return this.#turns.run(member, async () => {
       if (!this.has(member)) return done(undefined);
-      const o = this.#orElecting(await this.#bucket.remove(LEFT_PREFIX + member));
+      const o = await this.#bucket.remove(LEFT_PREFIX + member);
       if (o.kind === 'unknown') return o;
       this.#notes.delete(member);
       return done(undefined);

@@ -1,11 +1,4 @@
-import {
-  ERRORS,
-  type ErrorCode,
-  isPlane3Error,
-  type NotDone,
-  type Outcome,
-  Plane3Error,
-} from '@plane3/protocol';
+import { ERRORS, type ErrorCode, type NotDone, type Outcome, Plane3Error } from '@plane3/protocol';
 
 /** Another holder is there, or may be. */
 const OF_LEASE = ['fence-lost', 'superseded', 'lease-in-doubt'];
@@ -23,22 +16,13 @@ export const must = <T>(what: string, o: Outcome<T>): T => {
   throw whyNot(what, o);
 };
 
-/** A stream that elects its leader takes no write, just like one that is missing: `requireStreams` tells them apart. */
-export async function orElecting(e: unknown, requireStreams: () => Promise<void>): Promise<never> {
-  const detail = isPlane3Error(e) ? e.context['untaken'] : undefined;
-  if (typeof detail !== 'string') throw e;
-  await requireStreams();
-  throw new Plane3Error('broker-unreachable', { detail });
-}
-
 export function whyNot(what: string, o: NotDone): Plane3Error {
   if (o.kind === 'unknown')
     return new Plane3Error('broker-unreachable', { detail: `${what}: ${o.cause}` });
   const detail = `${what}: ${o.detail}`;
   if (o.reason === 'unanswered') return new Plane3Error('broker-unreachable', { detail });
-  if (o.reason === 'not-found') return new Plane3Error('stream-missing', { detail });
-  if (o.reason === 'missing' || o.reason === 'no-stream')
-    return new Plane3Error('stream-missing', { detail, context: { untaken: detail } });
+  if (o.reason === 'not-found' || o.reason === 'missing')
+    return new Plane3Error('stream-missing', { detail });
   if (o.reason === 'permission-denied') return denied(detail);
   if (OF_LEASE.includes(o.reason)) return new Plane3Error('lease-lost', { detail });
   if (o.reason in ERRORS) return new Plane3Error(o.reason as ErrorCode, { detail });

@@ -52,9 +52,7 @@ export async function shardCount(
     const record = new TextEncoder().encode(JSON.stringify({ v: 1, count: first }));
     const written = await bucket.put(KEY, record, 0);
     if (written.kind === 'done') return first;
-    if (written.kind === 'unknown') continue;
-    // Nobody takes a write during an election; of a bucket that is missing the next read tells.
-    if (written.reason === 'no-stream') await sleep(ELECTION_PAUSE_MS);
+    if (written.kind === 'unknown') await sleep(ELECTION_PAUSE_MS);
     else if (written.reason !== 'wrong-sequence') must('shards', written);
   }
   throw new Plane3Error('broker-unreachable', { detail: 'the number of shards cannot be read' });

@@ -26,14 +26,13 @@ import { LeaseDisplay } from './lease-display.ts';
 import type { Logger } from './log.ts';
 import { MembershipFeed } from './membership-feed.ts';
 import type { Mesh } from './mesh.ts';
-import { orElecting, whyNot } from './must.ts';
+import { whyNot } from './must.ts';
 import { Observation } from './observation.ts';
 import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
 import { type Settings, sharesSpace } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
-import { requireStreams } from './streams.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Totals } from './totals.ts';
@@ -288,13 +287,8 @@ export class ShardDaemon {
     return { leaseReleased: !rowLeft };
   }
 
-  #serveTerm(): Promise<void> {
-    const { connections, names } = this.#p;
-    return this.#beginTerm().catch((e) => orElecting(e, () => requireStreams(connections, names)));
-  }
-
   /** Fence, engine, ready; everything is new in each term. */
-  async #beginTerm(): Promise<void> {
+  async #serveTerm(): Promise<void> {
     const { log, settings, shard, connections, mesh, time } = this.#p;
     const doubts = this.#doubts;
     await this.#p.onHeld?.(this.incarnation); // another one may have served since the last time

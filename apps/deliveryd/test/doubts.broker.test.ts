@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { LeaseRuntime } from '@plane3/lease';
-import { Bucket, openLink } from '@plane3/link';
-import { leaseKey, refused } from '@plane3/protocol';
+import { Bucket, NO_STREAM, openLink } from '@plane3/link';
+import { leaseKey } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { eventually, startRelay } from '@plane3/testkit';
@@ -232,7 +232,7 @@ test.each(['shards', leaseKey(0)])('a start repeats an untaken write of %s', asy
   puts.mockImplementation(async function (this: Bucket, ...a) {
     if (a[0] !== key) return put.apply(this, a);
     puts.mockRestore();
-    return refused('no-stream', 'nobody listens on the subject');
+    return NO_STREAM;
   });
   expect((await world.daemon()).isRunning).toBe(true);
 });

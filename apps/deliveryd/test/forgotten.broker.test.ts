@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Bucket } from '@plane3/link';
-import { bucketStream, lifecycleKey, type NotDone, refused, unknown } from '@plane3/protocol';
+import { Bucket, NO_STREAM } from '@plane3/link';
+import { bucketStream, lifecycleKey, type NotDone, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
@@ -53,7 +53,7 @@ test('nobody accepts it who was not told of it, and who is told hears of other l
   await world.remakeStream(MEMBERS);
   const both = expect.stringMatching(/acl ends at.*members was made anew/);
   const accepting = () => world.daemon({ onRecreated: 'restart' });
-  await expect(accepting()).rejects.toMatchObject({ ...RIGHTS_LOST, message: both });
+  await expect(accepting()).rejects.toMatchObject({ ...(await RIGHTS_LOST), message: both });
   const { log } = await accepting();
   expect(log.find((l) => l.event === 'bucket.loss-accepted')).toMatchObject({ detail: both });
 });
@@ -122,7 +122,7 @@ test.each([
 function loseAnswer(
   method: 'get' | 'put',
   meanwhile: (send: () => unknown) => unknown,
-  answer: NotDone<'no-stream'> = unknown('timeout'),
+  answer: NotDone<never> = unknown('timeout'),
 ): void {
   const send = Bucket.prototype[method];
   const spy = vi.spyOn(Bucket.prototype, method);
@@ -139,7 +139,7 @@ function loseAnswer(
 test.each([
   ['get', unknown('timeout')],
   ['put', unknown('timeout')],
-  ['put', refused('no-stream')],
+  ['put', NO_STREAM],
 ] as const)(
   'and does not end before the broker has its note of that, though a %s fails (%j) and the sign is written over',
   async (method, answer) => {

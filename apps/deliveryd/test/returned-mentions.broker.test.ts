@@ -1,5 +1,5 @@
-import { Bucket, JetStreamApi, Link, Publisher } from '@plane3/link';
-import { lifecycleKey, refused } from '@plane3/protocol';
+import { Bucket, JetStreamApi, NO_STREAM, Publisher } from '@plane3/link';
+import { lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
@@ -153,11 +153,10 @@ test('a leave is not answered without its note where the bucket elects a leader'
   await aloneInABlock('inbox', () => mention('before'));
   await mention('elsewhere', 'other');
   const { put } = Bucket.prototype;
-  vi.spyOn(Link.prototype, 'isClustered', 'get').mockReturnValue(true);
   const puts = vi.spyOn(Bucket.prototype, 'put');
   puts.mockImplementation(async function (this: Bucket, ...a) {
     if (!a[0].startsWith('left.')) return put.apply(this, a);
-    return refused('no-stream', 'nobody listens on the subject');
+    return NO_STREAM;
   });
   const isAnswered = await leave().then(Boolean, () => false);
   vi.restoreAllMocks();

@@ -1,5 +1,4 @@
-import { Publisher } from '@plane3/link';
-import { refused } from '@plane3/protocol';
+import { NO_STREAM, Publisher } from '@plane3/link';
 import { onTestFinished, vi } from 'vitest';
 
 /** Nobody takes those writes, as while their stream elects its leader: until it is restored, or the test ends. */
@@ -9,6 +8,6 @@ export function untakenWrites(isUntaken: (subject: string) => boolean) {
   onTestFinished(() => writes.mockRestore());
   return writes.mockImplementation(function (this: Publisher, subject, body, headers, onAnswer) {
     if (!isUntaken(subject)) return publishWith.call(this, subject, body, headers, onAnswer);
-    queueMicrotask(() => onAnswer(refused('no-stream', 'nobody listens on the subject')));
+    queueMicrotask(() => onAnswer(NO_STREAM));
   });
 }

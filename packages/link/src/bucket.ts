@@ -148,7 +148,7 @@ export class Bucket {
     const stored = await this.#publisher.publish(subject, value, headers);
     if (stored.kind !== 'done') return stored;
     if (stored.value.stream !== this.stream)
-      return refused('no-stream', `${subject} is stored in ${stored.value.stream}`);
+      return refused('rejected', `${subject} is stored in ${stored.value.stream}`);
     return done(stored.value.seq);
   }
 

@@ -16,8 +16,8 @@ export function leaveIfCutOff(link: Link, outcome: Outcome<unknown>): void {
     doubts.delete(link);
     return;
   }
-  // Any other refusal may be that broker's own, or ours.
-  if (outcome.kind === 'refused' && outcome.reason !== 'no-stream') return;
+  // A refusal may be that broker's own, or ours.
+  if (outcome.kind === 'refused') return;
   if (!link.connected || link.nc.getServers().filter((s) => !s.gossiped).length < 2) return;
   const doubt = doubts.get(link);
   const patienceMs = doubt?.patienceMs ?? ELECTED_WITHIN_MS;

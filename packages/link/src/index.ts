@@ -60,7 +60,7 @@ export type {
   LinkSubscription,
 } from './link-types.ts';
 export { type ProvingApi, provedAtSeq, provedLastOf, provedNextOf } from './proved-reads.ts';
-export type { NotStored } from './publish-answer.ts';
+export { NO_STREAM, type NotStored } from './publish-answer.ts';
 export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from './publisher.ts';
 export { type ConsumerName, Puller } from './puller.ts';
 export { readBucket } from './read-bucket.ts';

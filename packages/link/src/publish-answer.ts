@@ -4,13 +4,7 @@ import { API_CODE, type ApiError, detailOf, isTransient, publishRefusalOf } from
 
 export type PublishRefusal =
   /** An expected last sequence did not hold; the detail has the broker's words and code. */
-  | 'wrong-sequence'
-  | 'store-full'
-  | 'too-large'
-  | 'permission-denied'
-  /** No stream listens on the subject. */
-  | 'no-stream'
-  | 'rejected';
+  'wrong-sequence' | 'store-full' | 'too-large' | 'permission-denied' | 'rejected';
 
 export interface Stored {
   readonly stream: string;
@@ -22,6 +16,12 @@ export interface Stored {
 export type PublishAnswer = Outcome<Stored, PublishRefusal>;
 export type NotStored = NotDone<PublishRefusal>;
 
+/**
+ * Always this very object. This try is not stored, but nothing else follows from it: a stream that elects its leader,
+ * or whose broker stops, answers like one that is missing, and may still store an earlier try. Only a read tells (ADR 113).
+ */
+export const NO_STREAM = unknown('no stream takes it: it has no leader, or is missing');
+
 const NO_RESPONDERS = 503;
 /** How the cause ends where a replicated stream was asked for two expectations at a time. */
 export const ANOTHER_UNDER_WAY = `(${API_CODE.anotherExpectation})`;
@@ -31,8 +31,7 @@ export const isIdUnderWay = (o: PublishAnswer): boolean =>
   o.kind === 'unknown' && o.cause.endsWith(`(${API_CODE.idUnderWay})`);
 
 export function answerOf(message: Msg): PublishAnswer {
-  if (message.data.length === 0 && message.headers?.code === NO_RESPONDERS)
-    return refused('no-stream', 'nobody listens on the subject');
+  if (message.data.length === 0 && message.headers?.code === NO_RESPONDERS) return NO_STREAM;
   let ack: { stream?: unknown; seq?: unknown; duplicate?: unknown; error?: ApiError };
   try {
     ack = JSON.parse(message.string());

@@ -21,7 +21,8 @@ const WINDOW_MAX = 8_192;
  *
  * Every publish is answered exactly once, and never before the call returned: `done` with what
  * was stored, `refused` with a reason that the broker gave or that was known before sending, or
- * `unknown` after a timeout, a disconnect or `close()`. The timeout begins anew while the broker
+ * `unknown` after a timeout, a disconnect or `close()`, and where no stream takes it (`NO_STREAM`).
+ * The timeout begins anew while the broker
  * answers what was sent before. An `unknown` one may be stored, now or
  * later: repeat it under the same `Nats-Msg-Id` or read back.
  *

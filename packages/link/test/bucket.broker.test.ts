@@ -1,4 +1,4 @@
-import { Bucket, JetStreamApi, type Link, readBucket } from '@plane3/link';
+import { Bucket, JetStreamApi, type Link, NO_STREAM, readBucket } from '@plane3/link';
 import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { apiCall, broker, createBucket, createStream, link, text, utf8 } from './support/links.ts';
@@ -79,10 +79,7 @@ test('a bucket that is not there is not-found, and no key of it is absent', asyn
   const { l } = await withBucket();
   const missing = new Bucket(l, undefined, 'missing');
   expect(await missing.get('k')).toMatchObject({ kind: 'refused', reason: 'not-found' });
-  expect(await missing.put('k', utf8(''), 0)).toMatchObject({
-    kind: 'refused',
-    reason: 'no-stream',
-  });
+  expect(await missing.put('k', utf8(''), 0)).toBe(NO_STREAM);
 });
 
 test('a write that another stream took is not taken for a write of the bucket', async () => {

@@ -2,13 +2,14 @@ import type { Link } from '@plane3/link';
 import { done, refused, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import { leaveIfCutOff } from '../src/cut-off.ts';
+import { NO_STREAM } from '../src/publish-answer.ts';
 
 const late = () => unknown('timeout');
 const ALONE = { nc: { getServers: () => [{}, { gossiped: true }] } };
 
 test.each([
   ['are not answered', late, {}, [20, 62, 144]],
-  ['find no stream', () => refused('no-stream', ''), {}, [20, 62, 144]],
+  ['find no stream', () => NO_STREAM, {}, [20, 62, 144]],
   ['are stored once', (s: number) => (s === 30 ? done(1) : late()), {}, [20, 52, 94, 176]],
   ['wait for elections', (s: number) => (s % 18 === 0 ? done(1) : late()), {}, []],
   ['are refused by the stream', () => refused('store-full', ''), {}, []],

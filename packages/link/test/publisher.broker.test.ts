@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   JetStreamApi,
   type Link,
+  NO_STREAM,
   type PublishAnswer,
   Publisher,
   SharedHeaders,
@@ -55,7 +56,6 @@ test.each([
   ['store-full', { max_msgs: 1, discard: 'new' }, [], 1, 's.a'],
   ['store-full', { max_bytes: 200, discard: 'new' }, [], 150, 's.a'],
   ['too-large', { max_msg_size: 100 }, [], 101, 's.a'],
-  ['no-stream', {}, [], 1, 'elsewhere'],
   ['rejected', {}, [['Nats-Expected-Last-Msg-Id', 'no']], 1, 's.a'],
 ] as const)('%s is a refusal of its own', async (reason, config, headers, bytes, subject) => {
   const { l } = await withStream(config);
@@ -66,6 +66,11 @@ test.each([
     reason,
   });
   expect(p.open).toBe(0);
+});
+
+test('that no stream takes it is no refusal: one that elects its leader answers the same', async () => {
+  const { l } = await withStream();
+  expect(await new Publisher(l).publish('elsewhere', utf8('x'), undefined)).toBe(NO_STREAM);
 });
 
 test('what the broker would not take at all is refused before it is sent', async () => {

@@ -16,7 +16,7 @@ import {
 } from '@plane3/protocol';
 import type { PostOptions } from './model.ts';
 
-export type PostRefusal = PublishRefusal | 'malformed' | 'broker-unreachable';
+export type PostRefusal = PublishRefusal | 'no-stream' | 'malformed' | 'broker-unreachable';
 
 export interface PostSender {
   readonly space: string;

@@ -1,7 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
-import type { Link, Publisher, Stored } from '@plane3/link';
+import { type Link, NO_STREAM, type Publisher, type Stored } from '@plane3/link';
 import {
-  causeOf,
   done,
   type Lifecycle,
   type Outcome,
@@ -11,7 +10,6 @@ import {
   type Refused,
   refused,
   type SpaceNames,
-  unknown,
 } from '@plane3/protocol';
 import type { Listing } from './listing.ts';
 import type { DirectGuarantee, DirectReceipt, PostOptions, Receipt } from './model.ts';
@@ -108,6 +106,8 @@ export class Posting {
     const isSent = this.#p.link.connected;
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     this.#p.onWritten(stored);
+    if (stored === NO_STREAM)
+      return tried === undefined ? refused('no-stream', NO_STREAM.cause) : NO_STREAM;
     const isSame = tried !== undefined && tried.digest === digestOf(text, o);
     if (stored.kind === 'done') this.#unanswered.delete(key);
     if (stored.kind === 'unknown' && isSent)
@@ -117,9 +117,6 @@ export class Posting {
       });
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);
-    // The leader that has left the earlier try unanswered may have stored it.
-    if (tried !== undefined && stored.kind === 'refused' && stored.reason === 'no-stream')
-      return unknown(causeOf(stored));
     if (stored.kind !== 'done') return stored;
     return done({ ...stored.value, isOurs: !stored.value.duplicate || isSame });
   }

@@ -1,4 +1,5 @@
-import { done, refused, spaceNames, unknown } from '@plane3/protocol';
+import { NO_STREAM } from '@plane3/link';
+import { done, spaceNames, unknown } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { Posting, type PostingPorts } from '../src/posting.ts';
 
@@ -37,7 +38,7 @@ test.each([
 );
 
 test('a post that may be stored is not called refused when its repeat falls into an election', async () => {
-  const posting = postingWith([refused('no-stream'), unknown('timeout'), refused('no-stream')]);
+  const posting = postingWith([NO_STREAM, unknown('timeout'), NO_STREAM]);
   for (const kind of ['refused', 'unknown', 'unknown'])
     expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({ kind });
 });

@@ -196,9 +196,6 @@ export class EndpointTimers {
     const body = new TextEncoder().encode(JSON.stringify({ v: 1, timerId, generation, deadline }));
     const stored = await this.#publisher.publish(timerSubject(names.prefix, at), body, undefined);
     leaveIfCutOff(this.#o.space, stored);
-    // An election passes: the same request of another caller may be stored by now, so the checkpoint has to stay.
-    if (stored.kind === 'refused' && stored.reason === 'no-stream' && this.#o.space.isClustered)
-      return unknown(causeOf(stored));
     if (stored.kind === 'refused') return translated(stored.reason, stored.detail);
     return stored.kind === 'done' ? done(timer) : stored;
   }

@@ -1,5 +1,13 @@
-import { Bucket, JetStreamApi, type Link, openLink, Publisher, Puller } from '@plane3/link';
-import { checkpointStatusKey, refused, spaceNames } from '@plane3/protocol';
+import {
+  Bucket,
+  JetStreamApi,
+  type Link,
+  NO_STREAM,
+  openLink,
+  Publisher,
+  Puller,
+} from '@plane3/link';
+import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { EndpointTimers, type Expiry } from '@plane3/timers';
@@ -149,14 +157,13 @@ describe('what a run says of its timer', () => {
     const [t, atMs] = [instance(), Date.now() + HOUR_MS];
     const { publish } = Publisher.prototype;
     let twin: Promise<unknown> | undefined;
-    using _cluster = vi.spyOn(link, 'isClustered', 'get').mockReturnValue(true);
     using writes = vi.spyOn(Publisher.prototype, 'publish');
     writes.mockImplementation(async function (this: Publisher, subject, ...rest) {
       if (twin !== undefined || !subject.endsWith('.schedule'))
         return publish.call(this, subject, ...rest);
       twin = t.request('elect', atMs);
       await twin;
-      return refused('no-stream');
+      return NO_STREAM;
     });
     const first = await t.request('elect', atMs);
     expect(await twin).toMatchObject({ kind: 'done' });

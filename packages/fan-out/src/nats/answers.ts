@@ -8,7 +8,6 @@ const WRITE: Readonly<Record<PublishRefusal, StoreRefusal>> = {
   'store-full': 'store-full',
   'too-large': 'too-large',
   'permission-denied': 'permission-denied',
-  'no-stream': 'missing',
   rejected: 'rejected',
 };
 

@@ -59,8 +59,6 @@ function toWrite(o: NotStored): Outcome<never, GapWriteRefusal> {
   switch (o.reason) {
     case 'wrong-sequence':
       return refused('conflict', o.detail);
-    case 'no-stream':
-      return refused('missing', o.detail);
     case 'store-full':
     case 'permission-denied':
       return refused(o.reason, o.detail);

@@ -159,7 +159,6 @@ const API_REFUSALS = {
 const PUBLISH_REFUSALS = {
   'wrong-sequence': 'conflict',
   'permission-denied': 'permission-denied',
-  'no-stream': 'missing',
   'store-full': 'store-full',
   'too-large': 'rejected',
   rejected: 'rejected',

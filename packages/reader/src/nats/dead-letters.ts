@@ -73,9 +73,6 @@ export class NatsDeadLetters implements DeadLetters {
     const before = await this.#o.api.lastOf(this.#stream, this.#fenceSubject);
     if (before.kind !== 'done') return inOurWords(before);
     const written = await this.#o.publisher.publish(this.#fenceSubject, new Uint8Array(0), []);
-    // The stream has just answered: it elects a leader, and the old fence stands.
-    if (written.kind === 'refused' && written.reason === 'no-stream')
-      return unknown(written.detail);
     if (written.kind !== 'done') return answerOf(written);
     const held = await this.#o.holdsFence();
     if (held.kind !== 'done')

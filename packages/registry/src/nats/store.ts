@@ -244,5 +244,5 @@ function translateRead(o: NotDone<ApiRefusal>): NotDone<StoreRefusal> {
 function translateWrite(o: Outcome<number, PublishRefusal>): Outcome<number, WriteRefusal> {
   if (o.kind !== 'refused') return o;
   if (o.reason === 'wrong-sequence') return refused('conflict', o.detail);
-  return refused(o.reason === 'no-stream' ? 'missing' : o.reason, o.detail);
+  return refused(o.reason, o.detail);
 }

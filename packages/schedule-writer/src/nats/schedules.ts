@@ -1,4 +1,10 @@
-import { type ApiRefusal, type JetStreamApi, type Publisher, provedLastOf } from '@plane3/link';
+import {
+  type ApiRefusal,
+  type JetStreamApi,
+  NO_STREAM,
+  type Publisher,
+  provedLastOf,
+} from '@plane3/link';
 import {
   causeOf,
   done,
@@ -79,6 +85,8 @@ export class NatsSchedules implements Schedules {
       ],
     );
     if (stored.kind === 'done') return done(stored.value.seq);
+    // The writer stands back for a while then, and keeps the request.
+    if (stored === NO_STREAM) return refused('no-stream', NO_STREAM.cause);
     if (stored.kind === 'unknown') return stored;
     const { reason, detail } = stored;
     return refused(reason === 'too-large' ? 'rejected' : reason, detail);

@@ -7,7 +7,6 @@ import {
   Plane3Error,
   refused,
   type SpaceNames,
-  unknown,
 } from '@plane3/protocol';
 import {
   compareStream,
@@ -90,8 +89,6 @@ export async function writeDefaults(
     const put = await channels.put(CHANNEL_DEFAULTS_KEY, value, 0);
     if (put.kind === 'done') return done(true);
     if (put.kind === 'unknown') return put;
-    // It has just been read: a cluster routes to a new bucket a moment after it has made it.
-    if (put.reason === 'no-stream') return unknown(put.detail);
     // Somebody else wrote it between the look and the write: theirs stands.
     if (put.reason === 'wrong-sequence') return done(false);
     return refused(put.reason === 'permission-denied' ? put.reason : 'rejected', put.detail);
