@@ -78,11 +78,11 @@ groups:
         annotations:
           summary: "{{ $value }} timers are due and did not fire"
       - alert: DeliveryCredentialEnds
-        # Before the last tenth of 24 hours, in which the daemon is degraded.
-        expr: deliveryd_credential_left_seconds < 14400
+        # Renewed at 0.75, taken up unasked at 0.8; from 0.9 the daemon is degraded.
+        expr: deliveryd_credential_spent_ratio > 5 / 6
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.credential }} ends within four hours and is not renewed"
+          summary: "{{ $labels.credential }} is in the last sixth of its time and is not renewed"
       - alert: DeliveryRepairs
         expr: increase(deliveryd_repairs_total[15m]) > 10
         labels: { severity: warning }

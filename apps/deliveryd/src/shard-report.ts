@@ -25,7 +25,7 @@ export function reportOfAll(reports: readonly DeliveryReport[]): DeliveryReport 
 function together(name: string, n: number, before: number | undefined): number {
   if (before === undefined) return n;
   if (name.endsWith('left_seconds')) return Math.min(n, before);
-  return /_(ms|at)$/.test(name) ? Math.max(n, before) : n + before;
+  return /_(ms|at|ratio)$/.test(name) ? Math.max(n, before) : n + before;
 }
 
 function sum(a: StatusPart, b: StatusPart): StatusPart {

@@ -139,6 +139,7 @@ export class StandingLinks {
       counters[`${name}.left_seconds`] = Math.round((own.expiresAtMs - nowMs) / 1_000);
       facts[name] = `expires ${new Date(own.expiresAtMs).toISOString()}`;
       const spent = shareSpent(own, nowMs);
+      counters[`${name}.spent_ratio`] = spent;
       if (spent >= 1) bad.push(`${name} is expired`);
       else if (spent >= DEGRADED_SHARE) bad.push(`${name} ends soon and is not renewed`);
     }

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { adoptShort } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
 
@@ -49,4 +50,12 @@ test('a standby tells when its credentials end', async () => {
 test('the shares of all daemons tell a shard that nobody has', async () => {
   const first = await world.daemon({ ...HTTP, shards: 2, shard: '0' });
   expect(await metric(first, 'shards_held_ratio')).toBe(0.5);
+});
+
+test('a credential is overdue by the share of its lifetime, however short that is', async () => {
+  const daemon = await world.daemon(HTTP);
+  await adoptShort(world, 600_000);
+  const of = (name: string) => metric(daemon, `credential_${name}{credential="delivery"}`);
+  await expect.poll(() => of('spent_ratio')).toBeGreaterThan(1 / 600);
+  expect(await of('spent_ratio')).toBeCloseTo(1 - (await of('left_seconds')) / 600, 1);
 });

@@ -56,9 +56,16 @@ test.each([
 test('of several shards what is counted is added, and times are those of the worst', () => {
   const of = (left: number, age: number, posts: number): DeliveryReport => ({
     ...startingReport('main'),
-    parts: { any: part({ 'delivery.left_seconds': left, 'rights.proof_age_ms': age, posts }) },
+    parts: {
+      any: part({
+        'delivery.left_seconds': left,
+        'rights.proof_age_ms': age,
+        spent_ratio: 0.5,
+        posts,
+      }),
+    },
   });
   expect(reportOfAll([of(100, 7, 1), of(99, 5, 2), of(100, 6, 3)])?.parts['any']).toMatchObject({
-    counters: { 'delivery.left_seconds': 99, 'rights.proof_age_ms': 7, posts: 6 },
+    counters: { 'delivery.left_seconds': 99, 'rights.proof_age_ms': 7, spent_ratio: 0.5, posts: 6 },
   });
 });

@@ -198,6 +198,12 @@ export const CATALOGUE: readonly Metric[] = [
     ({ credentials }) => endingIn(credentials, '.left_seconds'),
     'credential',
   ),
+  gauge(
+    'deliveryd_credential_spent_ratio',
+    'Of its lifetime; it is renewed at 0.75',
+    ({ credentials }) => endingIn(credentials, '.spent_ratio'),
+    'credential',
+  ),
   counter('deliveryd_timers_armed_total', 'Timers armed', of('schedule_writer', 'armed')),
   counter(
     'deliveryd_timers_refused_total',
