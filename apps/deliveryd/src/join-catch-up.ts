@@ -51,5 +51,7 @@ export async function catchUpJoin(
   if (noted.kind !== 'stored') return unknown('the loss was not noted');
   // Last: a successor reads notices only when it starts.
   const held = await p.holdsFence();
-  return held.kind === 'done' ? done(lost === undefined ? {} : { lost }) : held;
+  if (held.kind !== 'done') return held;
+  if (to > from) p.fanOut.countMissed(copied.value);
+  return done(lost === undefined ? {} : { lost });
 }

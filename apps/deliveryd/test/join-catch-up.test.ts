@@ -1,7 +1,7 @@
 import { type FanOut, GapLedger } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
 import { done, unknown } from '@plane3/protocol';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { catchUpJoin } from '../src/join-catch-up.ts';
 
 const row = { member: 'local.bob.u', channel: 'team', generation: 1, incarnation: 'a1' };
@@ -12,7 +12,10 @@ test.each([
   ['loses the fence while it notes a loss', true, 'unknown'],
 ])('a join that is caught up by a daemon that %s', async (_, isOvertaken, kind) => {
   const store = new MemoryGapStore();
-  const fanOut = { catchUp: async () => done({ lost: { from: 3, to: 4 } }) } as unknown as FanOut;
+  const fanOut = {
+    catchUp: async () => done({ lost: { from: 3, to: 4 } }),
+    countMissed: vi.fn(),
+  } as unknown as FanOut;
   const parts = {
     fanOut,
     reader: { disposing: () => [] },
@@ -22,6 +25,7 @@ test.each([
       isOvertaken && store.rows.size > 0 ? unknown('another fence') : done(undefined),
   };
   expect(await catchUpJoin(parts, { row, from: 2, to: 6 })).toMatchObject({ kind });
+  expect(fanOut.countMissed).toHaveBeenCalledTimes(isOvertaken ? 0 : 1);
 });
 
 // Its answer may be lost, or go to a retry in the background that nobody looks at.

@@ -1,4 +1,6 @@
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { FanOut } from '@plane3/fan-out';
+import { unknown } from '@plane3/protocol';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { adoptShort } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
@@ -8,7 +10,10 @@ let world: World;
 beforeEach(async () => {
   world = await World.start();
 });
-afterEach(() => world.stop());
+afterEach(() => {
+  vi.restoreAllMocks();
+  return world.stop();
+});
 
 async function metric({ delivery }: RunningDaemon, name: string): Promise<number> {
   const headers = { Authorization: `Bearer ${HTTP.httpToken}` };
@@ -58,4 +63,26 @@ test('a credential is overdue by the share of its lifetime, however short that i
   const of = (name: string) => metric(daemon, `credential_${name}{credential="delivery"}`);
   await expect.poll(() => of('spent_ratio')).toBeGreaterThan(1 / 600);
   expect(await of('spent_ratio')).toBeCloseTo(1 - (await of('left_seconds')) / 600, 1);
+});
+
+test('what a join has missed counts once, however often it is caught up', async () => {
+  const daemon = await world.daemon({ ...HTTP, memberEntriesMax: 100 });
+  const bob = await world.agent('bob');
+  const poster = await world.foreign(await world.agent('poster'));
+  const from = await poster.post('team', 'before');
+  for (let i = 1; i < 300; i++) await poster.post('team', 'more');
+  await world.fannedOut(await poster.post('team', 'last'));
+  const { catchUp } = FanOut.prototype;
+  vi.spyOn(FanOut.prototype, 'catchUp').mockImplementationOnce(async function (
+    this: FanOut,
+    request,
+  ) {
+    await catchUp.call(this, request);
+    return unknown('its last answer was lost');
+  });
+  await world.joinAs(bob, 'team', from);
+  const missed = 300 - (await world.pending(bob));
+  expect(missed).toBeGreaterThan(0);
+  expect(await metric(daemon, 'copies_over_limit_total')).toBe(missed);
+  expect(await metric(daemon, 'catch_up_gaps_total{reason="evicted"}')).toBe(0);
 });

@@ -15,6 +15,7 @@ export const noCounts = (): Counters => ({
   pullsEnded: zeroes(...PULL_ENDS),
   evicted: 0,
   overLimit: 0,
+  catchUpGaps: zeroes('evicted', 'too-large'),
   buried: zeroes(
     'malformed-subject',
     'sender-mismatch',

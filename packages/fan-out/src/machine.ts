@@ -163,8 +163,10 @@ function apply(s: State, event: Event, out: Decision[]): void {
       s.storeSeq = Math.max(s.storeSeq, event.storeSeq);
       s.counters.caughtUp++;
       break;
-    case 'catch-up-over-limit':
-      s.counters.overLimit += event.copies;
+    case 'catch-up-missed':
+      s.counters.overLimit += event.overLimit;
+      if (event.tooLarge > 0) s.counters.catchUpGaps['too-large']++;
+      if (event.isEvicted) s.counters.catchUpGaps.evicted++;
       break;
     case 'stored-beside':
       s.isCursorOvertaken = true;

@@ -225,6 +225,8 @@ export interface Counters {
   evicted: number;
   /** Owed copies that were not written because the member's part of the store was full. */
   overLimit: number;
+  /** Catch-ups, not posts: nobody knows how many of a range that is gone were of the channel. */
+  catchUpGaps: Record<'evicted' | 'too-large', number>;
   buried: Record<BurialReason, number>;
   mentions: Record<MentionOutcome, number>;
 }
@@ -395,7 +397,12 @@ export type Event =
   | { readonly kind: 'rechecked'; readonly copy: Copy; readonly owed: boolean }
   /** Entries were stored that move no cursor: by a catch-up, or by somebody else. */
   | { readonly kind: 'stored-beside' }
-  | { readonly kind: 'catch-up-over-limit'; readonly copies: number }
+  | {
+      readonly kind: 'catch-up-missed';
+      readonly overLimit: number;
+      readonly tooLarge: number;
+      readonly isEvicted: boolean;
+    }
   | { readonly kind: 'caught-up'; readonly storeSeq: number }
   | { readonly kind: 'fence-lost'; readonly detail: string }
   | { readonly kind: 'stop' };

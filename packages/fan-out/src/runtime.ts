@@ -173,6 +173,11 @@ export class FanOut {
     }
   }
 
+  /** Counts what a catch-up has missed. Only whoever asked for it knows that it will not be repeated. */
+  countMissed({ overLimit = 0, tooLarge = 0, lost }: Partial<CaughtUp>): void {
+    this.dispatch({ kind: 'catch-up-missed', overLimit, tooLarge, isEvicted: lost !== undefined });
+  }
+
   private catchUpsRunning(): number {
     let running = 0;
     for (const c of this.catchUps) if (c.running) running++;
@@ -197,12 +202,7 @@ export class FanOut {
       ...(sign === undefined ? {} : { sign }),
       ended,
       hasRoom: (bytes) => this.performer.hasRoom(request.member, request.channel, bytes),
-      noteLosses: (losses) =>
-        new Promise((told) => {
-          const copies = losses.filter((l) => l.reason === 'store-limit').length;
-          this.dispatch({ kind: 'catch-up-over-limit', copies });
-          this.ports.losses.note(losses, told);
-        }),
+      noteLosses: (losses) => new Promise((told) => this.ports.losses.note(losses, told)),
       onStored: (post, storeSeq, signature) => {
         this.dispatch({ kind: 'caught-up', storeSeq });
         const { member, generation } = request;

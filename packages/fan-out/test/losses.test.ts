@@ -264,6 +264,7 @@ describe('S149 the limit of a member’s part of the store', () => {
     expect(await f.catchUp({ ...at, from: 3, to: 4 })).toMatchObject({ value: { copied: 1 } });
     const o = await f.catchUp({ ...at, from: 4, to: 6 });
     expect(o).toMatchObject({ value: { copied: 0, overLimit: 2 } });
+    if (o.kind === 'done') f.countMissed(o.value);
     expect(f.status().counters.overLimit).toBe(2);
     expect(w.gaps.gapsOf(BOB, [])).toEqual([
       { channel: 'team', from: 5, to: 6, reason: 'store-limit' },
@@ -349,4 +350,13 @@ test('a post that is put aside because daemons ended at it is told to those who 
   expect(w.gaps.gapsOf(BOB, [joined('team'), joined('live'), joined('ops')])).toEqual([
     { channel: 'team', from: 1, to: 1, reason: 'crashed' },
   ]);
+});
+
+test('a catch-up with a gap counts as one, and not as posts that fan-out has lost', async () => {
+  const f = await team().started();
+  for (const missed of [{ lost: { from: 1, to: 900 } }, { tooLarge: 3 }, {}]) f.countMissed(missed);
+  expect(f.status().counters).toMatchObject({
+    evicted: 0,
+    catchUpGaps: { evicted: 1, 'too-large': 1 },
+  });
 });

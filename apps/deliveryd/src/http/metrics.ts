@@ -126,6 +126,12 @@ export const CATALOGUE: readonly Metric[] = [
     total('fan_out', 'over_limit'),
   ),
   counter(
+    'deliveryd_catch_up_gaps_total',
+    'Joins that may have missed earlier posts',
+    total('fan_out', 'catch_up_gaps.'),
+    'reason',
+  ),
+  counter(
     'deliveryd_mentions_total',
     'Mentions, by outcome',
     total('fan_out', 'mentions.'),
