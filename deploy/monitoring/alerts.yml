@@ -22,11 +22,10 @@ groups:
         annotations:
           summary: No daemon that is scraped has some shard
       - alert: DeliveryStandsStill
-        expr: deliveryd_posts_waiting > 0 and rate(deliveryd_posts_total[5m]) == 0
-        for: 2m
+        expr: deliveryd_standstill_seconds > 120
         labels: { severity: critical }
         annotations:
-          summary: Posts wait and none is copied
+          summary: In some shard posts wait and none is copied
       - alert: DeliveryPartDegraded
         expr: deliveryd_part_serving == 0
         for: 5m

@@ -5,6 +5,7 @@ import type { Registry } from 'prom-client';
 import { admit } from './admission.ts';
 import { type Connections, openConnections } from './connections.ts';
 import { type HostTime, timeOf } from './host.ts';
+import { Motion } from './http/motion.ts';
 import { type Logger, neverThrowing } from './log.ts';
 import { type Mesh, resolveMesh } from './mesh.ts';
 import { remembered } from './remembered.ts';
@@ -77,9 +78,11 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   const report = () => shards?.status() ?? startingReport(settings.space);
   const totals = new Totals();
   const sinceMs = performance.now();
+  const motion = new Motion();
   const lasting = () => ({
     totals: totals.read(),
     upMs: performance.now() - sinceMs,
+    stillMs: motion.stillMs(shards?.reports() ?? [], performance.now()).get('fan-out'),
     heldShare: shards?.heldShare,
     credentials: connections?.standing.part().counters,
   });

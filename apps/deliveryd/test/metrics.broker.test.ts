@@ -86,3 +86,17 @@ test('what a join has missed counts once, however often it is caught up', async 
   expect(await metric(daemon, 'copies_over_limit_total')).toBe(missed);
   expect(await metric(daemon, 'catch_up_gaps_total{reason="evicted"}')).toBe(0);
 });
+
+test('a shard that moves hides none that stands still', async () => {
+  const starts = vi.spyOn(FanOut.prototype, 'start');
+  const daemon = await world.daemon({ ...HTTP, shards: 2 });
+  const poster = await world.foreign(await world.agent('poster'));
+  const stuck = starts.mock.contexts[0] as FanOut;
+  const frozen = { ...stuck.status(), cursorLag: 1 };
+  const status = vi.spyOn(stuck, 'status').mockReturnValue(frozen);
+  const still = () => poster.post('team', 'more').then(() => metric(daemon, 'standstill_seconds'));
+  await expect.poll(still).toBeGreaterThan(1);
+  await expect.poll(() => metric(daemon, 'posts_total')).toBeGreaterThan(0);
+  status.mockRestore();
+  await expect.poll(still).toBe(0);
+});

@@ -7,6 +7,8 @@ import type { Counts } from '../totals.ts';
 export interface Lasting {
   readonly totals: Counts;
   readonly upMs: number;
+  /** For how long fan-out has stood still, in the worst shard. */
+  readonly stillMs?: number | undefined;
   /** Of the space's shards, from 0 to 1. */
   readonly heldShare?: number | undefined;
   /** The counters of that part. */
@@ -113,6 +115,11 @@ export const CATALOGUE: readonly Metric[] = [
     'deliveryd_posts_waiting',
     'Posts the stored cursor does not cover',
     of('fan_out', 'cursor_lag'),
+  ),
+  gauge(
+    'deliveryd_standstill_seconds',
+    'For how long scrapes have seen posts wait and none decided, in the worst shard',
+    (f) => seconds(f.stillMs ?? 0),
   ),
   counter('deliveryd_posts_buried_total', 'Posts put aside', total('fan_out', 'buried.'), 'reason'),
   counter(

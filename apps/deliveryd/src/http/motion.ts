@@ -36,7 +36,14 @@ export class Motion {
 
   /** Names of the loops that stand still. */
   look(reports: readonly DeliveryReport[], nowMs: number): string[] {
-    const still = new Set<string>();
+    return [...this.stillMs(reports, nowMs)]
+      .filter(([, ms]) => ms >= STANDSTILL_MS)
+      .map(([name]) => name);
+  }
+
+  /** Of each loop with work, for how long its worst shard has been seen to do none. */
+  stillMs(reports: readonly DeliveryReport[], nowMs: number): ReadonlyMap<string, number> {
+    const still = new Map<string, number>();
     const seen = new Map<string, Seen>();
     for (const report of reports)
       for (const loop of LOOPS) {
@@ -47,9 +54,9 @@ export class Motion {
         const before = this.#seen.get(key);
         const since = before?.done === done ? before : { done, sinceMs: nowMs };
         seen.set(key, since);
-        if (nowMs - since.sinceMs >= STANDSTILL_MS) still.add(loop.name);
+        still.set(loop.name, Math.max(still.get(loop.name) ?? 0, nowMs - since.sinceMs));
       }
     this.#seen = seen;
-    return [...still];
+    return still;
   }
 }
