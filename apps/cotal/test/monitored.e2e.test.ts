@@ -1,0 +1,27 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Finding } from '../src/doctor/finding.ts';
+import { Mesh } from './cli.ts';
+
+const mesh = new Mesh();
+beforeAll(async () => {
+  await mesh.ok('up');
+  await mesh.ok('agent', 'add', 'bob', '--read', 'team', '--write', 'team');
+});
+afterAll(() => mesh.end());
+
+test('doctor tells of an agent’s credential in its last days, until its repair is run', async () => {
+  const onDay = async (day: number, ...args: string[]) => {
+    const clock = `const { now } = Date; Date.now = () => now() + ${day} * 86_400_000;`;
+    const program = mesh.startAfter(clock, ...args, '--json');
+    await program.exit();
+    return JSON.parse(program.stdout) as { findings: Finding[] };
+  };
+  const told = async (day: number) =>
+    (await onDay(day, 'doctor')).findings.filter((f) => f.id === 'agent-credential-ends');
+  expect(await told(26)).toEqual([]);
+  expect(await told(28)).toMatchObject([
+    { what: expect.stringContaining('local.bob ends in'), repair: 'cotal agent renew bob' },
+  ]);
+  await onDay(28, 'agent', 'renew', 'bob');
+  expect(await told(28)).toEqual([]);
+});
