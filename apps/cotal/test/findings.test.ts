@@ -90,6 +90,9 @@ const ofPart = (name: string, p: Partial<StatusPart>) => ({
 const endLost = (atMs: number) =>
   ofPart('views', { counters: { 'memberships.end_lost_at': atMs } });
 
+const dropped = (atMs: number) =>
+  ofPart('fan_out', { counters: { 'mentions.over-budget': 2, over_budget_at: atMs } });
+
 const CASES: readonly [string, string, Partial<Facts>][] = [
   [
     'a certificate near its end',
@@ -291,6 +294,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     ofPart('fan_out', { state: 'degraded', facts: { trouble: 'store-full' } }),
   ],
   ['overdue timers', 'timers-overdue', ofPart('schedule_writer', { counters: { overdue_now: 2 } })],
+  ['dropped mentions', 'mentions-dropped', dropped(WELL.nowMs)],
   ['dead letters', 'dead-letters', ofPart('reader', { counters: { dead_letters_kept: 3 } })],
   [
     'retention loss',
@@ -327,6 +331,7 @@ const BY_HAND = [
   'no-room',
   'store-full',
   'posts-lost',
+  'mentions-dropped',
 ];
 
 test.each([
@@ -385,6 +390,10 @@ test('no agent makes up damage, and none outlasts a start with the same pid', ()
 
 test('lost changes are warned of for a day', () => {
   expect(findingsOf({ ...WELL, ...endLost(WELL.nowMs - 86_400_000) })).toEqual([]);
+});
+
+test('dropped mentions are told for a day', () => {
+  expect(findingsOf({ ...WELL, ...dropped(WELL.nowMs - 86_400_000) })).toEqual([]);
 });
 
 test('nothing is found on a mesh that is well', () => {

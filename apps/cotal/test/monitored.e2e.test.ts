@@ -25,3 +25,12 @@ test('doctor tells of an agent’s credential in its last days, until its repair
   await onDay(28, 'agent', 'renew', 'bob');
   expect(await told(28)).toEqual([]);
 });
+
+test('check warns of mentions that were dropped', async () => {
+  await mesh.ok('channel', 'set', 'team', '--class', 'live');
+  const names = Array.from({ length: 258 }, (_, i) => ['--mention', `n${i}`]).flat();
+  await mesh.ok('post', 'team', 'all', '--as', 'bob', ...names);
+  await expect
+    .poll(async () => (await mesh.run('check', 'delivery')).stdout)
+    .toMatch(/WARNING.*2 mentions/);
+});

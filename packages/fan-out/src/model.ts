@@ -229,6 +229,8 @@ export interface Counters {
   catchUpGaps: Record<'evicted' | 'too-large', number>;
   buried: Record<BurialReason, number>;
   mentions: Record<MentionOutcome, number>;
+  /** When the last post with a mention over the budget was stored. */
+  overBudgetAt?: number;
 }
 
 export interface Limits {

@@ -106,6 +106,7 @@ export function onDecided(s: State, plan: Plan, out: Decision[]): void {
     s.decided = seq;
     s.counters.posts++;
     for (const mention of plan.mentions) s.counters.mentions[mention]++;
+    if (plan.mentions.includes('over-budget')) s.counters.overBudgetAt = plan.post.storedAtMs;
   }
   const work: PostInWork = {
     plan: { ...plan, copies: TAKEN_UP },

@@ -116,7 +116,20 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         'each member is told at its next read and acknowledges it; what the channel still has: cotal history CH --as NAME',
       ),
     );
-  return found;
+  return [...found, ...droppedMentions(fanOut?.counters ?? {}, nowMs)];
+}
+
+function droppedMentions(counters: Readonly<Record<string, number>>, nowMs: number): Finding[] {
+  const atMs = counters['over_budget_at'];
+  if (atMs === undefined || nowMs - atMs >= LOSS_TOLD_MS) return [];
+  return [
+    warning(
+      'mentions-dropped',
+      `${counters['mentions.over-budget']} mentions beyond the budget of their sender were not copied, the last at ${new Date(atMs).toISOString()}`,
+      null,
+      'who was absent is not told; have the sender mention fewer. This is shown for a day',
+    ),
+  ];
 }
 
 /** Name and state of each view that is not proved current. */
