@@ -1,3 +1,5 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Finding } from '../src/doctor/finding.ts';
 import { Mesh } from './cli.ts';
@@ -33,4 +35,25 @@ test('check warns of mentions that were dropped', async () => {
   await expect
     .poll(async () => (await mesh.run('check', 'delivery')).stdout)
     .toMatch(/WARNING.*2 mentions/);
+});
+
+test('http.json names the daemon that is left when a second one has come and gone', async () => {
+  const file = spacePaths(mesh.root, 'main').deliveryHttp;
+  const access = () => existsSync(file) && readFileSync(file, 'utf8');
+  const start = async () => {
+    const http = `process.env.DELIVERYD_HTTP = '127.0.0.1:0';`;
+    const daemon = mesh.startAfter(http, 'deliver', '--standby', '0');
+    await daemon.waitFor(/http\.listening/);
+    return () => {
+      process.kill(daemon.pid);
+      return daemon.exit();
+    };
+  };
+  const stopFirst = await start();
+  const ofFirst = access();
+  const stopSecond = await start();
+  await stopSecond();
+  await expect.poll(access).toBe(ofFirst);
+  await stopFirst();
+  expect(access()).toBe(false);
 });

@@ -1,4 +1,5 @@
 import { existsSync, fstatSync, readFileSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { ERRORS, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { failureOf, spacePaths, writeSecretFile } from '@plane3/space';
 import { Command, CommanderError } from 'commander';
@@ -131,6 +132,8 @@ async function serve(settings: Settings, log: Logger): Promise<number> {
   }
 }
 
+const ACCESS_LOOK_MS = 1_000;
+
 /** Whoever may read the space's credentials may look: address and token lie beside them. */
 function tellHttpAccess(
   file: string,
@@ -143,8 +146,17 @@ function tellHttpAccess(
   writeSecretFile(file, text);
   log.info({ event: 'http.listening', component: 'http', url }, `status page: see ${file}`);
   const isMine = (): boolean => existsSync(file) && readFileSync(file, 'utf8') === text;
+  // Another daemon of this root overwrites it, and removes it at its end.
+  const timer = setInterval(() => {
+    try {
+      if (!existsSync(file) && existsSync(dirname(file))) writeSecretFile(file, text);
+    } catch {
+      // Delivery does without it; the next look tries again.
+    }
+  }, ACCESS_LOOK_MS).unref();
   return {
     remove: () => {
+      clearInterval(timer);
       if (isMine()) rmSync(file, { force: true }); // a successor may be there already
     },
   };
