@@ -75,21 +75,20 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
   let connections: Connections | undefined;
   let shards: ShardSet | undefined;
   const store = async () => connections && lookAtStore(new JetStreamApi(connections.vault), names);
-  const report = () => shards?.status() ?? startingReport(settings.space);
+  const report = (ofShards?: DeliveryReport[]) =>
+    shards?.status(ofShards) ?? startingReport(settings.space);
   const totals = new Totals();
   const sinceMs = performance.now();
   const motion = new Motion();
-  const lasting = () => ({
+  const lasting = (reports = shards?.reports() ?? []) => ({
+    report: report(reports),
     totals: totals.read(),
     upMs: performance.now() - sinceMs,
-    stillMs: motion.stillMs(shards?.reports() ?? [], performance.now()).get('fan-out'),
+    stillMs: motion.stillMs(reports, performance.now()).get('fan-out'),
     heldShare: shards?.heldShare,
     credentials: connections?.standing.part().counters,
   });
-  const facts = remembered(
-    async () => ({ ...lasting(), report: report(), store: await store() }),
-    FACTS_MS,
-  );
+  const facts = remembered(async () => ({ ...lasting(), store: await store() }), FACTS_MS);
   // HTTP and metrics are loaded only where they are asked for: they take several MiB (ADR 54).
   const http =
     settings.http === undefined

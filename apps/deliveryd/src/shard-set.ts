@@ -137,10 +137,10 @@ export class ShardSet {
     return undefined;
   }
 
-  status(): DeliveryReport {
+  status(reports = this.reports()): DeliveryReport {
     const { space } = this.#p.settings;
     const standsBy = [...this.#serve, ...this.#standby].every((i) => this.#elsewhere.has(i));
-    const all = reportOfAll(this.reports()) ?? (standsBy ? standbyReport : startingReport)(space);
+    const all = reportOfAll(reports) ?? (standsBy ? standbyReport : startingReport)(space);
     return this.#isDraining ? { ...all, state: 'closing', reason: 'it was told to drain' } : all;
   }
 

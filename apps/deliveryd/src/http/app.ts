@@ -71,7 +71,7 @@ export function surface(p: SurfaceParts): Hono {
     return c.json({ ...p.report(), not_ready: whyNotReady(p), store, withheld });
   });
   app.get('/metrics', guarded, async (c) => {
-    const facts = { ...p.lasting(), report: p.report(), store: await p.store() };
+    const facts = { ...p.lasting(), store: await p.store() };
     const text = await scrape(facts, p.processMetrics);
     return c.body(text, 200, { 'Content-Type': p.processMetrics.contentType });
   });

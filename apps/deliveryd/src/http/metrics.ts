@@ -5,6 +5,7 @@ import type { Counts } from '../totals.ts';
 
 /** What is known with or without a term. */
 export interface Lasting {
+  readonly report: DeliveryReport;
   readonly totals: Counts;
   readonly upMs: number;
   /** For how long fan-out has stood still, in the worst shard. */
@@ -17,7 +18,6 @@ export interface Lasting {
 
 /** What a scrape sees: the daemon's own facts and a look at the store of some seconds ago. */
 export interface Facts extends Lasting {
-  readonly report: DeliveryReport;
   readonly store: StoreLook | undefined;
 }
 
