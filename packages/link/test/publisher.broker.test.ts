@@ -258,7 +258,7 @@ test('a lane stores its messages with the shared lines and their own, and tells 
       ['b', 'S', 2, true],
       ['c', 'S', 3, false],
       ['broken', 'refused'],
-      ['nobody', 'refused'],
+      ['nobody', 'unknown'],
     ]),
   );
   const stored = await new JetStreamApi(l).lastOf('S', 's.c');
