@@ -48,8 +48,10 @@ const HANDLERS: Readonly<Record<string, Handler>> = {
   'CONSUMER.LIST': (_, kept, q) => {
     const all = [...kept.consumers.values()];
     const offset = number(q['offset']) ?? 0;
-    const consumers = all.slice(offset, offset + LIST_PAGE).map((c) => c.info());
-    return { total: all.length, offset, limit: LIST_PAGE, consumers };
+    const page = all.slice(offset, offset + LIST_PAGE);
+    const consumers = page.filter((c) => !c.vacant).map((c) => c.info());
+    const missing = page.filter((c) => c.vacant).map((c) => c.name);
+    return { total: all.length, offset, limit: LIST_PAGE, consumers, missing };
   },
   'CONSUMER.NAMES': (_, kept) => {
     const consumers = [...kept.consumers.keys()];

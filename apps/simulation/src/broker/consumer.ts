@@ -1,4 +1,5 @@
 import { type BrokerClock, epochNs, isoTime, NS_PER_MS, rfc3339, type Stamp } from './clock.ts';
+import type { Dropped } from './election.ts';
 import type { Stored } from './shelf.ts';
 import type { Stream } from './stream.ts';
 import { Filter } from './subjects.ts';
@@ -76,6 +77,8 @@ export class Consumer {
   config: ConsumerConfig;
   readonly name: string;
   readonly created: Stamp;
+  /** What becomes of a call about it while it has no leader. */
+  vacant: Dropped | undefined;
   readonly #stream: Stream;
   readonly #around: Surroundings;
   #filter: Filter;
@@ -159,7 +162,7 @@ export class Consumer {
 
   /** Hands out what can be handed out. */
   pump(): void {
-    while (!this.#gone) {
+    while (!this.#gone && this.vacant === undefined) {
       const to = this.#target();
       if (to === undefined) return;
       const due = this.#due();
@@ -175,8 +178,8 @@ export class Consumer {
    * state was written last.
    */
   restart(forgets: boolean): void {
-    for (const p of this.#pulls) p.cancel();
-    this.#pulls = [];
+    this.endPulls();
+    this.vacant = undefined;
     this.#usedMs = this.#around.clock.wallMs();
     if (forgets) this.reset(this.#written);
     this.#watchDue();
@@ -209,9 +212,14 @@ export class Consumer {
   close(status: string): void {
     this.#gone = true;
     this.#cancelDue();
+    this.endPulls(status);
+  }
+
+  /** Without a status nobody is told. */
+  endPulls(status?: string): void {
     for (const p of this.#pulls) {
       p.cancel();
-      this.#status(p.reply, status);
+      if (status !== undefined) this.#status(p.reply, status);
     }
     this.#pulls = [];
   }

@@ -13,6 +13,9 @@ const API = '$JS.API.';
 const PRIVATE_API = /^_API_[0-9a-f]+\./;
 /** A call that the leader of the stream answers, with that stream. */
 const CALL_OF_LEADER = /^(?:\$JS\.API|_API_\w+)\.STREAM\.(?:INFO|PURGE|MSG\.\w+)\.([^.]+)$/;
+/** The same of a consumer. */
+const CALL_OF_CONSUMER =
+  /^(?:\$JS\.API|_API_\w+)\.CONSUMER\.(?:INFO|CREATE|RESET)\.([^.]+)\.([^.]+)/;
 const ACK = '$JS.ACK.';
 const TIDY_EVERY_MS = 5_000;
 
@@ -103,7 +106,9 @@ export class JetStream {
   meetElection(m: Message): Dropped | undefined {
     const name = CALL_OF_LEADER.exec(m.subject)?.[1];
     if (name !== undefined) return this.streams.get(name)?.election?.meet(m, true);
-    if (m.subject.startsWith(ACK)) return undefined; // its consumer has a leader of its own
+    const [, stream, consumer = ''] = CALL_OF_CONSUMER.exec(m.subject) ?? [];
+    if (stream !== undefined) return this.streams.get(stream)?.consumers.get(consumer)?.vacant;
+    if (m.subject.startsWith(ACK)) return undefined; // it is for a consumer as well
     return this.#keeperOf(m.subject)?.election?.meet(m, false);
   }
 
@@ -257,7 +262,7 @@ export class JetStream {
     const next = /^CONSUMER\.MSG\.NEXT\.([^.]+)\.([^.]+)$/.exec(operation);
     if (next !== null) {
       const consumer = this.streams.get(next[1] as string)?.consumers.get(next[2] as string);
-      if (consumer === undefined || consumer.pushes) return false;
+      if (consumer === undefined || consumer.pushes || consumer.vacant) return false;
       consumer.pull(m.body.toString(), m.reply);
       return true;
     }
@@ -269,12 +274,12 @@ export class JetStream {
     const t = subject.split('.');
     // Only a stream that answers nothing may keep them.
     for (const kept of this.streams.values())
-      if (kept.stream.config.no_ack === true && kept.stream.takes(t))
+      if (kept.stream.config.no_ack === true && !kept.election && kept.stream.takes(t))
         this.#store(kept, { ...m, reply: '' });
     const [name, seq] = [t[2] as string, Number(t[5])];
     const kept = this.streams.get(name);
     const consumer = kept?.consumers.get(t[3] as string);
-    if (consumer === undefined || t.length !== 9) return false;
+    if (consumer === undefined || consumer.vacant || t.length !== 9) return false;
     const awaited = consumer.awaits(seq) ? kept?.stream.shelf.get(seq) : undefined;
     consumer.acknowledge(seq, Number(t[6]), m.body.toString());
     if (awaited !== undefined && !consumer.awaits(seq)) this.#watch?.acknowledged(name, awaited);
