@@ -184,7 +184,7 @@ class Session {
     if (this.#members.state !== 'current')
       throw new Error(`the memberships are ${this.#members.state}`);
     const observedAt = Date.now();
-    const pages = await this.#listed();
+    const pages = await this.#listedWith(this.#link);
     const memberships = [...this.#members.entries()]
       .map(([, { value }]) => value)
       .filter((row) => row.state === 'joining' || row.state === 'active');
@@ -216,6 +216,21 @@ class Session {
     await before?.link.close();
     if (this.#closed) await next.link.close();
     return next;
+  }
+
+  /**
+   * A broker that is cut off lists its own clients alone. The one that takes the feed's writes is with the
+   * majority, so it has to be in the listing. Not all have to: the feed would stand while any is down.
+   */
+  async #listedWith(writer: Link): Promise<readonly ListingPage<SubscribedConnection>[]> {
+    const isOfWriter = (p: ListingPage): boolean => p.serverId === writer.brokerRun;
+    const first = await this.#listed();
+    if (first.some(isOfWriter)) return first;
+    await this.#watch?.link.dialAnother();
+    const pages = await this.#listed();
+    if (pages.some(isOfWriter)) return pages;
+    const heard = [...new Set(pages.map((p) => p.serverName))].sort();
+    throw new Error(`the feed's own broker lists no connections, only ${heard.join(', ')}`);
   }
 
   async #listed(): Promise<readonly ListingPage<SubscribedConnection>[]> {

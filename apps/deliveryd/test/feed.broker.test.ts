@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { Bucket } from '@plane3/link';
-import { bucketSubject, chatFilter } from '@plane3/protocol';
+import { NatsSubscriptionListing } from '@plane3/observer-check/nats';
+import { bucketSubject, chatFilter, done } from '@plane3/protocol';
 import { mint, spacePaths, userKeyOf, writeSecretFile } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
 
@@ -81,6 +82,21 @@ test('S61 without its credential the feed is down with the reason, and a good on
   writeSecretFile(file, good);
   await expect.poll(part).toMatchObject({ state: 'serving' });
   await expect.poll(async () => (await shown('=feed'))?.observedAt).toBeGreaterThan(stale);
+});
+
+test('I35 the listing of a broker that is cut off takes nobody from the feed', async () => {
+  const listener = await world.link(await world.agent('dora'));
+  must(await listener.subscribe(chatFilter(NAMES.prefix, 'team'), () => {}));
+  await expect.poll(() => shown('local.dora')).toMatchObject({ live: ['team'] });
+  const alone = { serverId: 'N2', serverName: 'n2', clustered: true };
+  using page = vi
+    .spyOn(NatsSubscriptionListing.prototype, 'page')
+    .mockResolvedValue(done([{ ...alone, total: 0, offset: 0, connections: [] }]));
+  await expect.poll(() => page.mock.calls.length).toBeGreaterThan(1);
+  expect(await shown('local.dora')).toMatchObject({ live: ['team'] });
+  await expect.poll(part).toMatchObject({ state: 'down', reason: expect.stringContaining('n2') });
+  page.mockRestore();
+  await expect.poll(part).toMatchObject({ state: 'serving' });
 });
 
 /** Signs the observer of the store again; answers the token and the bytes that were there. */
