@@ -102,6 +102,7 @@ export async function keepRevoked(
         'ended reads',
       );
   };
+  let told: string | undefined;
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
@@ -110,7 +111,14 @@ export async function keepRevoked(
         await withAdmin(mesh, look, trust);
       // For the next look, when its command is through.
       due.revoked(revoked);
-    } catch {
+      told = undefined;
+    } catch (e) {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.
+      if (!isPlane3Error(e) || e.code !== 'credential-unreadable' || e.message === told) continue;
+      told = e.message;
+      log.error(
+        { event: 'manager.revocations-unread', component: 'manager', reason: told },
+        e.help,
+      );
     }
 }

@@ -71,7 +71,13 @@ export interface Facts {
   readonly broker: BrokerFacts;
   /** Why the broker could not be asked with credentials that are fresh. `isExpired`: its certificate. */
   readonly refused:
-    | { readonly code: ErrorCode; readonly detail: string; readonly isExpired?: boolean }
+    | {
+        readonly code: ErrorCode;
+        readonly detail: string;
+        readonly isExpired?: boolean;
+        /** Where a file of the keys is damaged, which no command issues anew. */
+        readonly help?: string;
+      }
     | undefined;
   /** What the broker stores no more, in words. */
   readonly failedWrite: string | undefined;

@@ -144,6 +144,7 @@ function brokerFindings(f: Facts): Finding[] {
       ),
     ];
   if (refused?.isExpired === true) return [shownExpired(certificate?.file)];
+  if (refused?.help !== undefined) return [fault(refused.code, refused.detail, null, refused.help)];
   if (refused !== undefined) return [ofCatalogue(refused.code, refused.detail)];
   const found: Finding[] = [];
   if (clocksApart !== undefined) found.push(warning('clocks-apart', clocksApart, null, SET_CLOCKS));

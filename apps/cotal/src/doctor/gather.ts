@@ -241,7 +241,8 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
     const isExpired = e.context['certificateExpired'] === true;
-    return { refused: { code: e.code, detail: e.message, isExpired } };
+    const help = e.code === 'credential-unreadable' ? { help: e.help } : {};
+    return { refused: { code: e.code, detail: e.message, isExpired, ...help } };
   }
 }
 
