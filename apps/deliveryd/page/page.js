@@ -22,8 +22,15 @@ function ago(ms) {
 
 let token = decodeURIComponent(location.hash.slice(1)) || sessionStorage.getItem('token') || '';
 if (location.hash) history.replaceState(null, '', location.pathname);
+// The address of the next daemon differs in nothing else, so the browser loads nothing by itself.
+addEventListener('hashchange', () => location.reload());
 
+/** Nothing is asked meanwhile, so no state is known. */
 function askForToken() {
+  el('state').textContent = 'unknown';
+  el('state').dataset.state = 'unknown';
+  el('as-of').textContent = '';
+  document.title = 'unknown · delivery';
   el('ask').hidden = false;
   el('facts').hidden = true;
   el('token').focus();

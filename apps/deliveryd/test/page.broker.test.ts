@@ -88,6 +88,22 @@ describe.skipIf(browserPath === undefined && process.env['CI'] === undefined)(
       await keep('backlog-dark-phone');
     });
 
+    test('claims no state once its token is refused, and takes the next from a new address', async () => {
+      const url = daemon.delivery.http?.url;
+      const tab = await browser.newPage();
+      const shown = async () => [await tab.locator('#state').textContent(), await tab.title()];
+      await tab.goto(`${url}#${TOKEN}`);
+      await expect.poll(shown).toContain('serving');
+      await tab.route('**/statusz', (r) => r.fulfill({ status: 401 }), { times: 1 });
+      await tab.locator('#token').waitFor();
+      expect.soft(await shown()).toEqual(['unknown', 'unknown · delivery']);
+      await tab.goto(`${url}#${TOKEN}`); // no browser loads the page anew for that
+      await tab.locator('#facts').waitFor();
+      expect(await tab.locator('#token').isVisible()).toBe(false);
+      expect(tab.url()).not.toContain(TOKEN);
+      await tab.close();
+    });
+
     test('says so when the daemon is degraded, and when it does not answer at all', async () => {
       await page.setViewportSize({ width: 1_100, height: 900 });
       await page.emulateMedia({ colorScheme: 'light' });
