@@ -108,7 +108,7 @@ export async function drain(
       mesh.out.note(doubt === undefined ? 'connected to the daemon again' : unknownText(doubt));
     told = doubt;
     if (waitMs > RECEIVE_WAIT_MAX_MS && isEmpty(last)) continue;
-    const mayHaveGaps = last.notices.some((n) => n.reason === 'lost') && ++gapPages < GAP_PAGES_MAX;
+    const mayHaveGaps = last.notices.some(isGap) && ++gapPages < GAP_PAGES_MAX;
     const goesOn = last.items.length > 0 || mayHaveGaps || last.notices.some(mayHeal);
     if (!follow && (!goesOn || peek)) break;
   }
@@ -119,11 +119,15 @@ export async function drain(
     mesh.out.warn(unknownText(last.reason ?? 'no answer'));
     return ERRORS['not-serving'].exitCode;
   }
-  if (more === 0 && shown === 0) mesh.out.note('no mail');
+  if (gapPages >= GAP_PAGES_MAX && last?.notices.some(isGap))
+    mesh.out.note('more notices of lost posts may wait');
+  else if (more === 0 && shown === 0) mesh.out.note('no mail');
   return 0;
 }
 
 const isEmpty = (r: Received): boolean => r.items.length + r.notices.length === 0;
+
+const isGap = (n: Notice): boolean => n.reason === 'lost';
 
 /** It has ended a wait early, and a renewed credential would be taken up. */
 const mayHeal = (n: Notice): boolean => n.reason === 'credential' && !n.isNewKey;

@@ -146,16 +146,18 @@ test.each([
 });
 
 test.each([
-  { pages: 2, reads: 3 },
-  { pages: 1_000, reads: 32 },
-])('behind gaps it reads on, without a wait and not for ever: %o', async ({ pages, reads }) => {
+  { pages: 2, reads: 3, told: 'no mail' },
+  { pages: 1_000, reads: 32, told: 'more notices of lost posts may wait' },
+])('behind gaps it reads on, without a wait and not for ever: %o', async (o) => {
+  const { pages, reads, told } = o;
+  const note = vi.fn();
   const waits: number[] = [];
   const lost = { reason: 'lost', confirm: async () => done(undefined) };
   const receive = async ({ waitMs }: { waitMs: number }) => {
     const notices = waits.push(waitMs) <= pages ? [lost] : [];
     return { items: [], notices, mail: 'answered', more: 0 };
   };
-  const mesh = { out: { line: async () => true, note: () => {} } } as unknown as MeshContext;
+  const mesh = { out: { line: async () => true, note } } as unknown as MeshContext;
   await drain(
     mesh,
     { receive } as unknown as Member,
@@ -163,6 +165,7 @@ test.each([
     new AbortController().signal,
   );
   expect(waits.slice(1)).toEqual(Array(reads - 1).fill(0));
+  expect(note.mock.calls).toEqual([[told]]);
 });
 
 test('a wait may be longer than one read takes', async () => {
