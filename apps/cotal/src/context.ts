@@ -240,9 +240,12 @@ async function dialStanding(
   return { link, lifecycle, account };
 }
 
+/** `bob`, also of `local.bob`, as lists show it. */
+export const bareName = (name: string): string => name.replace(/^local\./, '');
+
 /** The principal that a bare name means. */
 export const localAgent = (name: string): string =>
-  principalId({ owner: 'local', actor: name.replace(/^local\./, '') }); // as lists show it
+  principalId({ owner: 'local', actor: bareName(name) });
 
 export function localPrincipal(actor: string): { owner: string; actor: string } {
   if (!isActor(actor))

@@ -10,6 +10,7 @@ import {
   setAgent,
 } from '../agent-verbs.ts';
 import { channelList, channelSet } from '../channel-verbs.ts';
+import { bareName } from '../context.ts';
 import { wouldRetire } from '../dry-runs.ts';
 import { members, pending, pendingEntries } from '../operator-verbs.ts';
 import { timersArm, timersList, timersRefused } from '../timer-verbs.ts';
@@ -30,23 +31,25 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
   rights(verb(agent, 'add <name>', 'a principal: lifecycle, rights, durables, credential'))
     .option('--role <role>', 'answers anycasts to this role')
     .option('--name <name>', 'what mentions call it')
-    .action(async (name: string, o: AgentOptions) => addAgent(mesh(o), name, o));
+    .action(async (name: string, o: AgentOptions) => addAgent(mesh(o), bareName(name), o));
   rights(verb(agent, 'set <name>', 'narrow or re-issue its rights')).action(
-    async (name: string, o: AgentOptions) => setAgent(mesh(o), name, o),
+    async (name: string, o: AgentOptions) => setAgent(mesh(o), bareName(name), o),
   );
   verb(agent, 'renew <name>', 'a fresh credential of the same lifecycle').action(
-    async (name: string, o: Globals) => renewAgent(mesh(o), name),
+    async (name: string, o: Globals) => renewAgent(mesh(o), bareName(name)),
   );
   verb(agent, 'retire <name>', 'all of it goes, its dead letters too')
     .option('--dry-run', 'only say what would go')
     .action(async (name: string, o: Globals & { dryRun?: boolean }) =>
-      o.dryRun === true ? wouldRetire(mesh(o), name) : retireAgent(mesh(o), name),
+      o.dryRun === true
+        ? wouldRetire(mesh(o), bareName(name))
+        : retireAgent(mesh(o), bareName(name)),
     );
   verb(agent, 'export <name>', 'one file with all that it needs on another host')
     .option('--to <file>', 'where to write it (default: NAME.agent.json)')
     .option('--server <url>', 'the broker, as that host reaches it', servers)
     .action(async (name: string, o: Globals & { to?: string; server?: string }) =>
-      exportAgent(mesh(o), name, o),
+      exportAgent(mesh(o), bareName(name), o),
     );
   verb(agent, 'import <file>', 'act as that agent from this host').action(
     (file: string, o: Globals) => importAgent(place(o), file),

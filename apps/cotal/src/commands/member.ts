@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { bareName } from '../context.ts';
 import { history, type InboxFlags, inbox } from '../inbox-verbs.ts';
 import { join, leave, type PostFlags, post, receipt } from '../member-verbs.ts';
 import { duration, type Globals, list, numbered, type Tools, whole } from './verb.ts';
@@ -8,7 +9,7 @@ interface AsOptions extends Globals {
 }
 
 export function memberVerbs(p: Command, { verb, mesh, setExit }: Tools): void {
-  const as = (c: Command): Command => c.requiredOption('--as <name>', 'which agent acts');
+  const as = (c: Command): Command => c.requiredOption('--as <name>', 'which agent acts', bareName);
   as(verb(p, 'join <channel>', 'subscribe live, then durable')).action(
     async (ch: string, o: AsOptions) => setExit(await join(mesh(o), ch, o.as)),
   );
