@@ -1,6 +1,6 @@
 import { done, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
-import { NO_LEADER, untilLeaderAnswers } from '../src/api-answers.ts';
+import { NO_LEADER, outcomeOfError, untilLeaderAnswers } from '../src/api-answers.ts';
 
 test.each([
   { denials: 3, eachMs: 1, last: done(7), reads: 4 },
@@ -12,4 +12,11 @@ test.each([
   using _now = vi.spyOn(performance, 'now').mockImplementation(() => reads * c.eachMs);
   const answer = await untilLeaderAnswers(async () => (reads++ < c.denials ? NO_LEADER : c.last));
   expect([answer, reads]).toEqual([c.last, c.reads]);
+});
+
+test.each([
+  [10118, 'stream is offline'],
+  [10119, 'consumer is offline'],
+])('%d, %s, refuses nothing: its brokers may come back', (err_code, description) => {
+  expect(outcomeOfError({ code: 500, err_code, description }).kind).toBe('unknown');
 });
