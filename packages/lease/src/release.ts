@@ -22,13 +22,17 @@ export function startRelease(s: LeaseState, nowMs: number): Step {
   return read(state);
 }
 
+/** Of writes that are answered `unknown` at once. */
+const TRIES_MAX = 10;
+
 export function releasing(s: Releasing, e: LeaseEvent): Step {
   switch (e.kind) {
     case 'written':
       if (!answers(s.ask, e.request)) return stay(s);
       if (e.answer.kind === 'done')
         return s.ask.kind === 'write' ? remove(s, e.answer.value) : released(s, false);
-      if (e.answer.kind === 'unknown' || e.answer.reason === 'conflict') return read(s);
+      if (e.answer.kind === 'unknown') return wait(s, e.nowMs + s.timing.releaseMaxMs / TRIES_MAX);
+      if (e.answer.reason === 'conflict') return read(s);
       return s.ask.kind === 'write' ? read(s) : released(s, true);
     case 'read':
       if (!answers(s.ask, e.request)) return stay(s);

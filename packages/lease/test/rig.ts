@@ -61,6 +61,11 @@ export class Daemon {
     this.name = name;
     this.pid = pid;
     const row = rig.bucket.open(() => this.fault);
+    const untaken = () => {
+      if (this.untaken === 0) return undefined;
+      this.untaken--;
+      return Promise.resolve(unknown('no leader'));
+    };
     const host: HostFacts = { boot: 'here', pid, start: name };
     this.lease = new LeaseRuntime(
       {
@@ -73,10 +78,9 @@ export class Daemon {
           write: (r, expected) => {
             this.log.push('write');
             this.onWrite();
-            if (this.untaken === 0) return row.write(r, expected);
-            this.untaken--;
-            return Promise.resolve(unknown('no leader'));
+            return untaken() ?? row.write(r, expected);
           },
+          remove: (revision) => untaken() ?? row.remove(revision),
           watch: (listener) => this.watching(() => row.watch(listener)),
         },
         fences: { inbox: rig.inbox, dlv: rig.dlv },

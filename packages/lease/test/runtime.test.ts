@@ -145,6 +145,19 @@ describe('taking the lease', () => {
     expect(d.untaken).toBeGreaterThan(0);
   });
 
+  test.each([
+    [3, false],
+    [20, true],
+  ])('so does one that gives it back: after %d of them, row left: %s', async (count, rowLeft) => {
+    const rig = new Rig();
+    const d = rig.daemon('d');
+    await d.acquire();
+    d.untaken = count;
+    const released = d.lease.release();
+    await rig.time.pass(1_000);
+    expect(await released).toEqual({ rowLeft });
+  });
+
   test('S109: a row that the broker never expires is superseded after a TTL of silence', async () => {
     const rig = new Rig();
     rig.bucket.expires = false;

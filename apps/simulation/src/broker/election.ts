@@ -15,13 +15,19 @@ export class Election {
   vacant: Dropped | undefined;
   /** Nobody will answer these. */
   readonly log: Message[] = [];
+  /** By subject and id: how often a write was sent meanwhile. */
+  readonly tries = new Map<string, number>();
   readonly #underWay = new Set<string>();
 
   /** `undefined`: it is carried out as ever. */
   meet(m: Message, isCall: boolean): Dropped | undefined {
+    const claims = claimsOf(m);
+    if (claims.length > 0) {
+      const write = `${m.subject} ${claims[0]}`;
+      this.tries.set(write, (this.tries.get(write) ?? 0) + 1);
+    }
     if (this.vacant !== undefined) return isCall ? this.vacant : 'unheard';
     if (isCall && !REMOVAL.test(m.subject)) return undefined;
-    const claims = claimsOf(m);
     if (claims.some((c) => this.#underWay.has(c))) return 'refused';
     for (const c of claims) this.#underWay.add(c);
     this.log.push({ ...m, reply: '' });

@@ -2,11 +2,14 @@ import type { Consumer } from '../broker/consumer.ts';
 import { Election } from '../broker/election.ts';
 import type { JetStream, Kept } from '../broker/jetstream.ts';
 import type { Chance } from '../host/chance.ts';
+import { broken } from './violation.ts';
 import type { World } from './world.ts';
 
 /** Together a little more than one round among real brokers. */
 const DEPOSED_MS_MAX = 7_000;
 const VACANT_MS_MAX = 5_000;
+/** Of one write in one election: one every 50 ms is fewer. */
+const TRIES_MAX = 250;
 const TO_CALLS = ['silently', 'refused'] as const;
 
 /** A broker of the cluster fails. The streams and consumers that it led elect another one, each in its own time. */
@@ -32,6 +35,8 @@ function electForStream(world: World, chance: Chance, jetstream: JetStream, kept
   });
   world.later(deposedMs + chance.next() ** 2 * VACANT_MS_MAX, () => {
     if (kept.election !== election) return; // the brokers were started anew
+    for (const [write, tries] of election.tries)
+      if (tries > TRIES_MAX) world.broke(broken('a repeat waits', `${tries} times ${write}`));
     const applied = world.network.brokerIsDown ? 0 : chance.below(2 * election.log.length + 1);
     if (applied > 0) world.mark('a new leader applied what nobody answered');
     world.note(world.brokerProcess, `${kept.stream.name} has a leader`);
