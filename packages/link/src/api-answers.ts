@@ -55,11 +55,15 @@ export const orNothing = (
     ? done(undefined)
     : outcomeOf(answer);
 
+/** A follower that learns of the leader while it answers names it, and lists it among the others. */
+const isByLeader = ({ cluster }: StreamInfo): boolean =>
+  !!cluster?.leader && !cluster.replicas?.some(({ name }) => name === cluster.leader);
+
 /** While there is no leader a follower answers from its own store, even one that is cut off. */
 export const ofLeader = (
   answer: Outcome<StreamInfo, ApiRefusal>,
 ): Outcome<StreamInfo, ApiRefusal> =>
-  answer.kind === 'done' && answer.value.config.num_replicas > 1 && !answer.value.cluster?.leader
+  answer.kind === 'done' && answer.value.config.num_replicas > 1 && !isByLeader(answer.value)
     ? NO_LEADER
     : answer;
 

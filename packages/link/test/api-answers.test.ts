@@ -1,6 +1,7 @@
+import type { StreamInfo } from '@nats-io/jetstream';
 import { done, unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
-import { NO_LEADER, outcomeOfError, untilLeaderAnswers } from '../src/api-answers.ts';
+import { NO_LEADER, ofLeader, outcomeOfError, untilLeaderAnswers } from '../src/api-answers.ts';
 
 test.each([
   { denials: 3, eachMs: 1, last: done(7), reads: 4 },
@@ -19,4 +20,15 @@ test.each([
   [10119, 'consumer is offline'],
 ])('%d, %s, refuses nothing: its brokers may come back', (err_code, description) => {
   expect(outcomeOfError({ code: 500, err_code, description }).kind).toBe('unknown');
+});
+
+// The last one came from a broker with an empty disk: by its end, 0, a join would be owed posts of before it.
+test.each([
+  ['n0', true],
+  [undefined, false],
+  ['n1', false],
+])('the info of n0 that names %s as leader is believed: %s', (leader, isBelieved) => {
+  const cluster = { leader, replicas: [{ name: 'n1' }, { name: 'n2' }] };
+  const answer = done({ config: { num_replicas: 3 }, cluster } as StreamInfo);
+  expect(ofLeader(answer)).toBe(isBelieved ? answer : NO_LEADER);
 });
