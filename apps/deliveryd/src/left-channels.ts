@@ -24,7 +24,7 @@ export interface Leave {
 /** A leave, with a digest for its channel, whose name may have 4,096 characters. */
 type Note = readonly [digest: string, incarnation: string, seq: number, at: number];
 
-type StateBucket = Pick<Bucket, 'name' | 'put' | 'remove'>;
+type StateBucket = Pick<Bucket, 'name' | 'get' | 'put' | 'remove'>;
 
 const rowSchema = z.looseObject({
   v: z.literal(1),
@@ -114,8 +114,13 @@ export class LeftChannels {
       this.#notes.set(member, notes);
       const row = Buffer.from(JSON.stringify({ v: 1, notes }));
       const o = await this.#bucket.put(LEFT_PREFIX + member, row);
-      return o.kind === 'unknown' ? o : done(undefined);
+      return o.kind === 'unknown' && !(await this.#isBucketMissing(member)) ? o : done(undefined);
     });
+  }
+
+  async #isBucketMissing(member: LifecycleKey): Promise<boolean> {
+    const read = await this.#bucket.get(LEFT_PREFIX + member);
+    return read.kind === 'refused' && read.reason === 'not-found';
   }
 
   has(member: LifecycleKey): boolean {
@@ -127,7 +132,7 @@ export class LeftChannels {
     return this.#turns.run(member, async () => {
       if (!this.has(member)) return done(undefined);
       const o = await this.#bucket.remove(LEFT_PREFIX + member);
-      if (o.kind === 'unknown') return o;
+      if (o.kind === 'unknown' && !(await this.#isBucketMissing(member))) return o;
       this.#notes.delete(member);
       return done(undefined);
     });

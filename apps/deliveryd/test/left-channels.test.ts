@@ -11,14 +11,15 @@ let leaves: LeftChannels;
 let present: string;
 let earlier: string[];
 let answer: Outcome<number, PublishRefusal>;
+let read: Outcome<undefined, 'not-found'>;
 let rowBytes: number;
 beforeEach(() => {
-  [present, earlier, answer] = [LEAVE.incarnation, [], done(1)];
+  [present, earlier, answer, read] = [LEAVE.incarnation, [], done(1), done(undefined)];
   const put = async (_key: string, row: Uint8Array) => {
     rowBytes = row.length;
     return answer;
   };
-  const bucket = { name: 'state', put, remove: async () => answer };
+  const bucket = { name: 'state', put, get: async () => read, remove: async () => answer };
   leaves = new LeftChannels({ link: {} as Link, bucket, lives: () => [present, ...earlier] });
 });
 
@@ -119,4 +120,9 @@ test('a bucket that refuses holds up neither a leave nor a retirement; one that 
   answer = refused('store-full');
   expect([await leave(), isOver()]).toEqual([done(undefined), true]);
   expect([await leaves.forget(BOB), leaves.has(BOB)]).toEqual([done(undefined), false]);
+});
+
+test('nor does one that is missing', async () => {
+  [answer, read] = [unknown('no stream'), refused('not-found')];
+  expect([await leave(), await leaves.forget(BOB)]).toEqual([done(undefined), done(undefined)]);
 });
