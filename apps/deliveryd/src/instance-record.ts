@@ -1,6 +1,6 @@
 import { publishContracts } from '@plane3/endpoint/nats';
 import { Bucket, JetStreamApi } from '@plane3/link';
-import { done, type Outcome, parseJson, refused, type SpaceNames } from '@plane3/protocol';
+import { done, type Outcome, parseJson, refused, type SpaceNames, unknown } from '@plane3/protocol';
 import type { Connections } from './connections.ts';
 import type { Logger } from './log.ts';
 
@@ -42,7 +42,7 @@ export async function recordInstance(
     if (put.kind === 'done') return done(undefined);
     if (put.kind === 'refused' && put.reason !== 'wrong-sequence') return put;
   }
-  return refused('not-stored', 'the record keeps changing');
+  return unknown('the record is not taken, or keeps changing');
 }
 
 const bytesOf = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));

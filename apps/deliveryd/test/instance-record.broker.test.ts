@@ -1,6 +1,7 @@
 import { Bucket, type Link, Publisher } from '@plane3/link';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { recordInstance } from '../src/instance-record.ts';
+import { untakenWrites } from './untaken.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
@@ -55,4 +56,9 @@ test('a daemon that serves has recorded the instance and the epoch that its repl
   const { epoch } = await statusOf(daemon.incarnation);
   const answer = await world.askAs('operator', 'health', {});
   expect(answer).toMatchObject({ ok: true, instanceId: daemon.incarnation, epoch });
+});
+
+test('a record that nobody takes is unknown: a refusal would end the daemon', async () => {
+  untakenWrites((subject) => subject.endsWith('.status'));
+  expect(await record('b'.repeat(26), '1')).toMatchObject({ kind: 'unknown' });
 });
