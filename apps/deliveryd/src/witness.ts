@@ -133,8 +133,7 @@ export class Witness {
     if (stored.kind !== 'done' && told === undefined && recollection.seen !== undefined) {
       // This may be the only one who knows, and it can begin another term. A first start cannot.
       const why = whyNot(`a note that ${detail}`, stored);
-      const mayPass = why.code === 'broker-unreachable' || 'untaken' in why.context;
-      if (mayPass || why.code === 'lease-lost') throw why;
+      if (why.code === 'broker-unreachable' || why.code === 'lease-lost') throw why;
     }
     throw new Plane3Error('rights-lost', { detail });
   }

@@ -53,7 +53,7 @@ test('nobody accepts it who was not told of it, and who is told hears of other l
   await world.remakeStream(MEMBERS);
   const both = expect.stringMatching(/acl ends at.*members was made anew/);
   const accepting = () => world.daemon({ onRecreated: 'restart' });
-  await expect(accepting()).rejects.toMatchObject({ ...(await RIGHTS_LOST), message: both });
+  await expect(accepting()).rejects.toMatchObject({ ...RIGHTS_LOST, message: both });
   const { log } = await accepting();
   expect(log.find((l) => l.event === 'bucket.loss-accepted')).toMatchObject({ detail: both });
 });

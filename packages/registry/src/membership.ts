@@ -114,7 +114,6 @@ export type WriteRefusal =
   | 'store-full'
   | 'too-large'
   | 'permission-denied'
-  | 'missing'
   | 'rejected';
 /** Why catch-up or boundary did not do it; the registry tries again whatever the reason. */
 export type PortRefusal = string;
