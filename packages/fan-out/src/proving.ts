@@ -147,12 +147,12 @@ function failedWrite(
   where: keyof typeof REFUSED,
   out: Decision[],
 ): void {
+  const { as, name } = REFUSED[where];
   if (answer.kind === 'unknown') {
-    trouble(s, 'store-unknown', answer.cause, out);
+    trouble(s, 'store-unknown', name + answer.cause, out);
     return;
   }
   const { reason } = answer;
-  const { as, name } = REFUSED[where];
   const detail = `${name}${reason} ${answer.detail}`.trim();
   if (reason === 'fence-lost') fenceLost(s, answer.detail, out);
   else if (reason === 'store-full') trouble(s, 'store-full', detail, out);

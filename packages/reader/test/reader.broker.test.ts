@@ -273,6 +273,20 @@ test('a recreated hand-over stream ends the term; the next one hands everything 
   await empty(BOB);
 });
 
+test('a copy that no stream takes holds up no leave', async () => {
+  const { reader } = await s.boot();
+  await s.put(BOB);
+  reader.attached(BOB, { forMs: 60_000 });
+  await s.pull(BOB, 1);
+  await s.deleteStream(s.names.streams.dlv);
+  const entry = await s.put(BOB);
+  reader.noteStored(entry);
+  await expect.poll(() => reader.status().counters.publishesRefused).toBeGreaterThan(0);
+  const leave = { member: BOB, channel: entry.channel, generation: 1, reason: 'left' } as const;
+  must(await reader.dispose(leave));
+  expect(await s.inStore(BOB)).toEqual([]);
+});
+
 test('a stale holder learns at its next hand-over that another one wrote the fence, and does nothing more', async () => {
   const d1 = await s.boot();
   const d2 = await s.boot();

@@ -5,6 +5,7 @@ import {
   JetStreamApi,
   type Lane,
   type Link,
+  NO_STREAM,
   type NotStored,
   OpenWindow,
   type Publisher,
@@ -270,7 +271,7 @@ export class NatsHandOver implements HandOver {
   async #burn(id: string, { onAnswer }: Open): Promise<void> {
     const headers: HeaderList = [[HEADER.msgId, id], ...this.#ttl];
     const o = await publishBlank(this.#o, headers);
-    if (o.kind !== 'done') return onAnswer(notWritten(o));
+    if (o.kind !== 'done') return onAnswer(answerOf(o));
     if (!o.value.duplicate) void this.removeCopy(o.value.seq);
     onAnswer(done({ copySeq: o.value.seq, duplicate: true }));
   }
@@ -379,6 +380,8 @@ export class NatsHandOver implements HandOver {
 }
 
 function answerOf(a: NotStored): HandOverAnswer {
+  // The issuer reckons with earlier tries by itself. An unknown copy keeps the room of others, and holds up its member's leave.
+  if (a === NO_STREAM) return refused('missing', NO_STREAM.cause);
   if (a.kind === 'unknown') return a;
   if (a.reason === 'wrong-sequence') return refused('fence-lost', a.detail);
   return a.reason === 'too-large' ? refused('too-large', a.detail) : notWritten(a);
