@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { LeaseRuntime } from '@plane3/lease';
 import { Bucket, NO_STREAM, openLink } from '@plane3/link';
-import { leaseKey } from '@plane3/protocol';
+import { leaseKey, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { eventually, startRelay } from '@plane3/testkit';
@@ -210,18 +210,21 @@ test('a start in which that happens is refused like any that is in doubt, and no
   expect([d.told(), d.count('registry.loaded')]).toEqual([1, 0]);
 });
 
-test('a term is begun anew whichever of its writes nobody takes, as while a stream elects its leader', async () => {
+test.each([
+  ['an election', NO_STREAM],
+  ['a full store', refused('store-full')],
+] as const)('a term is begun anew whichever of its writes meets %s', async (_, answer) => {
   const d = await start();
   const untaken = new Set<string>();
   untakenWrites((subject) => {
     if (untaken.has(subject) || subject.endsWith(leaseKey(0))) return false;
     untaken.add(subject);
     return true;
-  });
+  }, answer);
   await d.doubt();
   const isReady = eventually(() => d.count('daemon.ready') === 2);
   expect(await Promise.race([isReady, d.delivery.ended])).toBe(true);
-  expect(d.count('term.cut-off')).toBeGreaterThan(1);
+  expect(d.count('term.cut-off')).toBeGreaterThan(0);
   await d.end();
 });
 

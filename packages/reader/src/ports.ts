@@ -8,7 +8,7 @@ import type { GenerationState } from './release-policy.ts';
  * every answer comes within a bounded time, and a timeout or a lost connection is `unknown`.
  */
 
-export type StoreRefusal = 'missing' | 'permission-denied' | 'rejected';
+export type StoreRefusal = 'missing' | 'permission-denied' | 'store-full' | 'rejected';
 
 export interface StorePage {
   /** In store order. */

@@ -55,7 +55,7 @@ test.each(['rejected', 'missing', 'permission-denied'] as const)(
 );
 
 test('a store that goes on refusing does not hold it up for ever', async () => {
-  refusal = refused('rejected', 'store-full');
+  refusal = refused('store-full');
   w.post(bob);
   await w.time.advance(35_000);
   const left = leave();
@@ -87,7 +87,7 @@ test('nor does it keep the room of other members, or send its body again and aga
   w.post(full);
   w.post(full);
   await w.time.advance(10);
-  refusal = refused('rejected', 'store-full');
+  refusal = refused('store-full');
   w.post(direct);
   await w.time.advance(10_000);
   expect([w.reader.status().counters.handedOver, bodies]).toEqual([1, 4]);
@@ -98,7 +98,7 @@ test('nor the turn of a daemon that hands over one entry at a time, after unclea
   for (let ends = 0; ends < 3; ends++) await w.boot();
   await w.attach(bob);
   await w.reader.attach(direct, { mode: 'direct', forMs: 60_000 });
-  refusal = refused('rejected', 'store-full');
+  refusal = refused('store-full');
   w.post(bob);
   await w.time.advance(10);
   w.post(direct);

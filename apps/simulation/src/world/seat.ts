@@ -10,6 +10,8 @@ const RESTART_MS = 400;
 const DRAIN_MS = 1_500;
 /** Whoever was refused the lease looks again after this. */
 const AGAIN_MS = 4_000;
+/** Those call for an operator, and nothing here gives cause for them. */
+const WITHOUT_CAUSE = ['stream-missing', 'failed-precondition', 'defect'];
 
 /** As the first signal does, or `cotal drain`. */
 export type Stop = 'stopped' | 'drained';
@@ -97,8 +99,8 @@ export class Seat {
       world.ledger.saw(`refused: ${code}`);
       if (code === 'defect') world.broke({ law: 'no defects', detail: String((e as Error).stack) });
     }
-    if (code === 'stream-missing')
-      world.broke({ law: 'no stream is missing', detail: process.name });
+    if (WITHOUT_CAUSE.includes(code))
+      world.broke({ law: 'what passes is waited for', detail: `${process.name}: ${code}` });
     if (code === 'rights-lost' && world.hasBlackouts) {
       world.grantAgain();
       this.#acceptsLosses = true;

@@ -13,6 +13,7 @@ export function inOurWords<T>(o: Outcome<T, ApiRefusal>): Outcome<T, StoreRefusa
 /** The same for a write; a caller that tells more refusals apart looks at those first. */
 export function notWritten(o: NotStored): Outcome<never, StoreRefusal> {
   if (o.kind === 'unknown') return o;
-  if (o.reason === 'permission-denied') return refused('permission-denied', o.detail);
+  if (o.reason === 'permission-denied' || o.reason === 'store-full')
+    return refused(o.reason, o.detail);
   return refused('rejected', `${o.reason} ${o.detail}`.trim());
 }
