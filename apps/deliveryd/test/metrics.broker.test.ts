@@ -66,12 +66,18 @@ test('a credential is overdue by the share of its lifetime, however short that i
 });
 
 test('what a join has missed counts once, however often it is caught up', async () => {
-  const daemon = await world.daemon({ ...HTTP, memberEntriesMax: 100 });
-  const bob = await world.agent('bob');
-  const poster = await world.foreign(await world.agent('poster'));
+  const daemon = await world.daemon({ ...HTTP, memberEntriesMax: 4 });
+  const read = ['team', 'filling'];
+  const bob = await world.agent('bob', { read });
+  const poster = await world.foreign(await world.agent('poster', { read }));
+  const overLimit = () => metric(daemon, 'copies_over_limit_total');
+  // Nothing is refused until the member's entries are counted.
+  await world.joinAs(bob, 'filling');
+  await expect.poll(() => poster.post('filling', 'x').then(overLimit)).toBeGreaterThan(0);
   const from = await poster.post('team', 'before');
-  for (let i = 1; i < 300; i++) await poster.post('team', 'more');
+  await poster.post('team', 'more');
   await world.fannedOut(await poster.post('team', 'last'));
+  const before = await overLimit();
   const { catchUp } = FanOut.prototype;
   vi.spyOn(FanOut.prototype, 'catchUp').mockImplementationOnce(async function (
     this: FanOut,
@@ -81,9 +87,7 @@ test('what a join has missed counts once, however often it is caught up', async 
     return unknown('its last answer was lost');
   });
   await world.joinAs(bob, 'team', from);
-  const missed = 300 - (await world.pending(bob));
-  expect(missed).toBeGreaterThan(0);
-  expect(await metric(daemon, 'copies_over_limit_total')).toBe(missed);
+  expect(await overLimit()).toBe(before + 2);
   expect(await metric(daemon, 'catch_up_gaps_total{reason="evicted"}')).toBe(0);
 });
 
