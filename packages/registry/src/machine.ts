@@ -223,7 +223,10 @@ function writeAnswered(s: State, t: Task, o: Outcome<number, WriteRefusal>, out:
   }
   if (o.kind === 'unknown' || o.reason === 'conflict') {
     // A conflict may be with an own write that nobody could vouch for: the row itself tells.
-    if (o.kind === 'unknown') s.counters.unknownWrites++;
+    if (o.kind === 'unknown') {
+      s.counters.unknownWrites++;
+      t.wasUnanswered = true;
+    }
     readBack(s, t, out);
     return;
   }

@@ -150,6 +150,8 @@ export interface Task {
   conflicts: number;
   /** A write was issued for the goal: it may have happened, whatever else is known. */
   wrote: boolean;
+  /** A write for this goal went unanswered: it may land, whatever its repeat is told. */
+  wasUnanswered: boolean;
   right: boolean;
   positions: Positions | undefined;
   /** The write whose answer is awaited; `row` undefined: the removal. */

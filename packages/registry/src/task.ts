@@ -30,6 +30,7 @@ export function newTask(key: string, channel: string, member: LifecycleKey): Tas
     why: '',
     conflicts: 0,
     wrote: false,
+    wasUnanswered: false,
     right: false,
     positions: undefined,
     write: undefined,

@@ -338,7 +338,7 @@ function removed(s: State, t: Task, out: Out): void {
 export function fail(s: State, t: Task, code: ErrorCode, detail: string, out: Out): void {
   const asked = t.asked;
   if (asked?.goal === 'join' || asked?.goal === 'leave') {
-    const isBegun = (t.wrote && isOpenEnded(s, t)) || t.mentions !== undefined;
+    const isBegun = (t.wrote && (t.wasUnanswered || isOpenEnded(s, t))) || t.mentions !== undefined;
     answer(s, out, asked.request, failure(code, isBegun ? 'unknown' : 'not-executed', detail));
     t.asked = undefined;
     t.goal = 'settle';
@@ -386,6 +386,7 @@ export function takeNext(s: State, t: Task, out: Out): void {
   progressed(t);
   t.conflicts = 0;
   t.wrote = false;
+  t.wasUnanswered = false;
   t.mentions = undefined;
   t.disposed = 0;
   const w = t.waiting;

@@ -31,6 +31,26 @@ const ofStaleDaemon: MembershipRow = {
   past: [],
 };
 
+it('a leave whose write may still land is not called not executed when its repeat is refused', async () => {
+  let answers: Outcome<number>[] = [];
+  let land: (() => Promise<unknown>) | undefined;
+  const p = await started(new Space(), {
+    store: writing(async (write) => {
+      land = write;
+      return answers.shift() ?? write();
+    }),
+  });
+  ok(await p.registry.join(team));
+  answers = [unknown('timeout'), refused('store-full')];
+  const asked = p.registry.leave(team);
+  await expect.poll(() => p.timers.size).toBe(2);
+  p.timers.run(DEFAULT_SETTINGS.retryFirstMs);
+  const answer = await asked;
+  await land?.();
+  await expect.poll(() => p.registry.list(alice)).toEqual([]);
+  expect(codeOf(answer)).toBe('resource-exhausted unknown');
+});
+
 describe('a join that cannot be activated now', () => {
   it('is answered in time as unavailable, never as durable, and finished in the background', async () => {
     const space = new Space();
