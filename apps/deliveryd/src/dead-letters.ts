@@ -10,6 +10,7 @@ import {
   type StoredMessage,
 } from '@plane3/link';
 import {
+  causeOf,
   deadPostSubject,
   done,
   FRAME_VERSION,
@@ -210,6 +211,8 @@ export class DeadLetterBook {
     const o = await this.#write(entry, id);
     if (o.kind === 'done' && !o.value.duplicate)
       this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
+    // There may be room again when the first write arrives.
+    if (o.kind === 'refused' && o.reason === 'store-full') return unknown(causeOf(o));
     return o.kind === 'unknown' ? o : done(undefined);
   }
 

@@ -219,6 +219,19 @@ test('nor does it where its repetition meets an election', async () => {
   expect(await entries()).toBe(0);
 });
 
+test('nor where its repetition meets a full store', async () => {
+  const arrive = await retryUnanswered((await refuse('talk')).ids);
+  const leave = () => world.callAs(bob, 'leave', { channel: 'talk' });
+  await world.limitInbox(0);
+  const disposals = vi.spyOn(DeadLetterBook.prototype, 'dispose');
+  const left = leave().catch(leave);
+  await expect.poll(() => disposals).toHaveResolved();
+  await world.limitInbox(undefined);
+  await left;
+  await arrive();
+  expect(await entries()).toBe(0);
+});
+
 test.each(['before', 'during'])(
   'what arrives %s a second retry is handed over, and no leave brings it back once it is confirmed',
   async (when) => {
