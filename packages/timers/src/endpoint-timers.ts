@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Link, leaveIfCutOff, Publisher } from '@plane3/link';
 import {
   causeOf,
@@ -89,7 +90,7 @@ export class EndpointTimers {
       await this.#ask({ timerId, generation, deadlineMs: deadline });
     if (isOther)
       return refused('waiting', `until ${new Date(deadline).toJSON() ?? deadline}: extend it`);
-    return this.#askAgain({ timerId, generation, deadlineMs });
+    return this.#repeat({ timerId, generation, deadlineMs }, status, revision);
   }
 
   /** Another deadline, later or earlier; what was armed before it does not count any more. */
@@ -103,7 +104,9 @@ export class EndpointTimers {
     const isRepeated = status.deadline === deadlineMs;
     const generation = status.deadlineGeneration + (isRepeated ? 0 : 1);
     const timer = { timerId, generation, deadlineMs };
-    return isRepeated ? this.#askAgain(timer) : this.#wait(timer, status, revision);
+    if (!isRepeated) return this.#wait(timer, status, revision);
+    const asked = await this.#repeat(timer, status, revision);
+    return asked.kind === 'refused' ? unknown(causeOf(asked)) : asked;
   }
 
   /**
@@ -119,7 +122,7 @@ export class EndpointTimers {
     // An earlier expiry whose handler has failed is over too, whatever is asked for later.
     const { expiredBy: _, expiredIn: __, ...rest } = status;
     const resumed = { ...rest, state: 'resumed' as const };
-    const written = await this.#checkpoints.write(timerId, resumed, revision);
+    const written = await this.#replace(timerId, resumed, status, revision);
     if (written.kind !== 'done') return written;
     const { deadlineGeneration: generation, deadline: deadlineMs } = status;
     const timer = { timerId, generation, deadlineMs };
@@ -173,7 +176,7 @@ export class EndpointTimers {
       deadlineGeneration: timer.generation,
       deadline: timer.deadlineMs,
     };
-    const written = await this.#checkpoints.write(timer.timerId, status, revision);
+    const written = await this.#replace(timer.timerId, status, before, revision);
     if (written.kind !== 'done') return written;
     if (before?.state === 'waiting') return this.#askAgain(timer);
     const asked = await this.#ask(timer);
@@ -181,6 +184,37 @@ export class EndpointTimers {
     const settled = before ?? { ...status, state: 'resumed' };
     const undone = await this.#checkpoints.write(timer.timerId, settled, written.value);
     return undone.kind === 'done' ? asked : unknown(causeOf(asked));
+  }
+
+  /** Whoever wrote the checkpoint takes it back if its own request is refused, unless it was written since. */
+  async #repeat(
+    timer: Timer,
+    status: SeenCheckpoint,
+    revision: number,
+  ): Promise<Outcome<Timer, TimerRefusal>> {
+    if (status['repeatedIn'] !== timer.generation) {
+      const kept = await this.#checkpoints.write(timer.timerId, marked(status), revision);
+      if (kept.kind === 'refused' && kept.reason !== 'conflict') return unknown(causeOf(kept));
+      if (kept.kind !== 'done') return kept;
+    }
+    return this.#askAgain(timer);
+  }
+
+  /** A repeat's mark that comes between is no conflict. */
+  async #replace(
+    timerId: string,
+    next: SeenCheckpoint,
+    before: SeenCheckpoint | undefined,
+    revision: number,
+  ): Promise<Outcome<number, TimerRefusal>> {
+    const written = await this.#checkpoints.write(timerId, next, revision);
+    const isLost = written.kind === 'refused' && written.reason === 'conflict';
+    if (!isLost || before?.state !== 'waiting') return written;
+    const now = await this.#checkpoints.read(timerId);
+    if (now.kind !== 'done' || now.value === undefined) return written;
+    return isDeepStrictEqual(now.value.status, marked(before))
+      ? this.#checkpoints.write(timerId, next, now.value.revision)
+      : written;
   }
 
   /** Of a timer that waited before: the writer finds it without a request too, only later. */
@@ -200,6 +234,8 @@ export class EndpointTimers {
     return stored.kind === 'done' ? done(timer) : stored;
   }
 }
+
+const marked = (s: SeenCheckpoint): SeenCheckpoint => ({ ...s, repeatedIn: s.deadlineGeneration });
 
 const REQUEST_TRIES_MAX = 3;
 const BAD_ID = refused('bad-timer-id', '1 to 64 letters, digits, - and _');

@@ -121,11 +121,12 @@ describe('what a run says of its timer', () => {
     const atMs = Date.now() + HOUR_MS;
     const first = { timerId: 'a1', generation: 1, deadlineMs: atMs };
     expect(await t.request('a1', atMs)).toEqual({ kind: 'done', value: first });
-    // An answer that was lost: the same call again changes nothing.
+    // An answer that was lost: the same call again only leaves a mark.
     expect(await t.request('a1', atMs)).toEqual({ kind: 'done', value: first });
     expect(await t.request('a1', atMs + 1)).toMatchObject({ kind: 'refused', reason: 'waiting' });
     expect(await t.extend('a1', atMs + 5)).toMatchObject({ value: { generation: 2 } });
     expect(await status('a1')).toEqual({
+      repeatedIn: 1,
       state: 'waiting',
       deadlineGeneration: 2,
       deadline: atMs + 5,
@@ -170,6 +171,27 @@ describe('what a run says of its timer', () => {
     expect(await status('elect')).toMatchObject({ state: 'waiting' });
     expect(first.kind).toBe('unknown');
   });
+
+  it.each(['request', 'extend'] as const)(
+    'nor does one that meets a full store: %s',
+    async (verb) => {
+      const [t, id, atMs] = [instance(), `full-${verb}`, Date.now() + HOUR_MS];
+      const { publish } = Publisher.prototype;
+      let twin: Promise<unknown> | undefined;
+      using writes = vi.spyOn(Publisher.prototype, 'publish');
+      writes.mockImplementation(async function (this: Publisher, subject, ...rest) {
+        if (twin !== undefined || !subject.endsWith('.schedule'))
+          return publish.call(this, subject, ...rest);
+        twin = t[verb](id, atMs);
+        await twin;
+        return refused('store-full');
+      });
+      const first = await t.request(id, atMs);
+      expect(await twin).toMatchObject({ kind: 'done' });
+      expect(await status(id)).toMatchObject({ state: 'waiting' });
+      expect(first.kind).toBe('unknown');
+    },
+  );
 
   it('a bad one is refused at once, before anything is written', async () => {
     const t = instance();
