@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type Link, NO_STREAM, type Publisher, type Stored } from '@plane3/link';
 import {
+  causeOf,
   done,
   type Lifecycle,
   type Outcome,
@@ -10,6 +11,7 @@ import {
   type Refused,
   refused,
   type SpaceNames,
+  unknown,
 } from '@plane3/protocol';
 import type { Listing } from './listing.ts';
 import type { DirectGuarantee, DirectReceipt, PostOptions, Receipt } from './model.ts';
@@ -17,6 +19,7 @@ import { type PostRefusal, type PostSender, sendTo, type Target } from './post.t
 import { lookAtPresence } from './presence-look.ts';
 
 const UNANSWERED_MAX = 1_000;
+const USED_IDS_MAX = 1_000;
 
 export interface PostingPorts {
   readonly link: Link;
@@ -42,6 +45,8 @@ export class Posting {
     string,
     { readonly ts: number; readonly digest: string | undefined }
   >();
+  /** The latest ids that the broker may have from this process. */
+  readonly #usedIds = new Set<string>();
 
   constructor(ports: PostingPorts) {
     this.#p = ports;
@@ -94,6 +99,11 @@ export class Posting {
     return refused('broker-unreachable', trouble ? `${awaySince}: ${trouble.message}` : awaySince);
   }
 
+  #noteUsed(id: string): void {
+    const [oldest = ''] = this.#usedIds.add(id);
+    if (this.#usedIds.size > USED_IDS_MAX) this.#usedIds.delete(oldest);
+  }
+
   /** `isOurs`: it is this message that the broker has, and not another one that had its id. */
   async #send(
     target: Target,
@@ -106,15 +116,20 @@ export class Posting {
     const isSent = this.#p.link.connected;
     const stored = await sendTo(this.#p.publisher, this.#sender, target, text, { ...o, ts });
     this.#p.onWritten(stored);
-    if (stored === NO_STREAM)
-      return tried === undefined ? refused('no-stream', NO_STREAM.cause) : NO_STREAM;
+    // These pass, and say nothing of an earlier try: a cluster looks for room before it looks at the id.
+    const mayPass =
+      stored === NO_STREAM || (stored.kind === 'refused' && stored.reason === 'store-full');
+    if (mayPass && tried !== undefined) return unknown(causeOf(stored));
+    if (stored === NO_STREAM) return refused('no-stream', NO_STREAM.cause);
+    const isFirst = tried === undefined && !this.#usedIds.has(o.id);
     const isSame = tried !== undefined && tried.digest === digestOf(text, o);
     if (stored.kind === 'done') this.#unanswered.delete(key);
     if (stored.kind === 'unknown' && isSent)
       this.#unanswered.set(key, {
         ts,
-        digest: tried === undefined || isSame ? digestOf(text, o) : undefined,
+        digest: isFirst || isSame ? digestOf(text, o) : undefined,
       });
+    if (stored.kind !== 'refused' && isSent) this.#noteUsed(o.id);
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);
     if (stored.kind !== 'done') return stored;

@@ -1,5 +1,5 @@
 import { NO_STREAM } from '@plane3/link';
-import { done, spaceNames, unknown } from '@plane3/protocol';
+import { done, refused, spaceNames, unknown } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { Posting, type PostingPorts } from '../src/posting.ts';
 
@@ -41,4 +41,22 @@ test('a post that may be stored is not called refused when its repeat falls into
   const posting = postingWith([NO_STREAM, unknown('timeout'), NO_STREAM]);
   for (const kind of ['refused', 'unknown', 'unknown'])
     expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({ kind });
+});
+
+test('nor when its repeat meets a full store', async () => {
+  const posting = postingWith([refused('store-full'), unknown('timeout'), refused('store-full')]);
+  for (const kind of ['refused', 'unknown', 'unknown'])
+    expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({ kind });
+});
+
+test.each([
+  ['was stored', 'team', done({ seq: 1, duplicate: false })],
+  ['went unanswered elsewhere', 'other', unknown('timeout')],
+])('a duplicate proves nothing where another post with its id %s', async (_, channel, first) => {
+  const posting = postingWith([first, unknown('timeout'), done({ seq: 1, duplicate: true })]);
+  await posting.post(channel, 'y', { id: 'job-1' });
+  await posting.post('team', 'x', { id: 'job-1' });
+  expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({
+    value: { guarantee: 'unknown' },
+  });
 });
