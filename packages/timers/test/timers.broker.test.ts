@@ -7,7 +7,7 @@ import {
   Publisher,
   Puller,
 } from '@plane3/link';
-import { checkpointStatusKey, spaceNames } from '@plane3/protocol';
+import { checkpointStatusKey, refused, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { EndpointTimers, type Expiry } from '@plane3/timers';
