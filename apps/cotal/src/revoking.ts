@@ -18,6 +18,7 @@ const OF_ANY_STEP: readonly ErrorCode[] = [
   'conflict',
   'credential-refused',
   'failed-precondition',
+  'store-full',
   'transport-refused',
 ];
 
