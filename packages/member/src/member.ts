@@ -242,7 +242,7 @@ export class Member {
   /**
    * Unsubscribes and drops what waits of the channel, then closes the membership. `not-serving`: no
    * daemon took it, so the membership stands until one does, which is asked as long as this process
-   * lives; nothing of the channel surfaces here meanwhile.
+   * lives; nothing of the channel surfaces here meanwhile. So it is after `rejected` by a broker that is full.
    */
   leave(channel: string): Promise<LeaveOutcome> {
     return this.#paced(this.#channels.leave(channel));
