@@ -1,9 +1,10 @@
 import { FanOut } from '@plane3/fan-out';
+import { JetStreamApi } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { adoptShort } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
-import { NAMES, World } from './world.ts';
+import { must, NAMES, World } from './world.ts';
 
 const HTTP = { http: '127.0.0.1:0', httpToken: 'let-me-look-at-it' };
 let world: World;
@@ -103,4 +104,18 @@ test('a shard that moves hides none that stands still', async () => {
   await expect.poll(() => metric(daemon, 'posts_total')).toBeGreaterThan(0);
   status.mockRestore();
   await expect.poll(still).toBe(0);
+});
+
+test('a post that finds the store full waits between the tries too', async () => {
+  const daemon = await world.daemon(HTTP);
+  await world.joinAs(await world.agent('bob'), 'team');
+  const api = new JetStreamApi(await world.links.provisionerOf('vault'));
+  const { config } = must(await api.streamInfo(NAMES.streams.inbox));
+  const update = (to: object) => api.call(`STREAM.UPDATE.${config.name}`, to).then(must);
+  await update({ ...config, max_bytes: 4_096, discard: 'new' }); // the cursor still fits
+  await (await world.foreign(await world.agent('poster'))).post('team', 'x'.repeat(8_192));
+  await expect.poll(() => metric(daemon, 'standstill_seconds')).toBeGreaterThan(0.5);
+  expect(await metric(daemon, 'posts_waiting')).toBe(1);
+  await update(config);
+  await expect.poll(() => metric(daemon, 'posts_waiting')).toBe(0);
 });

@@ -4,6 +4,7 @@ import type { Decision, State, Trouble } from './model.ts';
 
 /** Takes nothing more and forgets what is decided but not issued; the replay decides it again. */
 export function halt(s: State, out: Decision[]): void {
+  s.sourcePending += s.waiting.length;
   s.waiting.clear();
   s.asked = 0;
   s.deciding = false;
@@ -55,6 +56,7 @@ function backOff(s: State, out: Decision[]): void {
   for (const work of s.window) {
     for (const c of work.copies) if (c.stored) s.announced.set(c.entry, work.seq);
   }
+  s.sourcePending += s.window.length; // they wait on, for the replay
   s.window.clear();
   s.finished = 0;
   s.phase = 'backing-off';
