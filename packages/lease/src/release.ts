@@ -22,8 +22,11 @@ export function startRelease(s: LeaseState, nowMs: number): Step {
   return read(state);
 }
 
-/** Of writes that are answered `unknown` at once. */
+/** Of calls that are answered `unknown` at once. */
 const TRIES_MAX = 10;
+
+const later = (s: Releasing, nowMs: number): Step =>
+  wait(s, nowMs + s.timing.releaseMaxMs / TRIES_MAX);
 
 export function releasing(s: Releasing, e: LeaseEvent): Step {
   switch (e.kind) {
@@ -31,12 +34,12 @@ export function releasing(s: Releasing, e: LeaseEvent): Step {
       if (!answers(s.ask, e.request)) return stay(s);
       if (e.answer.kind === 'done')
         return s.ask.kind === 'write' ? remove(s, e.answer.value) : released(s, false);
-      if (e.answer.kind === 'unknown') return wait(s, e.nowMs + s.timing.releaseMaxMs / TRIES_MAX);
-      if (e.answer.reason === 'conflict') return read(s);
-      return s.ask.kind === 'write' ? read(s) : released(s, true);
+      if (s.ask.kind === 'write') return read(s);
+      if (e.answer.kind === 'unknown') return later(s, e.nowMs);
+      return e.answer.reason === 'conflict' ? read(s) : released(s, true);
     case 'read':
       if (!answers(s.ask, e.request)) return stay(s);
-      if (e.answer.kind !== 'done') return wait(s, e.nowMs + s.timing.retryMs);
+      if (e.answer.kind !== 'done') return later(s, e.nowMs);
       return e.answer.value !== undefined && isMine(s.identity, e.answer.value)
         ? remove(s, e.answer.value.revision)
         : released(s, false);

@@ -85,3 +85,13 @@ test('a doubt that the broker never answers ends as a loss', () => {
     { kind: 'lost', reason: 'unreachable' },
   ]);
 });
+
+test('a renewal that times out late in a release is read back at once', () => {
+  const { tell, asked } = held();
+  const request = asked(tell({ kind: 'tick', nowMs: 1_400 }));
+  tell({ kind: 'release', nowMs: 1_930 });
+  const answer = unknown('timeout');
+  expect(tell({ kind: 'written', nowMs: 2_400, request, answer })).toMatchObject([
+    { kind: 'read-row' },
+  ]);
+});

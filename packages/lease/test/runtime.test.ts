@@ -158,6 +158,17 @@ describe('taking the lease', () => {
     expect(await released).toEqual({ rowLeft });
   });
 
+  test('a release outlasts a connection that is lost for a moment', async () => {
+    const rig = new Rig({ ttlMs: 30_000 });
+    const d = rig.daemon('d');
+    await d.acquire();
+    d.fault = 'lose-request';
+    const released = d.lease.release();
+    await rig.time.pass(150);
+    d.fault = undefined;
+    expect(await d.during(released)).toEqual({ rowLeft: false });
+  });
+
   test('S109: a row that the broker never expires is superseded after a TTL of silence', async () => {
     const rig = new Rig();
     rig.bucket.expires = false;
