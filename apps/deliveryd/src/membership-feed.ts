@@ -223,14 +223,32 @@ class Session {
    * majority, so it has to be in the listing. Not all have to: the feed would stand while any is down.
    */
   async #listedWith(writer: Link): Promise<readonly ListingPage<SubscribedConnection>[]> {
-    const isOfWriter = (p: ListingPage): boolean => p.serverId === writer.brokerRun;
+    const { roster = [] } = this.#p.mesh;
+    const counts = (pages: readonly ListingPage[]): boolean =>
+      pages.some((p) => p.serverId === writer.brokerRun) ||
+      // Nobody else is waited for then, and none of them is cut off.
+      (roster.length > 0 && roster.every((name) => pages.some((p) => p.serverName === name)));
     const first = await this.#listed();
-    if (first.some(isOfWriter)) return first;
-    await this.#watch?.link.dialAnother();
+    if (counts(first)) return first;
+    await this.#watchAtAnother();
     const pages = await this.#listed();
-    if (pages.some(isOfWriter)) return pages;
+    if (counts(pages)) return pages;
     const heard = [...new Set(pages.map((p) => p.serverName))].sort();
     throw new Error(`the feed's own broker lists no connections, only ${heard.join(', ')}`);
+  }
+
+  /** It can take longer than a daemon has for its stop. */
+  async #watchAtAnother(): Promise<void> {
+    this.#stop.throwIfAborted();
+    const link = this.#watch?.link;
+    const close = (): void => void link?.close();
+    this.#stop.addEventListener('abort', close);
+    try {
+      await link?.dialAnother();
+    } finally {
+      this.#stop.removeEventListener('abort', close);
+    }
+    this.#stop.throwIfAborted();
   }
 
   async #listed(): Promise<readonly ListingPage<SubscribedConnection>[]> {

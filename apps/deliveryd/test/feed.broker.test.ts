@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { Bucket } from '@plane3/link';
+import { Bucket, Link } from '@plane3/link';
 import { NatsSubscriptionListing } from '@plane3/observer-check/nats';
 import { bucketSubject, chatFilter, done } from '@plane3/protocol';
 import { mint, spacePaths, userKeyOf, writeSecretFile } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { RunningDaemon } from './running-daemon.ts';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import type { RunningDaemon, WorldSettings } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
 
 let world: World;
@@ -84,14 +84,18 @@ test('S61 without its credential the feed is down with the reason, and a good on
   await expect.poll(async () => (await shown('=feed'))?.observedAt).toBeGreaterThan(stale);
 });
 
+function listedByN2() {
+  const alone = { serverId: 'N2', serverName: 'n2', clustered: true };
+  return vi
+    .spyOn(NatsSubscriptionListing.prototype, 'page')
+    .mockResolvedValue(done([{ ...alone, total: 0, offset: 0, connections: [] }]));
+}
+
 test('I35 the listing of a broker that is cut off takes nobody from the feed', async () => {
   const listener = await world.link(await world.agent('dora'));
   must(await listener.subscribe(chatFilter(NAMES.prefix, 'team'), () => {}));
   await expect.poll(() => shown('local.dora')).toMatchObject({ live: ['team'] });
-  const alone = { serverId: 'N2', serverName: 'n2', clustered: true };
-  using page = vi
-    .spyOn(NatsSubscriptionListing.prototype, 'page')
-    .mockResolvedValue(done([{ ...alone, total: 0, offset: 0, connections: [] }]));
+  using page = listedByN2();
   await expect.poll(() => page.mock.calls.length).toBeGreaterThan(1);
   expect(await shown('local.dora')).toMatchObject({ live: ['team'] });
   await expect.poll(part).toMatchObject({ state: 'down', reason: expect.stringContaining('n2') });
@@ -141,4 +145,29 @@ test('S66 a renewed observer is taken up at once, however far away the next look
   await expect.poll(part).toMatchObject({ state: 'serving' });
   const { token } = await renewObserver(3_600_000);
   await expect.poll(() => rare.relay.captured('toServer').includes(token)).toBe(true);
+});
+
+async function daemonOfOwnWorld(settings: WorldSettings): Promise<RunningDaemon> {
+  await daemon.stop();
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  return own.daemon(settings);
+}
+
+test('a listing by all brokers that are named counts, also where the feed writes to another', async () => {
+  using _ = listedByN2();
+  const { delivery } = await daemonOfOwnWorld({ brokers: 'n2' });
+  await expect.poll(() => delivery.status().parts['membership_feed']?.state).toBe('serving');
+});
+
+test('a stop does not wait for the feed to reach another broker', async () => {
+  const own = await daemonOfOwnWorld({ feedEveryMs: 100 });
+  await expect.poll(() => own.delivery.status().parts['membership_feed']?.state).toBe('serving');
+  own.relay.refuse(true);
+  using dial = vi.spyOn(Link.prototype, 'dialAnother');
+  using _ = listedByN2();
+  await expect.poll(() => dial.mock.calls.length).toBeGreaterThan(0);
+  const fromMs = performance.now();
+  await own.stop();
+  expect(performance.now() - fromMs).toBeLessThan(4_000);
 });
