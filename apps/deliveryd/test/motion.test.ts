@@ -32,6 +32,12 @@ test('an idle loop does not stand still, and work that comes later has its whole
   expect(motion.look(of(10, 1, 0, 0), 21 * STANDSTILL_MS)).toEqual(['fan-out']);
 });
 
+test('two looks far apart prove no long standstill: one may see a post end, the other the next begin', () => {
+  const motion = new Motion();
+  const still = (nowMs: number) => motion.stillMs(of(10, 1, 0, 0), nowMs).get('fan-out');
+  expect([0, 300_000, 600_000].map(still)).toEqual([0, STANDSTILL_MS, STANDSTILL_MS + 300_000]);
+});
+
 test('the shard that moves does not hide the one beside it that stands still', () => {
   const motion = new Motion();
   const both = (posts: number): DeliveryReport[] => [

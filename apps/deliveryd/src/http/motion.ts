@@ -25,6 +25,13 @@ const LOOPS: readonly Loop[] = [
 interface Seen {
   readonly done: number;
   readonly sinceMs: number;
+  readonly isFirst: boolean;
+}
+
+/** One look may see a post end and the next another begin, however far apart: only a third proves a long time. */
+function seenAgain(before: Seen, nowMs: number): Seen {
+  if (!before.isFirst) return before;
+  return { ...before, sinceMs: Math.max(before.sinceMs, nowMs - STANDSTILL_MS), isFirst: false };
 }
 
 /**
@@ -52,7 +59,10 @@ export class Motion {
         if ((counters[loop.waiting] ?? 0) === 0) continue; // work may come just before the next look
         const done = loop.done.reduce((n, name) => n + (counters[name] ?? 0), 0);
         const before = this.#seen.get(key);
-        const since = before?.done === done ? before : { done, sinceMs: nowMs };
+        const since =
+          before?.done === done
+            ? seenAgain(before, nowMs)
+            : { done, sinceMs: nowMs, isFirst: true };
         seen.set(key, since);
         still.set(loop.name, Math.max(still.get(loop.name) ?? 0, nowMs - since.sinceMs));
       }
