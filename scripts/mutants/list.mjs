@@ -203,7 +203,7 @@ export const MUTANTS = [
     ['trust has no end', 'if (!confirms && e.nowMs >= s.term.trustedUntilMs)', 'if (false)'],
     [
       'an unanswered renewal is a success',
-      "if (answer.kind === 'unknown') return read({ ...s, unsure: true });",
+      "if (answer.kind === 'unknown') return readBack({ ...s, unsure: true }, ask.row, nowMs);",
       "if (answer.kind === 'unknown') return confirmed(s, s.term.revision, ask.row.attemptMs, ask.row.ready, nowMs);",
     ],
     [
