@@ -7,6 +7,8 @@
 //   node scripts/crash.mjs --kills 10 --faults credential-lifetime --creds-lifetime-s 20
 // Three brokers instead of one, of which the leader dies, one is cut off, all are restarted in turn:
 //   node scripts/crash.mjs --cluster --kills 10
+// One of them at a time comes back with an empty store:
+//   node scripts/crash.mjs --cluster --sync always --faults replace --kills 10
 // Copies live two ack waits. Only with a daemon's own (`--ack-wait-ms 60000`) do they outlast a partition, and are adopted.
 // Power cuts of a real file system beneath `--sync always`; takes Linux, root and `mkfs.TYPE`:
 //   node scripts/crash.mjs --disk ext4 --kills 20
@@ -19,7 +21,7 @@
 //   npm run soak -- --minutes 30
 // Exit 1: something owed was lost, something was released that must not be, an entry was left in
 // the store although all was confirmed, one fault repeated more than a member's window, or a
-// connection ended because its credential was over. With `--disk` also: an acknowledged post is gone,
+// connection ended because its credential was over. With `--disk` or `replace` also: an acknowledged post is gone,
 // or replicas differ at the end.
 // Build first (scripts/bootstrap.mjs).
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,7 +35,7 @@ import { AdminLinks, Agents, setChannel } from '../packages/space/dist/nats/inde
 import { mountDisk } from '../packages/testkit/dist/index.js';
 import { buildBundles } from './bundles.mjs';
 import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
-import { CLUSTER_DISK_FAULTS, CLUSTER_FAULTS, Cluster } from './crash/cluster.mjs';
+import { CLUSTER_DISK_FAULTS, CLUSTER_FAULTS, Cluster, REPLACE_FAULTS } from './crash/cluster.mjs';
 import { DISK_FAULTS, FAULTS, HITS, ROOM_FAULTS } from './crash/faults.mjs';
 import { duplicatesPerKill, judge, Ledger } from './crash/ledger.mjs';
 import { ChatLog, leftBehind, must, noise, patiently, sum } from './crash/looks.mjs';
@@ -60,6 +62,7 @@ const ALL_FAULTS = {
   ...DISK_FAULTS,
   ...ROOM_FAULTS,
   ...CLUSTER_DISK_FAULTS,
+  ...REPLACE_FAULTS,
 };
 
 const { values: flags } = parseArgs({
@@ -89,6 +92,8 @@ const DRAIN_IDLE_MAX_MS = Math.max(60_000, 3 * Number(flags['ack-wait-ms']));
 const NAMED = ['ann', 'bob', 'cyd', 'dan', 'fox', 'gus', 'old', 'pat', 'sue'];
 /** More members who read all durable channels. */
 const CROWD = Array.from({ length: Number(flags.crowd) }, (_, n) => `c${n}`);
+
+const losesDisks = flags.disk || flags.faults?.split(',').includes('replace') || undefined;
 
 function usualFaults() {
   if (!flags.cluster)
@@ -360,7 +365,7 @@ async function report(world, people, posters, soak) {
     unanswered_leaves: ledger.unanswered.leaves,
     broker_lost: verdict.brokerLost.length,
     streams_stopped: mesh.streamsStopped,
-    replicas_differing: flags.disk && (await mesh.cluster?.differing()),
+    replicas_differing: losesDisks && (await mesh.cluster?.differing()),
     narrowings: ledger.narrowings.length,
     leaves: [...ledger.intervals.values()].flat().filter((i) => i.leftAt !== undefined).length,
     sessions: people.reduce((a, p) => a + p.sessions, 0),
@@ -391,7 +396,7 @@ async function report(world, people, posters, soak) {
   const bad =
     result.lost +
     result.leaked +
-    (flags.disk ? result.broker_lost : 0) +
+    (losesDisks ? result.broker_lost : 0) +
     Object.keys(result.replicas_differing ?? {}).length +
     result.store_left +
     result.expiry_disconnects +

@@ -1,7 +1,7 @@
 // Three brokers on loopback that keep the mesh's space together, and what may happen to them. Their
 // connections with each other go through relays, two for each pair, so that one can be cut off.
 import { execFile, spawn } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -117,6 +117,12 @@ export class Cluster {
     if (!this.isDown) this.#spawn(node);
   }
 
+  /** Of one that is stopped. */
+  wipe(node) {
+    rmSync(path.join(node.home, 'store'), { recursive: true });
+    node.wasWiped = true;
+  }
+
   /** The broker that leads the stream of all copies. */
   async leader() {
     const { link } = await this.mesh.linkAs('delivery-vault');
@@ -158,8 +164,8 @@ export class Cluster {
   }
 
   async #lacking() {
-    // After a power cut any stream or durable may be behind, and its leader need not know.
-    for (const node of this.nodes.filter((n) => n.disk)) {
+    // After a power cut or a wipe any stream or durable may be behind, and its leader need not know.
+    for (const node of this.nodes.filter((n) => n.disk || n.wasWiped)) {
       if (node.child.exitCode !== null) return `${node.name} has ended: ${logOf(node)}`;
       const { error } = await ask(node, 'healthz');
       if (error !== undefined) return `${node.name}: ${error}`;
@@ -252,6 +258,21 @@ export const CLUSTER_FAULTS = {
     await Promise.all(two.map((node) => mesh.cluster.stop(node, 'SIGKILL')));
     await sleep(1_000 + random() * 2_000);
     for (const node of two) mesh.cluster.again(node);
+    await healed(mesh);
+  },
+};
+
+/** Only on demand. */
+export const REPLACE_FAULTS = {
+  /** Any broker comes back with an empty store. While it fills that, it answers beside the leaders (ADR 113). */
+  async replace(mesh, random) {
+    const { cluster } = mesh;
+    const node = cluster.nodes[Math.floor(random() * NODES)];
+    await cluster.stop(node, 'SIGKILL');
+    cluster.wipe(node);
+    // Before the others have elected, or after.
+    await sleep(random() * 12_000);
+    cluster.again(node);
     await healed(mesh);
   },
 };
