@@ -56,7 +56,7 @@ export const orNothing = (
     : outcomeOf(answer);
 
 /** A follower that learns of the leader while it answers names it, and lists it among the others. */
-const isByLeader = ({ cluster }: StreamInfo): boolean =>
+export const isByLeader = ({ cluster }: Pick<StreamInfo, 'cluster'>): boolean =>
   !!cluster?.leader && !cluster.replicas?.some(({ name }) => name === cluster.leader);
 
 /** While there is no leader a follower answers from its own store, even one that is cut off. */

@@ -1,5 +1,5 @@
 // The grant fixes the subject of a consumer's creation, not its body (ADR 78).
-import { JetStreamApi, Publisher } from '@plane3/link';
+import { type ConsumerInfo, JetStreamApi, Publisher } from '@plane3/link';
 import {
   anycastSubject,
   bucketStream,
@@ -12,6 +12,7 @@ import {
   historyDurable,
   lifecycleKey,
   type Outcome,
+  refused,
   roleDurable,
   unknown,
 } from '@plane3/protocol';
@@ -116,9 +117,41 @@ test('who ends reads can make none: to make one is also to redirect what another
   });
 });
 
-test.each(['set', 'revoke'] as const)(
-  '%s ends pulls that wait in the inbox of another',
-  async (act) => {
+const UNTRUE = {
+  'all zeros': (info: ConsumerInfo) => done({ ...info, num_waiting: 0 }),
+  'not found': () => refused('not-found', 'consumer not found (10014)'),
+};
+
+/** As on a cluster where a broker with an empty disk gives the first answer about each durable, once reads are being ended. */
+function besideEmptyBroker(says: keyof typeof UNTRUE): void {
+  const api = JetStreamApi.prototype;
+  const { consumerInfo, streamInfo } = api;
+  const asked = new Set<string>();
+  const deletions = vi.spyOn(api, 'consumerDelete');
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(api, 'isClustered', 'get').mockReturnValue(true);
+  vi.spyOn(api, 'streamInfo').mockImplementation(async function (this: JetStreamApi, ...a) {
+    const o = await streamInfo.apply(this, a);
+    if (o.kind === 'done' && a[0] !== broker.names.streams.chat) o.value.config.num_replicas = 3;
+    return o;
+  });
+  vi.spyOn(api, 'consumerInfo').mockImplementation(async function (this: JetStreamApi, s, name) {
+    const o = await consumerInfo.call(this, s, name);
+    if (o.kind !== 'done' || deletions.mock.calls.length === 0) return o;
+    if (asked.has(name)) return done({ ...o.value, cluster: { leader: 'n0' } });
+    asked.add(name);
+    return UNTRUE[says](o.value);
+  });
+}
+
+test.each([
+  ['set', 'nothing'],
+  ['revoke', 'nothing'],
+  ['set', 'all zeros'],
+  ['set', 'not found'],
+] as const)(
+  '%s ends pulls that wait in the inbox of another; a broker with an empty disk says %s',
+  async (act, says) => {
     const { prefix, streams } = broker.names;
     const [eve, pal] = [await add(['open']), await add(['open'])];
     const [eveLink, palLink] = [await broker.connect(eve.minted), await broker.connect(pal.minted)];
@@ -144,6 +177,7 @@ test.each(['set', 'revoke'] as const)(
     await send('before');
     await expect.poll(() => stolen).toEqual(['before', 'before']);
 
+    if (says !== 'nothing') besideEmptyBroker(says);
     await value<unknown>(ACTS[act](eve));
     await value(agents.renew(eve.lifecycle));
     await send('after');
@@ -246,6 +280,13 @@ test.each([
     expect(await state()).toMatchObject({ num_waiting: 0, num_pending: 1 });
   },
 );
+
+test('a broker with an empty disk hides no pull for tasks', async () => {
+  const { eve, state } = await pullOfRole(false);
+  besideEmptyBroker('all zeros');
+  await value(ACTS.retire(eve));
+  expect(await state()).toMatchObject({ num_waiting: 0, num_pending: 1 });
+});
 
 test.each(['set', 'retire'] as const)(
   'on one broker %s takes no task from the others of a role',

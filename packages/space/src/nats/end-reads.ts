@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiRefusal, JetStreamApi, type NamedConsumerConfig } from '@plane3/link';
+import {
+  type ApiRefusal,
+  type ConsumerInfo,
+  isByLeader,
+  JetStreamApi,
+  type NamedConsumerConfig,
+} from '@plane3/link';
 import {
   directDurable,
   directDurableConfig,
@@ -9,6 +15,7 @@ import {
   type Lifecycle,
   type Outcome,
   roleDurableConfig,
+  unknown,
 } from '@plane3/protocol';
 import { takeBack } from './agent-durables.ts';
 import { endHiddenReads } from './hidden-reads.ts';
@@ -55,7 +62,7 @@ export async function endTaskPulls(
   const config = roleDurableConfig(links.names, role);
   const maker = new JetStreamApi(await links.get('provisioner'));
   const remover = new JetStreamApi(await links.get('deprovisioner'));
-  const found = await maker.consumerInfo(task, config.durable_name);
+  const found = await leadersInfo(maker, task, config.durable_name);
   if (found.kind === 'done' && found.value.num_waiting === 0) return found;
   // One that is missing may be of an act that was cut off just below.
   if (found.kind === 'unknown' || (found.kind === 'refused' && found.reason !== 'not-found'))
@@ -64,10 +71,28 @@ export async function endTaskPulls(
   return gone.kind === 'done' ? maker.durableCreate(task, config as NamedConsumerConfig) : gone;
 }
 
+/** Pulls wait at the leader. A broker that has yet to make its replica answers too, with all zeros (ADR 113). */
+async function leadersInfo(
+  api: JetStreamApi,
+  stream: string,
+  name: string,
+): Promise<Outcome<ConsumerInfo, ApiRefusal>> {
+  const found = await api.consumerInfo(stream, name);
+  if (found.kind !== 'done' || !api.isClustered || isByLeader(found.value)) return found;
+  // A single broker may name a cluster, and names no leader either.
+  const info = await api.streamInfo(stream);
+  const isSingle = info.kind === 'done' && info.value.config.num_replicas === 1;
+  return isSingle ? found : unknown(`the leader of ${name} has not answered`);
+}
+
 /** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */
 async function withWaitingPulls(api: JetStreamApi, stream: string, name: string) {
-  const found = await api.consumerInfo(stream, name);
-  if (found.kind === 'refused' && found.reason === 'not-found') return done(undefined);
+  const found = await leadersInfo(api, stream, name);
+  if (found.kind === 'refused' && found.reason === 'not-found') {
+    // That may be one broker's word. A deletion is the whole cluster's.
+    const gone = api.isClustered ? await api.consumerDelete(stream, name) : done(false);
+    return gone.kind === 'done' ? done(undefined) : gone;
+  }
   return found.kind === 'done' && found.value.num_waiting === 0 ? done(undefined) : found;
 }
 
