@@ -59,7 +59,13 @@ export type {
   LinkOptions,
   LinkSubscription,
 } from './link-types.ts';
-export { type ProvingApi, provedAtSeq, provedLastOf, provedNextOf } from './proved-reads.ts';
+export {
+  type ProvingApi,
+  provedAtSeq,
+  provedLastOf,
+  provedNextOf,
+  proveMissing,
+} from './proved-reads.ts';
 export { NO_STREAM, type NotStored } from './publish-answer.ts';
 export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from './publisher.ts';
 export { type ConsumerName, Puller } from './puller.ts';

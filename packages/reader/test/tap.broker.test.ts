@@ -1,7 +1,7 @@
 import { JetStreamApi, type Link, type Msg } from '@plane3/link';
-import { done } from '@plane3/protocol';
+import { done, refused } from '@plane3/protocol';
 import { eventually, type NatsProc } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Tap } from '../src/nats/tap.ts';
 import { must, Space, startBroker } from './broker.ts';
 
@@ -89,3 +89,18 @@ test.each([0, 2])(
     await s.close();
   },
 );
+
+// The reader takes `missing` for "nothing lies there", and would leave strays within reach.
+test('the stream is not missing because a broker with an empty disk says so', async () => {
+  const s = await Space.make(nats, 'replaced');
+  onTestFinished(() => s.close());
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (const info of ['streamInfo', 'hasSubject'] as const)
+    vi.spyOn(JetStreamApi.prototype, info).mockResolvedValue(refused('not-found', '10059'));
+  const handOver = s.handOver();
+  const look = () =>
+    Promise.all([handOver.list(), handOver.nextCopy(`local.bob.${'b'.repeat(26)}`, 1)]);
+  expect(await look()).toMatchObject([{ kind: 'unknown' }, { kind: 'unknown' }]);
+  await s.deleteStream(s.names.streams.dlv);
+  expect(await look()).toMatchObject([{ reason: 'missing' }, { reason: 'missing' }]);
+});
