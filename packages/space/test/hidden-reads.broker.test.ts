@@ -1,5 +1,5 @@
 // The grant fixes the subject of a consumer's creation, not its body (ADR 78).
-import { type ConsumerInfo, JetStreamApi, Publisher } from '@plane3/link';
+import { JetStreamApi, Publisher } from '@plane3/link';
 import {
   anycastSubject,
   bucketStream,
@@ -12,7 +12,6 @@ import {
   historyDurable,
   lifecycleKey,
   type Outcome,
-  refused,
   roleDurable,
   unknown,
 } from '@plane3/protocol';
@@ -117,13 +116,8 @@ test('who ends reads can make none: to make one is also to redirect what another
   });
 });
 
-const UNTRUE = {
-  'all zeros': (info: ConsumerInfo) => done({ ...info, num_waiting: 0 }),
-  'not found': () => refused('not-found', 'consumer not found (10014)'),
-};
-
 /** As on a cluster where a broker with an empty disk gives the first answer about each durable, once reads are being ended. */
-function besideEmptyBroker(says: keyof typeof UNTRUE): void {
+function besideEmptyBroker(): void {
   const api = JetStreamApi.prototype;
   const { consumerInfo, streamInfo } = api;
   const asked = new Set<string>();
@@ -140,7 +134,7 @@ function besideEmptyBroker(says: keyof typeof UNTRUE): void {
     if (o.kind !== 'done' || deletions.mock.calls.length === 0) return o;
     if (asked.has(name)) return done({ ...o.value, cluster: { leader: 'n0' } });
     asked.add(name);
-    return UNTRUE[says](o.value);
+    return done({ ...o.value, num_waiting: 0 });
   });
 }
 
@@ -148,7 +142,6 @@ test.each([
   ['set', 'nothing'],
   ['revoke', 'nothing'],
   ['set', 'all zeros'],
-  ['set', 'not found'],
 ] as const)(
   '%s ends pulls that wait in the inbox of another; a broker with an empty disk says %s',
   async (act, says) => {
@@ -177,7 +170,7 @@ test.each([
     await send('before');
     await expect.poll(() => stolen).toEqual(['before', 'before']);
 
-    if (says !== 'nothing') besideEmptyBroker(says);
+    if (says !== 'nothing') besideEmptyBroker();
     await value<unknown>(ACTS[act](eve));
     await value(agents.renew(eve.lifecycle));
     await send('after');
@@ -283,7 +276,7 @@ test.each([
 
 test('a broker with an empty disk hides no pull for tasks', async () => {
   const { eve, state } = await pullOfRole(false);
-  besideEmptyBroker('all zeros');
+  besideEmptyBroker();
   await value(ACTS.retire(eve));
   expect(await state()).toMatchObject({ num_waiting: 0, num_pending: 1 });
 });

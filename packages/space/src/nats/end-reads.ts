@@ -88,11 +88,7 @@ async function leadersInfo(
 /** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */
 async function withWaitingPulls(api: JetStreamApi, stream: string, name: string) {
   const found = await leadersInfo(api, stream, name);
-  if (found.kind === 'refused' && found.reason === 'not-found') {
-    // That may be one broker's word. A deletion is the whole cluster's.
-    const gone = api.isClustered ? await api.consumerDelete(stream, name) : done(false);
-    return gone.kind === 'done' ? done(undefined) : gone;
-  }
+  if (found.kind === 'refused' && found.reason === 'not-found') return done(undefined);
   return found.kind === 'done' && found.value.num_waiting === 0 ? done(undefined) : found;
 }
 
