@@ -122,8 +122,8 @@ test('S160 nobody answers for the store: it waits, says the last real cause, and
     await expect.poll(() => mesh.lastPost()).toBe(1);
     await covered(mesh, f);
     expect(phases[0]).toMatchObject({
-      trouble: 'store-refused',
-      detail: /^missing nobody listens/,
+      trouble: 'store-unknown',
+      detail: expect.stringMatching(/^no stream takes it/),
     });
     const copy = await mesh.tools.api.atSeq(inbox, mesh.told[0]?.storeSeq ?? 0);
     const [id, ...more] =
