@@ -173,7 +173,13 @@ export class DeadLetterBook {
     try {
       await this.#turns.idle(d.member);
       const unanswered = [...this.#writing].filter(([, entry]) => isLeft(entry));
+      let early = 0;
       for (const [id, entry] of unanswered) {
+        if ((await this.#settle(entry, id)).kind === 'done') continue;
+        // It may wait for room that only this disposal makes.
+        const made = await this.#p.reader.dispose(d);
+        if (made.kind !== 'done') return made;
+        early += made.value;
         const settled = await this.#settle(entry, id);
         if (settled.kind !== 'done') return settled;
       }
@@ -181,7 +187,7 @@ export class DeadLetterBook {
       if (entries.kind !== 'done') return entries;
       for (const [id] of unanswered) this.#writing.delete(id);
       const letters = await this.#turns.run(d.member, () => this.#dropWith(d));
-      return letters.kind === 'done' ? done(entries.value + letters.value) : letters;
+      return letters.kind === 'done' ? done(early + entries.value + letters.value) : letters;
     } finally {
       this.#disposals.delete(isLeft);
     }

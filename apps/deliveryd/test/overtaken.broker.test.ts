@@ -1,5 +1,5 @@
 import { Publisher } from '@plane3/link';
-import { deadFenceSubject, unknown } from '@plane3/protocol';
+import { deadFenceSubject, refused, unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { NatsHandOver } from '@plane3/reader/nats';
 import { Registry } from '@plane3/registry';
@@ -230,6 +230,33 @@ test('nor where its repetition meets a full store', async () => {
   await left;
   await arrive();
   expect(await entries()).toBe(0);
+});
+
+test.each([
+  ['leave', 'talk'],
+  ['leave', 'team'],
+  ['retirement', 'team'],
+])('a %s makes the room that it waits for: %s', async (end, channel) => {
+  const arrive = await retryUnanswered((await refuse(channel)).ids);
+  await world.callAs(bob, 'detach', { mode: 'dlv' });
+  for (const text of ['a', 'b']) await poster.post(channel, text, { mentions: ['bob'] });
+  await world.fannedOut(3);
+  await world.limitInbox(0);
+  if (end === 'retirement') await world.retire(bob);
+  else await world.callAs(bob, 'leave', { channel });
+  await expect.poll(entries).toBe(0);
+  await arrive();
+  await expect.poll(entries).toBe(0);
+});
+
+test('a leave that waits for room has taken its copies back', async () => {
+  await retryUnanswered((await refuse('talk')).ids);
+  await world.fannedOut(await poster.post('talk', 'within reach', { mentions: ['bob'] }));
+  untakenWrites((subject) => subject.includes('.dinbox.local.bob.'), refused('store-full'));
+  const disposals = vi.spyOn(DeadLetterBook.prototype, 'dispose');
+  world.callAs(bob, 'leave', { channel: 'talk' }).catch(() => {});
+  await expect.poll(() => disposals).toHaveResolved();
+  expect(await (await world.foreign(bob)).take(1, 300)).toHaveLength(0);
 });
 
 test.each(['before', 'during'])(
