@@ -193,8 +193,11 @@ export class EndpointTimers {
     revision: number,
   ): Promise<Outcome<Timer, TimerRefusal>> {
     if (status['repeatedIn'] !== timer.generation) {
-      const kept = await this.#checkpoints.write(timer.timerId, marked(status), revision);
-      if (kept.kind === 'refused' && kept.reason !== 'conflict') return unknown(causeOf(kept));
+      const kept = await this.#replace(timer.timerId, marked(status), status, revision);
+      if (kept.kind === 'refused' && kept.reason !== 'conflict') {
+        await this.#ask(timer); // whoever wrote it may have died before it asked
+        return unknown(causeOf(kept));
+      }
       if (kept.kind !== 'done') return kept;
     }
     return this.#askAgain(timer);
@@ -212,9 +215,10 @@ export class EndpointTimers {
     if (!isLost || before?.state !== 'waiting') return written;
     const now = await this.#checkpoints.read(timerId);
     if (now.kind !== 'done' || now.value === undefined) return written;
-    return isDeepStrictEqual(now.value.status, marked(before))
-      ? this.#checkpoints.write(timerId, next, now.value.revision)
-      : written;
+    if (!isDeepStrictEqual(now.value.status, marked(before))) return written;
+    return isDeepStrictEqual(now.value.status, next)
+      ? done(now.value.revision)
+      : this.#checkpoints.write(timerId, next, now.value.revision);
   }
 
   /** Of a timer that waited before: the writer finds it without a request too, only later. */

@@ -193,6 +193,23 @@ describe('what a run says of its timer', () => {
     },
   );
 
+  it('two repeats of an extension at once are both done', async () => {
+    const [t, atMs] = [instance(), Date.now() + HOUR_MS];
+    await t.request('twice', atMs - 1);
+    await t.extend('twice', atMs);
+    const both = await Promise.all([t.extend('twice', atMs), t.extend('twice', atMs)]);
+    expect(both).toMatchObject([{ kind: 'done' }, { kind: 'done' }]);
+  });
+
+  it('a repeat asks the writer also where its mark finds no room', async () => {
+    const [t, atMs] = [instance(), Date.now() + HOUR_MS];
+    await t.request('no-room', atMs);
+    using _ = vi.spyOn(Bucket.prototype, 'put').mockResolvedValue(refused('store-full'));
+    using writes = vi.spyOn(Publisher.prototype, 'publish');
+    expect((await t.request('no-room', atMs)).kind).toBe('unknown');
+    expect(writes.mock.calls.map(([subject]) => subject.split('.').at(-1))).toEqual(['schedule']);
+  });
+
   it('a bad one is refused at once, before anything is written', async () => {
     const t = instance();
     const wrong = [
