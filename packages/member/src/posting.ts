@@ -43,7 +43,7 @@ export class Posting {
    */
   readonly #unanswered = new Map<
     string,
-    { readonly ts: number; readonly digest: string | undefined }
+    { readonly id: string; readonly ts: number; readonly digest: string | undefined }
   >();
   /** The latest ids that the broker may have from this process. */
   readonly #usedIds = new Set<string>();
@@ -104,6 +104,13 @@ export class Posting {
     if (this.#usedIds.size > USED_IDS_MAX) this.#usedIds.delete(oldest);
   }
 
+  /** A duplicate of their repeats may be this message. */
+  #doubtOthers(key: string, id: string): void {
+    for (const [other, tried] of this.#unanswered)
+      if (tried.id === id && other !== key)
+        this.#unanswered.set(other, { ...tried, digest: undefined });
+  }
+
   /** `isOurs`: it is this message that the broker has, and not another one that had its id. */
   async #send(
     target: Target,
@@ -126,9 +133,12 @@ export class Posting {
     if (stored.kind === 'done') this.#unanswered.delete(key);
     if (stored.kind === 'unknown' && isSent)
       this.#unanswered.set(key, {
+        id: o.id,
         ts,
         digest: isFirst || isSame ? digestOf(text, o) : undefined,
       });
+    const mayHaveId = stored.kind === 'done' ? !stored.value.duplicate : stored.kind === 'unknown';
+    if (mayHaveId && isSent && !isFirst) this.#doubtOthers(key, o.id);
     if (stored.kind !== 'refused' && isSent) this.#noteUsed(o.id);
     const [oldest = ''] = this.#unanswered.keys();
     if (this.#unanswered.size > UNANSWERED_MAX) this.#unanswered.delete(oldest);

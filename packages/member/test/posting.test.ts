@@ -60,3 +60,19 @@ test.each([
     value: { guarantee: 'unknown' },
   });
 });
+
+test.each([
+  ['was stored', done({ seq: 1, duplicate: false }), 'unknown'],
+  ['went unanswered', unknown('timeout'), 'unknown'],
+  ['was a duplicate itself', done({ seq: 1, duplicate: true }), 'durable'],
+])(
+  'the guarantee where a post elsewhere came between the tries and %s',
+  async (_, other, guarantee) => {
+    const posting = postingWith([unknown('timeout'), other, done({ seq: 1, duplicate: true })]);
+    await posting.post('team', 'x', { id: 'job-1' });
+    await posting.post('other', 'y', { id: 'job-1' });
+    expect(await posting.post('team', 'x', { id: 'job-1' })).toMatchObject({
+      value: { guarantee },
+    });
+  },
+);
