@@ -96,7 +96,7 @@ test('a dead letter that the first try has put back is handed over after the sec
 // Seed 100056169: the broker had forgotten the id of the first write, and stored a second entry.
 test.each([
   ['is not repeated where the entry lies in the store', true, 1],
-  ['is repeated where only a replica shows the entry', false, 2],
+  ['is repeated where only a replica shows the entry, and again behind the disposal', false, 3],
 ])('at a disposal its unanswered write %s', async (_, isAtLeader, writes) => {
   const { book, store } = bookOf();
   await book.retry(3, new Map());
