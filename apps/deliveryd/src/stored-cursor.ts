@@ -1,5 +1,5 @@
 import { newestCursor } from '@plane3/fan-out/nats';
-import { type JetStreamApi, proveMissing, type StoredMessage } from '@plane3/link';
+import type { JetStreamApi, StoredMessage } from '@plane3/link';
 import {
   done,
   inboxCursorFilter,
@@ -52,10 +52,7 @@ export async function cursorMessages(
   { streams: { inbox }, prefix }: SpaceNames,
 ): Promise<Outcome<StoredMessage[]>> {
   const info = await vault.streamInfo(inbox, { subjectsFilter: inboxCursorFilter(prefix) });
-  if (info.kind === 'refused' && info.reason === 'not-found') {
-    const proved = await proveMissing(vault, inbox);
-    return proved.kind === 'done' ? done([]) : proved;
-  }
+  if (info.kind === 'refused' && info.reason === 'not-found') return done([]);
   if (info.kind !== 'done') return info;
   const subjects = Object.keys(info.value.state.subjects ?? {});
   const messages: StoredMessage[] = [];

@@ -1,7 +1,5 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { JetStreamApi } from '@plane3/link';
-import { refused } from '@plane3/protocol';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { evictAll, readUntil, reboot, scene, up } from './power-cuts.ts';
 import { must, NAMES } from './world.ts';
 
@@ -61,24 +59,4 @@ test.concurrent('new posts that were evicted from the places before a join are t
   await readUntil(await world.foreign(mia), 'kept');
   const { gaps } = await world.callAs(mia, 'list', {});
   expect(gaps).toContainEqual(expect.objectContaining({ from: 1, to: 3 }));
-});
-
-test('no repair goes without cursors because a broker with an empty disk finds no member store', async () => {
-  const { world, daemon, mia, post } = await scene();
-  await post('before the join');
-  await world.joinAs(mia, 'team');
-  const member = await world.foreign(mia);
-  await post('confirmed');
-  await readUntil(member, 'confirmed');
-  await world.fannedOut(2);
-  await daemon.stop();
-  const { streamInfo } = JetStreamApi.prototype;
-  const infos = vi.spyOn(JetStreamApi.prototype, 'streamInfo');
-  onTestFinished(() => infos.mockRestore());
-  infos.mockImplementationOnce(streamInfo).mockResolvedValueOnce(refused('not-found', '10059'));
-  await goOnBehindLostEnd(world.links);
-  expect(infos).toHaveBeenNthCalledWith(2, inbox, expect.anything());
-  await post('new');
-  await up(world);
-  expect(await readUntil(member, 'new')).toEqual(['new']);
 });

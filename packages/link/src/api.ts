@@ -25,6 +25,7 @@ import { type BatchRead, DirectBatch } from './direct-batch.ts';
 import { clusterBatch } from './leader-batch.ts';
 import type { LeaderReads, Read } from './leader-reads.ts';
 import type { Link } from './link.ts';
+import { doubtMissing } from './missing-stream.ts';
 import { deletedDespite, type PurgeRange, purgedAnyway } from './removals.ts';
 import {
   type Replies,
@@ -128,7 +129,9 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
 
   async #streamInfo(stream: string, payload?: object): Promise<Outcome<StreamInfo, ApiRefusal>> {
     const info = await this.#askLeader(() =>
-      this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload).then(ofLeader),
+      this.call<StreamInfo>(`STREAM.INFO.${stream}`, payload).then((o) =>
+        doubtMissing(this, stream, ofLeader(o)),
+      ),
     );
     return info === NO_LEADER ? unknown(`${stream} has no leader`) : info;
   }
@@ -351,6 +354,7 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
       `CONSUMER.CREATE.${stream}.${name}${filter}`,
       payload,
     );
+    if (made.kind === 'refused' && action === 'create') return doubtMissing(this, stream, made);
     // The broker has nothing to say of one that somebody ended before it answered.
     return made.kind === 'done' && made.value.config === undefined
       ? unknown('the consumer was ended at once')

@@ -59,12 +59,12 @@ export type {
   LinkOptions,
   LinkSubscription,
 } from './link-types.ts';
+export { doubtMissing, type ListingApi } from './missing-stream.ts';
 export {
   type ProvingApi,
   provedAtSeq,
   provedLastOf,
   provedNextOf,
-  proveMissing,
 } from './proved-reads.ts';
 export { NO_STREAM, type NotStored } from './publish-answer.ts';
 export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from './publisher.ts';

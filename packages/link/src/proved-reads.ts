@@ -55,17 +55,6 @@ export async function provedAtSeq(api: LeaderReads, stream: string, seq: number)
   return next.kind === 'done' && next.value?.seq !== seq ? there : next;
 }
 
-/** After `STREAM.INFO` has found no stream. A broker that has yet to make its replica says so too, but answers no read (ADR 113). */
-export async function proveMissing(
-  api: Pick<LeaderReads, 'atSeq'>,
-  stream: string,
-): Promise<Outcome<void, never>> {
-  const read = await api.atSeq(stream, 1);
-  return read.kind === 'refused' && read.reason === 'not-found'
-    ? done(undefined)
-    : unknown(`a broker finds no ${stream}, which no read bears out`);
-}
-
 function countedLastOf(api: ProvingApi, stream: string, subject: string): Promise<Read> {
   const filter = subject === '>' ? ALL : subject;
   return borneOut(

@@ -91,16 +91,39 @@ test.each([0, 2])(
 );
 
 // The reader takes `missing` for "nothing lies there", and would leave strays within reach.
-test('the stream is not missing because a broker with an empty disk says so', async () => {
-  const s = await Space.make(nats, 'replaced');
+test.each([
+  ['STREAM.INFO', 'unknown'],
+  ['CONSUMER.CREATE', 'done'],
+])(
+  'the stream is not missing because a broker with an empty disk says so to %s',
+  async (asked, next) => {
+    const s = await Space.make(nats, `replaced${next}`);
+    onTestFinished(() => s.close());
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(JetStreamApi.prototype, 'isClustered', 'get').mockReturnValue(true);
+    const { call } = JetStreamApi.prototype;
+    vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
+      this: JetStreamApi,
+      ...a
+    ) {
+      return a[0].startsWith(asked) ? refused('not-found', '10059') : call.apply(this, a);
+    });
+    const handOver = s.handOver();
+    const look = () =>
+      Promise.all([handOver.list(), handOver.nextCopy(`local.bob.${'b'.repeat(26)}`, 1)]);
+    expect(await look()).toMatchObject([{ kind: 'unknown' }, { kind: next }]);
+    await s.deleteStream(s.names.streams.dlv);
+    expect(await look()).toMatchObject([{ reason: 'missing' }, { reason: 'missing' }]);
+  },
+);
+
+test('nor because its own consumer has gone', async () => {
+  const s = await Space.make(nats, 'gone');
   onTestFinished(() => s.close());
-  onTestFinished(() => void vi.restoreAllMocks());
-  for (const info of ['streamInfo', 'hasSubject'] as const)
-    vi.spyOn(JetStreamApi.prototype, info).mockResolvedValue(refused('not-found', '10059'));
-  const handOver = s.handOver();
-  const look = () =>
-    Promise.all([handOver.list(), handOver.nextCopy(`local.bob.${'b'.repeat(26)}`, 1)]);
-  expect(await look()).toMatchObject([{ kind: 'unknown' }, { kind: 'unknown' }]);
-  await s.deleteStream(s.names.streams.dlv);
-  expect(await look()).toMatchObject([{ reason: 'missing' }, { reason: 'missing' }]);
+  const subject = `${s.names.prefix}.dlv.local.bob.${'b'.repeat(26)}`;
+  must(await s.publisher.publish(subject, new Uint8Array(1), []));
+  const api = new OneVanishes(s.link);
+  must(await api.purge(s.names.streams.dlv, { subject }));
+  vi.spyOn(api, 'consumerInfo').mockResolvedValue(refused('not-found', '10014'));
+  expect(await new Tap(s.link, api, s.names).open(() => {})).toMatchObject({ kind: 'unknown' });
 });

@@ -1,6 +1,8 @@
-import type { Link } from '@plane3/link';
+import { JetStreamApi, type Link } from '@plane3/link';
+import { refused } from '@plane3/protocol';
 import { type GrantLine, grantLines, PROFILE_NAMES, type ProfileName } from '@plane3/space';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { StreamApi } from '@plane3/space/nats';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 import {
   ARGUMENTS,
@@ -113,7 +115,24 @@ describe.each(PROFILE_NAMES)('%s', (profile) => {
     const attempts = [...everyRight(), ...nobodysRights()];
     const forbidden = attempts.filter((a) => !permitted(own.lines, a));
     expect(forbidden.length).toBeGreaterThan(100);
-    const refused = await refusedOf(own.link, forbidden);
-    expect(forbidden.map(attemptKey).filter((k) => !refused.has(k))).toEqual([]);
+    const denied = await refusedOf(own.link, forbidden);
+    expect(forbidden.map(attemptKey).filter((k) => !denied.has(k))).toEqual([]);
+  });
+
+  // A restore would put an older copy in the place of such a stream.
+  test('no stream that it looks at is missing because a broker with an empty disk says so', async () => {
+    const api = JetStreamApi.prototype;
+    const { call } = api;
+    using _cluster = vi.spyOn(api, 'isClustered', 'get').mockReturnValue(true);
+    using _calls = vi.spyOn(api, 'call').mockImplementation(async function (
+      this: JetStreamApi,
+      ...a
+    ) {
+      return a[0].startsWith('STREAM.INFO') ? refused('not-found') : call.apply(this, a);
+    });
+    const looks = own.lines
+      .flatMap((l) => /\.STREAM\.INFO\.(.+)/.exec(l.subject)?.[1] ?? [])
+      .flatMap((s) => [new JetStreamApi(own.link).streamInfo(s), new StreamApi(own.link).info(s)]);
+    expect((await Promise.all(looks)).filter((o) => o.kind !== 'unknown')).toEqual([]);
   });
 });

@@ -36,13 +36,20 @@ test('no profile is allowed everything, and every right has a reason', () => {
     }
 });
 
-test('nobody lists streams or direct-reads in the space account; only a backup and a restore copy and replace them', () => {
+test('the names of streams are told to no agent or display, and to nobody who looks at none (ADR 114)', () => {
+  for (const profile of PROFILE_NAMES) {
+    const all = subjects(grantLines(profile, context, ARGUMENTS[profile]), 'pub');
+    const looks =
+      all.some((s) => s.includes('STREAM.INFO')) && !['agent', 'observer'].includes(profile);
+    expect(all.includes('$JS.API.STREAM.NAMES'), profile).toBe(looks);
+  }
+});
+
+test('nobody lists streams with their states or direct-reads in the space account; only a backup and a restore copy and replace them', () => {
   for (const profile of PROFILE_NAMES) {
     const all = subjects(grantLines(profile, context, ARGUMENTS[profile]), 'pub');
     const replaces = /^(backup|restorer)/.test(profile);
-    const whole = replaces
-      ? /STREAM\.(LIST|NAMES)/
-      : /STREAM\.(DELETE|LIST|NAMES|SNAPSHOT|RESTORE)/;
+    const whole = replaces ? /STREAM\.LIST/ : /STREAM\.(DELETE|LIST|SNAPSHOT|RESTORE)/;
     expect(all.filter((s) => whole.test(s))).toEqual([]);
     if (PROFILES[profile].account === 'space')
       expect(all.filter((s) => s.includes('DIRECT.GET'))).toEqual([]);

@@ -10,7 +10,6 @@ import {
   OpenWindow,
   type Publisher,
   provedNextOf,
-  proveMissing,
   type StoredSink,
   within,
 } from '@plane3/link';
@@ -203,7 +202,7 @@ export class NatsHandOver implements HandOver {
         if (copy !== undefined) copies.push(copy);
       });
       if (opened.kind === 'done') return done(copies);
-      if (opened !== STRANDED || tries === LISTS_MAX || this.#closed) return this.#borneOut(opened);
+      if (opened !== STRANDED || tries === LISTS_MAX || this.#closed) return opened;
     }
   }
 
@@ -344,14 +343,7 @@ export class NatsHandOver implements HandOver {
     const subject = this.#subjectOf(member);
     if (subject === undefined) return refused('rejected', 'not a lifecycle');
     const o = await provedNextOf(this.#api, this.#stream, subject, fromSeq);
-    return o.kind === 'done' ? done(o.value?.seq) : this.#borneOut(inOurWords(o));
-  }
-
-  /** The reader takes `missing` for "nothing lies there". */
-  async #borneOut(o: Outcome<never, StoreRefusal>): Promise<Outcome<never, StoreRefusal>> {
-    if (o.kind !== 'refused' || o.reason !== 'missing') return o;
-    const proved = await proveMissing(this.#api, this.#stream);
-    return proved.kind === 'done' ? o : proved;
+    return o.kind === 'done' ? done(o.value?.seq) : inOurWords(o);
   }
 
   async followed(member: LifecycleKey): Promise<Outcome<void, StoreRefusal>> {

@@ -1,6 +1,7 @@
 import { isStrandedAt, type JetStreamApi, type Link, type Msg } from '@plane3/link';
 import {
   type AckSubject,
+  causeOf,
   done,
   type Outcome,
   parseAck,
@@ -75,7 +76,7 @@ export class Tap {
         unread =
           own.kind === 'done'
             ? done(own.value.num_pending > 0 || own.value.delivered.consumer_seq >= next)
-            : own;
+            : unknown(causeOf(own)); // that it is gone says nothing of the stream
       }
       isAsking = false;
       if (unread.kind !== 'done') loaded(inOurWords(unread));

@@ -16,6 +16,7 @@ import {
   pub,
   purge,
   streamInfo,
+  streamNames,
   sub,
 } from './lines.ts';
 
@@ -24,6 +25,7 @@ export function deliveryLines(names: SpaceNames, userKey: string): GrantLine[] {
   return [
     ownInbox(userKey),
     accountInfo,
+    streamNames,
     ...posts(names),
     ...handOver(names),
     ...endpoint(names),
@@ -150,6 +152,7 @@ export function deliveryVaultLines(names: SpaceNames, userKey: string): GrantLin
   return [
     ownInbox(userKey),
     accountInfo,
+    streamNames,
     pub(`${P}.dinbox.*.*.*`, 'stores copies'),
     pub(`${P}.dinbox._fence.*`, 'fence of the member store'),
     pub(`${P}.dinbox._cursor.*`, 'cursor of the fan-out'),

@@ -115,4 +115,5 @@ export function commands(
 export const flowControl = (stream: string, what: string): GrantLine =>
   pub(`$JS.FC.${stream}.>`, `answers flow control of ${what}`);
 
+export const streamNames: GrantLine = api('STREAM.NAMES', 'proves that a stream is missing');
 export const accountInfo: GrantLine = pub('$JS.API.INFO', 'sees how full the account is');

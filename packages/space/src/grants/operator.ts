@@ -26,6 +26,7 @@ import {
   pub,
   purge,
   streamInfo,
+  streamNames,
 } from './lines.ts';
 
 /** Commands of an operator (wire contract section 6). */
@@ -71,6 +72,7 @@ export function operatorLines(names: SpaceNames, who: Lifecycle, userKey: string
     ...commands(names.prefix, who, OPERATOR_COMMANDS, 'operator'),
     ...infoOfAll(names, 'space'),
     accountInfo,
+    streamNames,
     purge(streams.dlv, 'retracts when rights narrow, also with a dead daemon'),
     leaderRead(streams.timerRequests, 'lists timer requests'),
     leaderRead(streams.timers, 'lists armed timers'),
@@ -92,6 +94,7 @@ export function operatorVaultLines(names: SpaceNames, userKey: string): GrantLin
     pub(bucketSubject(buckets.channels, '>'), 'writes channel configuration'),
     ...infoOfAll(names, 'vault'),
     accountInfo,
+    streamNames,
     ...view(buckets.acl, 'rights'),
     ...view(buckets.channels, 'channel configuration'),
     ...view(buckets.members, 'memberships'),
@@ -116,6 +119,7 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
   const { prefix: P, streams, buckets } = names;
   return [
     ownInbox(userKey),
+    streamNames,
     ...makesStreams(names, 'space'),
     pub(bucketSubject(buckets.channels, CHANNEL_DEFAULTS_KEY), 'display copy of the defaults'),
     leaderRead(bucketStream(buckets.channels), 'never overwrites the defaults'),
@@ -141,6 +145,7 @@ export function provisionerVaultLines(names: SpaceNames, userKey: string): Grant
   const { channels } = names.buckets;
   return [
     ownInbox(userKey),
+    streamNames,
     ...makesStreams(names, 'vault'),
     pub(bucketSubject(channels, CHANNEL_DEFAULTS_KEY), 'defaults of a new space'),
     leaderRead(bucketStream(channels), 'never overwrites the defaults'),
@@ -184,6 +189,7 @@ export const backupLines = (
   userKey: string,
 ): GrantLine[] => [
   ownInbox(userKey),
+  streamNames,
   ...keptStreams(names, account).flatMap((s) => [
     streamInfo(s, 'looks at what it copies'),
     pub(`$JS.API.STREAM.SNAPSHOT.${s}`, 'copies it out'),
@@ -206,6 +212,7 @@ export const restorerLines = (
   userKey: string,
 ): GrantLine[] => [
   ownInbox(userKey),
+  streamNames,
   ...keptStreams(names, account).flatMap((s) => [
     streamInfo(s, 'proves what is there afterwards'),
     pub(`$JS.API.STREAM.DELETE.${s}`, 'makes room for the copy'),
@@ -236,6 +243,7 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
   return [
     ownInbox(userKey),
     purge(streams.dlv, 'takes the hand-overs of a retired member away'),
+    streamNames,
     streamInfo(streams.dlv, 'reads back that they are gone'),
     streamInfo(streams.dm, 'sees up to where direct messages are owed to no later lifecycle'),
     purge(streams.dm, 'takes the direct messages to a retired principal away'),
@@ -268,6 +276,7 @@ export const streamsWithDurables = ({ streams: s }: SpaceNames): string[] => [
 
 export const durableMoverLines = (names: SpaceNames, userKey: string): GrantLine[] => [
   ownInbox(userKey),
+  streamNames,
   ...streamsWithDurables(names).flatMap((s) => [
     streamInfo(s, 'sees which replica is silent'),
     pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds the durables which that one leads'),
@@ -321,6 +330,7 @@ export const MANAGER_LEASE_FAMILY = 'manager';
 export const managerVaultLines = (names: SpaceNames, userKey: string): GrantLine[] => [
   ownInbox(userKey),
   pub(bucketSubject(names.buckets.lease, `${MANAGER_LEASE_FAMILY}.*`), 'its own lease'),
+  streamNames,
   ...bucketRead(names.buckets.lease, 'its own lease'),
 ];
 
@@ -337,5 +347,6 @@ export const membershipRwLines = (names: SpaceNames, userKey: string): GrantLine
   ownInbox(userKey),
   pub(bucketSubject(names.buckets.membership, '*.*'), 'feed row of a principal'),
   pub(bucketSubject(names.buckets.membership, '=feed'), 'age of the feed'),
+  streamNames,
   ...bucketRead(names.buckets.membership, 'its own feed'),
 ];

@@ -1,5 +1,6 @@
 import {
   type ApiRefusal,
+  doubtMissing,
   incarnationMark,
   incarnationOf,
   JetStreamApi,
@@ -26,8 +27,8 @@ export class StreamApi {
     this.#api = new JetStreamApi(link);
   }
 
-  info(name: string): Promise<Outcome<StreamState, ApiRefusal>> {
-    return this.#call(`STREAM.INFO.${name}`);
+  async info(name: string): Promise<Outcome<StreamState, ApiRefusal>> {
+    return doubtMissing(this.#api, name, await this.#call(`STREAM.INFO.${name}`));
   }
 
   create(config: StreamConfig): Promise<Outcome<StreamState, ApiRefusal>> {
