@@ -178,7 +178,8 @@ export interface PostOptions {
   readonly contextId?: string;
   /**
    * To repeat a post whose first try ended `unknown`; default a fresh one. Two messages under one id
-   * within two minutes are one to the broker, whoever sends them and wherever to.
+   * within two minutes are one to the broker, whoever sends them and wherever to. Take one that nobody
+   * else does: a repeat cannot tell another process' message from its own first try.
    */
   readonly id?: string;
   /**
