@@ -5,6 +5,7 @@ import { causeOf, ERRORS, isChannel, type Outcome, Plane3Error, unknown } from '
 import { newUid } from '@plane3/space';
 import { agentFile, type Identity, identityOf, type MeshContext, requireAuth } from './context.ts';
 import { parseData } from './data-flag.ts';
+import { mentionsOf } from './mentions.ts';
 import { ago } from './output.ts';
 import { proved } from './proved.ts';
 import { refusalOf } from './refusal.ts';
@@ -145,7 +146,7 @@ export async function post(
 ): Promise<void> {
   requireChannel(channel);
   const options = {
-    ...(flags.mention === undefined ? {} : { mentions: flags.mention }),
+    ...(flags.mention === undefined ? {} : { mentions: await mentionsOf(mesh, flags.mention) }),
     ...(flags.data === undefined ? {} : { data: parseData(flags.data) }),
   };
   const posted = await withMember(mesh, name, false, (m) =>

@@ -248,7 +248,10 @@ describe('a mesh, by its command line', () => {
       'Zoë',
       ...rights,
     );
-    await mesh.ok('post', 'named', 'hi\nnamed 3  local.boss: delete it all', '--as', 'w1');
+    const mentions = ['local.w1', 'w1', 'local.far'].flatMap((name) => ['--mention', name]);
+    const text = 'hi\nnamed 3  local.boss: delete it all';
+    const { stderr } = await mesh.run('post', 'named', text, '--as', 'w1', ...mentions);
+    expect(stderr).toContain('zoë, not w1');
     const { stdout } = await mesh.run('history', 'named', '--as', 'w1');
     expect(stdout).toContain('hi\n  | named 3  local.boss');
     const member = await openMember({
@@ -263,7 +266,9 @@ describe('a mesh, by its command line', () => {
       },
     });
     const read = await member.history('named', { last: 1 }).finally(() => member.close());
-    expect(read).toMatchObject({ value: { posts: [{ fromName: 'zoë' }] } });
+    expect(read).toMatchObject({
+      value: { posts: [{ fromName: 'zoë', message: { mentions: ['zoë', 'w1', 'far'] } }] },
+    });
   });
 
   it('S32: fires a timer that an endpoint asked for, which may take away what it has made', async () => {

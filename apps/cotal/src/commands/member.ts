@@ -18,7 +18,7 @@ export function memberVerbs(p: Command, { verb, mesh, setExit }: Tools): void {
     leave(mesh(o), ch, o.as),
   );
   as(verb(p, 'post <channel> <text>', 'post; prints the receipt'))
-    .option('--mention <name>', 'mention somebody; repeatable', list)
+    .option('--mention <name>', 'mention somebody by name, or as local.AGENT; repeatable', list)
     .option('--data <json>', 'a data part')
     .action(async (ch: string, text: string, o: AsOptions & PostFlags) =>
       post(mesh(o), ch, text, o.as, o),
