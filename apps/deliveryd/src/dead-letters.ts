@@ -181,7 +181,11 @@ export class DeadLetterBook {
         if (made.kind !== 'done') return made;
         early += made.value;
         const settled = await this.#settle(entry, id);
-        if (settled.kind !== 'done') return settled;
+        if (settled.kind === 'done') continue;
+        if (settled.kind !== 'refused' || settled.reason !== 'store-full') return settled;
+        // There may be room again when the first write arrives. Of the retired nobody releases that,
+        // and every later change of rights would wait with this one.
+        if (d.reason !== 'retired') return unknown(causeOf(settled));
       }
       const entries = await this.#p.reader.dispose(d);
       if (entries.kind !== 'done') return entries;
@@ -217,8 +221,7 @@ export class DeadLetterBook {
     const o = await this.#write(entry, id);
     if (o.kind === 'done' && !o.value.duplicate)
       this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });
-    // There may be room again when the first write arrives.
-    if (o.kind === 'refused' && o.reason === 'store-full') return unknown(causeOf(o));
+    if (o.kind === 'refused' && o.reason === 'store-full') return o;
     return o.kind === 'unknown' ? o : done(undefined);
   }
 

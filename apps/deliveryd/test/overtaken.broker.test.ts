@@ -249,6 +249,13 @@ test.each([
   await expect.poll(entries).toBe(0);
 });
 
+test('a retirement that can make no room waits for none', async () => {
+  await retryUnanswered((await refuse('team')).ids);
+  await world.limitInbox(0);
+  await world.retire(bob);
+  expect([await entries(), await letters()]).toEqual([0, []]);
+});
+
 test('a leave that waits for room has taken its copies back', async () => {
   await retryUnanswered((await refuse('talk')).ids);
   await world.fannedOut(await poster.post('talk', 'within reach', { mentions: ['bob'] }));
