@@ -9,7 +9,7 @@ import {
   Plane3Error,
   principalId,
 } from '@plane3/protocol';
-import { ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
+import { credentialEnd, ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
@@ -166,9 +166,21 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   );
 }
 
+/** As `doctor` has them. A damaged record stops no list: then the names of the records have to do. */
+function listedRevocations({ root, space, out }: MeshContext): Record<string, number> {
+  const trust = new TrustStore(root).open(space);
+  try {
+    return trust.revocations('space');
+  } catch (e) {
+    if (!isPlane3Error(e)) throw e;
+    out.warn(`who is revoked is not sure (${e.message}): cotal doctor`);
+    return Object.fromEntries(trust.revokedKeys().map((key) => [key, Infinity]));
+  }
+}
+
 export async function listAgents(mesh: MeshContext): Promise<void> {
   const agents = await withAdmin(mesh, async (l) => proved(await new Agents(l).list()));
-  const revoked = new Set(new TrustStore(mesh.root).open(mesh.space).revokedKeys());
+  const revoked = listedRevocations(mesh);
   const value = agents.map((a) => ({
     principal: principalId(a.lifecycle),
     uid: a.lifecycle.uid,
@@ -178,7 +190,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     write: a.row.allowPublish,
     small_messages: a.row.smallMessages === true,
     stream_info: a.row.streamInfo === true,
-    expires_at: isoOf(a.row.keys.findLast((k) => !revoked.has(k.key))?.expiresAt),
+    expires_at: isoOf(credentialEnd(a.row, revoked)),
     retired_at: isoOf(a.row.retiredAt),
   }));
   mesh.out.data(value, () =>

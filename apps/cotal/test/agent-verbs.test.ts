@@ -1,10 +1,10 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { renewAgent, retireAgent, setAgent } from '../src/agent-verbs.ts';
+import { listAgents, renewAgent, retireAgent, setAgent } from '../src/agent-verbs.ts';
 import { evict } from '../src/connection-verbs.ts';
 import * as context from '../src/context.ts';
 import { answering, yes } from './answering.ts';
@@ -60,6 +60,7 @@ async function issued(daemon: (command: string) => unknown, keys: { key: string 
   const trust = await new TrustStore(root).create('main');
   return {
     mesh: { ...answering(daemon).mesh, root, space: 'main', paths },
+    trust,
     revoke: () => trust.revoke('space', minted.userKey, Date.now() + 60_000),
     isWritten: () => existsSync(paths.agentCredential(lifecycle)),
   };
@@ -109,4 +110,29 @@ test('evict --revoke fails where a connection had a key that is not refused', as
   );
   expect(await evict(mesh, 'bob', { revoke: true })).toBe(1);
   expect(await evict(mesh, 'bob', { revoke: false })).toBe(0);
+});
+
+test('list calls revoked what doctor does, and warns of a damaged record', async () => {
+  const { mesh, trust } = await issued(() => undefined);
+  const [told, renewed] = [newUserKey().publicKey, newUserKey().publicKey];
+  const expiresAt = Date.now() + 60_000;
+  // As with the keys of a backup: only the broker's token has it.
+  trust.revoke('space', told, expiresAt);
+  const { resolverFolder, revokedFolder } = mesh.paths;
+  const token = await trust.accountJwt('space');
+  mkdirSync(resolverFolder, { recursive: true });
+  writeFileSync(path.join(resolverFolder, `${trust.accountKey('space')}.jwt`), token);
+  rmSync(path.join(revokedFolder, told));
+  trust.revoke('space', renewed, expiresAt - 30_000);
+  vi.mocked(context.withAdmin).mockResolvedValue(
+    [told, renewed].map((key) => ({ lifecycle: {}, row: { keys: [{ key, expiresAt }] } })),
+  );
+  await listAgents(mesh);
+  expect(vi.mocked(mesh.out.data).mock.lastCall?.[0]).toMatchObject([
+    { expires_at: null },
+    { expires_at: new Date(expiresAt).toISOString() },
+  ]);
+  writeFileSync(path.join(revokedFolder, renewed), '');
+  await listAgents(mesh);
+  expect(mesh.out.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(renewed));
 });
