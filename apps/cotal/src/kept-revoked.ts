@@ -20,6 +20,17 @@ const REVOCATIONS_LOOK_MS = 5_000;
 
 const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('space')).length > 0;
 
+/** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
+export function unreadRevocations({ root, space }: MeshContext): string | undefined {
+  try {
+    new TrustStore(root).open(space).revocations('space');
+    return undefined;
+  } catch (e) {
+    if (isPlane3Error(e) && e.code === 'credential-missing') return undefined;
+    return `no broker is told of revoked keys (${(e as Error).message}): cotal doctor`;
+  }
+}
+
 /** Once the streams are there. It keeps no daemon from starting. */
 export async function endReadsOfRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
   if (!hasRevoked(links.trust)) return;

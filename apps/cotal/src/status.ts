@@ -10,6 +10,7 @@ import { credentialState, STANDING } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
 import { failedWriteText, ifAskable } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
+import { unreadRevocations } from './kept-revoked.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
 import { ago, isoOf } from './output.ts';
 import { peerStatus, soleAgent } from './peer-status.ts';
@@ -256,7 +257,7 @@ export async function managerPart(mesh: MeshContext): Promise<PartReport & { pid
 }
 
 /** `ends_at`: when the first of them does. */
-async function credentialsPart(
+export async function credentialsPart(
   mesh: MeshContext,
   nowMs: number,
 ): Promise<PartReport & { readonly ends_at: string | null }> {
@@ -271,6 +272,8 @@ async function credentialsPart(
   const renewal = lastReport(mesh);
   if (renewal?.state === 'refused' || renewal?.state === 'failing')
     bad.push(`renewal ${renewal.state}: ${renewal.reason ?? ''}`);
+  const unread = unreadRevocations(mesh);
+  if (unread !== undefined) bad.push(unread);
   const signedMs = Math.max(...all.map((c) => mtimeOf(mesh.paths.credential(c.name)) ?? 0));
   const endsMs = Math.min(...all.map((c) => c.expiresAtMs ?? Number.POSITIVE_INFINITY));
   const ends = { ends_at: isoOf(endsMs) };

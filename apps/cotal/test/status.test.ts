@@ -1,5 +1,10 @@
-import { expect, test } from 'vitest';
-import { overall } from '../src/status.ts';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
+import { expect, onTestFinished, test } from 'vitest';
+import type { MeshContext } from '../src/context.ts';
+import { credentialsPart, overall } from '../src/status.ts';
 
 test.each([
   [['serving', 'serving'], 'serving'],
@@ -9,4 +14,22 @@ test.each([
   [['degraded', 'down'], 'down'],
 ])('parts that are %j are together %s', (states, together) => {
   expect(overall(states)).toBe(together);
+});
+
+test.each<[string, (file: string) => void]>([
+  ['is empty', (file) => writeFileSync(file, '')],
+  ['cannot be read', (file) => mkdirSync(file)],
+])('the record of a revocation that %s is named', async (_, damage) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'status-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const paths = spacePaths(root, 'main');
+  const mesh = { root, space: 'main', paths, record: { mode: 'auth' } } as MeshContext;
+  const reason = async () => (await credentialsPart(mesh, Date.now())).reason;
+  const withoutKeys = await reason();
+  const trust = await new TrustStore(root).create('main');
+  trust.revoke('space', newUserKey().publicKey, Date.now());
+  expect(await reason()).toBe(withoutKeys);
+  const record = path.join(paths.revokedFolder, newUserKey().publicKey);
+  damage(record);
+  expect(await reason()).toContain(record);
 });

@@ -87,16 +87,17 @@ export class RevokedKeys {
 }
 
 function readRevocation(path: string): Revocation | undefined {
-  const text = readFileIfPresent(path);
-  if (text === undefined) return undefined; // pruned meanwhile
+  let text: string | undefined;
   try {
+    text = readFileIfPresent(path);
+    if (text === undefined) return undefined; // pruned meanwhile
     return revocationSchema.parse(JSON.parse(text));
   } catch (cause) {
     // Ignoring it would let a revoked credential in again.
     const help =
       'it revokes the key of its name: put it back from a backup; if you remove it, that key may be let in again';
     throw new Plane3Error('credential-unreadable', {
-      detail: path,
+      detail: text === undefined ? `${path} (${(cause as NodeJS.ErrnoException).code})` : path,
       context: { path },
       help,
       cause,
