@@ -91,7 +91,7 @@ function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusP
   const held = classTrouble?.slice(0, REASON_LENGTH_MAX) ?? waits ?? fanOut.starvedBy;
   const reason = fanOut.reason?.detail ?? held;
   return {
-    state: fanOut.phase === 'running' && held === undefined ? 'serving' : 'degraded',
+    state: fanOut.phase === 'running' && reason === undefined ? 'serving' : 'degraded',
     since: fanOut.since,
     ...(reason === undefined ? {} : { reason }),
     ...(fanOut.reason === undefined ? {} : { facts: { trouble: fanOut.reason.trouble } }),

@@ -10,7 +10,7 @@ import type {
 import { type CatchUpRefusal, type CatchUpRequest, type CaughtUp, catchUp } from './catch-up.ts';
 import { Waiters } from './listeners.ts';
 import { DEFAULT_LIMITS, initial, step } from './machine.ts';
-import type { Event, FanOutCursor, Limits, StartOptions, State } from './model.ts';
+import type { Event, FanOutCursor, Limits, Reason, StartOptions, State } from './model.ts';
 import { Performer, type Term } from './perform.ts';
 import type { Found } from './recovery-reads.ts';
 import { foundFor, isClosed } from './taking.ts';
@@ -46,6 +46,8 @@ export class FanOut {
   private stepping = false;
   private term: Term | undefined;
   private since: number;
+  /** Of the last back-off, if that was for room. */
+  private lastFull: Reason | undefined;
 
   constructor(ports: FanOutPorts, settings: FanOutSettings) {
     this.ports = ports;
@@ -311,15 +313,18 @@ export class FanOut {
   status(): FanOutStatus {
     const s = this.state;
     const { stored, found, cursors, events } = this.performer;
+    const cursorLag = s.sourcePending + s.waiting.length + s.window.length;
+    // A new try proves no room: the cursor may fit where no copy does.
+    const isTrying = s.recoveriesInARow > 0 && cursorLag > 0;
     return {
       phase: s.phase,
-      reason: s.reason,
+      reason: s.reason ?? (isTrying ? this.lastFull : undefined),
       since: this.since,
       waitsForDirectory: s.phase === 'running' && !s.directoryCurrent,
       starvedBy: s.starvedBy,
       cursor: this.cursor(),
       decided: s.decided,
-      cursorLag: s.sourcePending + s.waiting.length + s.window.length,
+      cursorLag,
       copiesOpen: s.copiesOpen,
       membersFull: this.performer.levels.full,
       listenerFaults: stored.faults + found.faults + cursors.faults + events.faults,
@@ -364,6 +369,8 @@ export class FanOut {
 
   private notePhase(): void {
     const { phase, reason } = this.state;
+    if (phase === 'backing-off')
+      this.lastFull = reason?.trouble === 'store-full' ? reason : undefined;
     this.since = this.ports.clock.wallMs();
     this.performer.events.tell({ kind: 'phase', phase, reason });
   }

@@ -205,6 +205,17 @@ describe('answers', () => {
     expect(f.status().reason).toBeUndefined();
   });
 
+  test('it says so during each new try too', async () => {
+    const w = team();
+    w.inbox.fault = (op) => (op === 'put' ? 'store-full' : 'none');
+    const f = await w.started();
+    const said = new Set<string | undefined>();
+    f.onEvent(() => phaseOf(f) === 'running' && said.add(f.status().reason?.trouble));
+    say(w);
+    await w.settle(f, 20);
+    expect([...said]).toEqual(['store-full']);
+  });
+
   test('a raised fence ends it at once: no copy, no cursor, and it says so', async () => {
     const w = team();
     const f = await w.started();
