@@ -17,6 +17,7 @@ const OF_ANY_STEP: readonly ErrorCode[] = [
   'broker-unreachable',
   'conflict',
   'credential-refused',
+  'credential-unreadable',
   'failed-precondition',
   'store-full',
   'transport-refused',

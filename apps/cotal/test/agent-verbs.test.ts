@@ -36,6 +36,7 @@ test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
   for (const code of [
     'broker-unreachable',
     'credential-refused',
+    'credential-unreadable',
     'conflict',
     'failed-precondition',
     'agent-unknown',
