@@ -93,7 +93,8 @@ export async function keepRevoked(
   const isOwn = mesh.record.broker === 'own';
   const due = new ReadsDue();
   const look = async (links: AdminLinks): Promise<void> => {
-    const keys = isOwn ? 0 : await revokeAgain(links);
+    // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
+    const keys = await (isOwn ? revokeAgain(links).catch(() => 0) : revokeAgain(links));
     if (keys > 0) {
       due.hurry();
       log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');

@@ -5,7 +5,7 @@ import { JetStreamApi, Link } from '@plane3/link';
 import { historyDurable, type Plane3Error } from '@plane3/protocol';
 import { readBackupSet, readMeshRecord, spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Mesh } from './cli.ts';
+import { killRecorded, Mesh } from './cli.ts';
 
 const PUSH = '$SYS.REQ.CLAIMS.UPDATE';
 const mesh = new Mesh({ isAlwaysBuilt: true });
@@ -70,15 +70,17 @@ test('a push that was signed earlier takes back no revocation', async () => {
 test('`up` tells its own broker of a revocation that was recorded and never pushed', async () => {
   await mesh.ok('agent', 'add', 'eve', '--read', 'secret');
   const old = readFileSync(filesOf('eve')[0] as string);
+  await killRecorded(paths.managerPid);
   await mesh.startAfter(at(PUSH, 'die'), 'agent', 'retire', 'eve').exit();
   expect(await dial(old)).toBe('let in');
   await mesh.ok('up');
   expect(await dial(old)).toBe('credential-refused');
 });
 
-test('the manager ends a read that a killed command has left', async () => {
+test('so does the manager, and ends a read that the killed command has left', async () => {
   const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'hider', '--read', 'secret');
-  const link = await linkOf(readFileSync(filesOf('hider')[0] as string));
+  const old = readFileSync(filesOf('hider')[0] as string);
+  const link = await linkOf(old);
   const name = historyDurable({ owner: 'local', actor: 'hider', uid });
   const config = { name, filter_subject: 'cotal.main.chat.*.*.secret', deliver_subject: 'a.pal' };
   const made = await new JetStreamApi(link).call(
@@ -87,11 +89,12 @@ test('the manager ends a read that a killed command has left', async () => {
   );
   await link.close();
   expect(made.kind).toBe('done');
-  await mesh.startAfter(at('CONSUMER.DELETE', 'die'), 'agent', 'retire', 'hider').exit();
+  await mesh.startAfter(at(PUSH, 'die'), 'agent', 'retire', 'hider').exit();
   // Mostly within 10 s. A look that is too early for a slow command, or unanswered, is made again after a minute.
   await expect
     .poll(() => readFileSync(paths.managerLog, 'utf8'), { timeout: 120_000 })
     .toContain('manager.reads-ended');
+  await expect.poll(() => dial(old), { interval: 500 }).toBe('credential-refused');
 });
 
 test('a rotation that is killed at its last push is named, and finished', async () => {
