@@ -166,7 +166,7 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   );
 }
 
-/** As `doctor` has them. A damaged record stops no list: then the names of the records have to do. */
+/** As `doctor` has them. An unreadable record stops no list: then the names of the records have to do. */
 function listedRevocations({ root, space, out }: MeshContext): Record<string, number> {
   const trust = new TrustStore(root).open(space);
   try {

@@ -113,7 +113,7 @@ test('evict --revoke fails where a connection had a key that is not refused', as
   expect(await evict(mesh, 'bob', { revoke: false })).toBe(0);
 });
 
-test('list calls revoked what doctor does, and warns of a damaged record', async () => {
+test('list calls revoked what doctor does, and warns of a record that cannot be read', async () => {
   const { mesh, trust } = await issued(() => undefined);
   const [told, renewed] = [newUserKey().publicKey, newUserKey().publicKey];
   const expiresAt = Date.now() + 60_000;
@@ -133,7 +133,7 @@ test('list calls revoked what doctor does, and warns of a damaged record', async
     { expires_at: null },
     { expires_at: new Date(expiresAt).toISOString() },
   ]);
-  writeFileSync(path.join(revokedFolder, renewed), '');
+  mkdirSync(path.join(revokedFolder, told));
   await listAgents(mesh);
-  expect(mesh.out.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(renewed));
+  expect(mesh.out.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(told));
 });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
@@ -16,10 +16,7 @@ test.each([
   expect(overall(states)).toBe(together);
 });
 
-test.each<[string, (file: string) => void]>([
-  ['is empty', (file) => writeFileSync(file, '')],
-  ['cannot be read', (file) => mkdirSync(file)],
-])('the record of a revocation that %s is named', async (_, damage) => {
+test('the record of a revocation that cannot be read is named', async () => {
   const root = mkdtempSync(path.join(tmpdir(), 'status-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const paths = spacePaths(root, 'main');
@@ -30,6 +27,6 @@ test.each<[string, (file: string) => void]>([
   trust.revoke('space', newUserKey().publicKey, Date.now());
   expect(await reason()).toBe(withoutKeys);
   const record = path.join(paths.revokedFolder, newUserKey().publicKey);
-  damage(record);
+  mkdirSync(record);
   expect(await reason()).toContain(record);
 });

@@ -98,9 +98,9 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.renewed': 'credentials were signed again',
   'manager.adopted': 'the daemon has them in force',
   'manager.revoked-again':
-    'a broker elsewhere did not refuse so many revoked keys, and was told them',
+    'the broker did not refuse so many revoked keys, and was told them: it had forgotten them, or a command was cut off and is to be repeated',
   'manager.revocations-unread':
-    'that file is damaged: until it is repaired no broker is told revoked keys again, and none of their reads is ended',
+    'that file cannot be read: until it can, no broker is told revoked keys again, and none of their reads is ended',
   'manager.durables-moved':
     'a broker of the cluster follows that stream no more: so many of the `found` durables that it led were `moved` to another',
   'manager.reads-ended': 'so many reads of history that no rights cover were ended',

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
@@ -33,15 +33,19 @@ test('keys are not made, and at last not revoked, before the token outgrows the 
   must(await world.agents.retire(eve.lifecycle)); // adds none
 });
 
-test('a key is recorded as revoked although another record is damaged', async () => {
+test('a key is recorded as revoked although another record cannot be read', async () => {
   const world = await World.start();
   onTestFinished(() => world.stop());
   const eve = await world.agent('eve');
   const other = 'U'.padEnd(56, 'A');
-  world.trust.revoke('space', other, Date.now());
-  writeFileSync(path.join(spacePaths(world.root, 'main').revokedFolder, other), 'x');
+  const record = path.join(spacePaths(world.root, 'main').revokedFolder, other);
+  mkdirSync(record, { recursive: true });
   await expect(world.agents.revoke(eve.lifecycle)).rejects.toMatchObject({
     code: 'credential-unreadable',
   });
   expect(world.trust.revokedKeys()).toContain(eve.minted.userKey);
+  // As the error advises.
+  rmdirSync(record);
+  writeFileSync(record, '');
+  expect(await world.agents.retire(eve.lifecycle)).toMatchObject({ kind: 'done' });
 });

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Plane3Error } from '@plane3/protocol';
+import { Plane3Error, parseRecord } from '@plane3/protocol';
 import * as z from 'zod';
 import { isErrno, readFileIfPresent, writeSecretFile } from './files.ts';
 
@@ -16,6 +16,9 @@ const revocationSchema = z.object({
   expiresAtS: z.number().int(),
 });
 type Revocation = z.infer<typeof revocationSchema>;
+
+/** What a damaged record counts as, in every account: its name still tells the key (ADR 114). */
+const FOR_EVER: Revocation = { account: 'space', expiresAtS: Date.UTC(9999, 0) / 1000 };
 
 const wellBeforeS = (ms: number): number => Math.floor(ms / 1000) - KEPT_BEYOND_S;
 
@@ -43,7 +46,7 @@ export class RevokedKeys {
   }
 
   of(account: Revocation['account']): Record<string, number> {
-    const own = this.#all().filter(([, entry]) => entry.account === account);
+    const own = this.#all().filter(([, entry]) => entry.account === account || entry === FOR_EVER);
     return Object.fromEntries(own.map(([key, entry]) => [key, entry.expiresAtS]));
   }
 
@@ -75,7 +78,7 @@ export class RevokedKeys {
     });
   }
 
-  /** Of all accounts, by the names of their files: a damaged one stands in nobody's way. */
+  /** Of all accounts, by the names of their files: an unreadable one stands in nobody's way. */
   keys(): string[] {
     try {
       return readdirSync(this.#folder).filter((name) => USER_KEY.test(name));
@@ -87,19 +90,20 @@ export class RevokedKeys {
 }
 
 function readRevocation(path: string): Revocation | undefined {
-  let text: string | undefined;
+  const text = textOf(path);
+  if (text === undefined) return undefined; // pruned meanwhile
+  return parseRecord(revocationSchema, Buffer.from(text)) ?? FOR_EVER;
+}
+
+/** A failed read may pass, and may be that of all files: for ever they would use up the token's room. */
+function textOf(path: string): string | undefined {
   try {
-    text = readFileIfPresent(path);
-    if (text === undefined) return undefined; // pruned meanwhile
-    return revocationSchema.parse(JSON.parse(text));
+    return readFileIfPresent(path);
   } catch (cause) {
-    // Ignoring it would let a revoked credential in again.
-    const help =
-      'it revokes the key of its name: put it back from a backup; if you remove it, that key may be let in again';
     throw new Plane3Error('credential-unreadable', {
-      detail: text === undefined ? `${path} (${(cause as NodeJS.ErrnoException).code})` : path,
+      detail: `${path} (${(cause as NodeJS.ErrnoException).code})`,
       context: { path },
-      help,
+      help: 'it revokes the key of its name: make it readable, or put an empty file in its place',
       cause,
     });
   }

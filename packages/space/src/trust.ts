@@ -382,7 +382,7 @@ export class Trust {
     this.#revoked.forgetExpired(brokerMs);
   }
 
-  /** Of all accounts. Unlike {@link revocations} it reads no record, and so throws for no damaged one. */
+  /** Of all accounts. Unlike {@link revocations} it reads no record, and so throws for no unreadable one. */
   revokedKeys(): string[] {
     return this.#revoked.keys();
   }

@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { decode } from '@nats-io/jwt';
 import { createUser } from '@nats-io/nkeys';
 import { ACCOUNTS, type Account, ensureSecretFolder, spacePaths, TrustStore } from '@plane3/space';
@@ -138,11 +138,24 @@ test('revocations add up, belong to one account, and end with the token they are
   expect(trust.revocations('vault')).toEqual({});
 });
 
+test.each(['', '{', '\0\0', '{"account":"space"}'])(
+  'a record that holds %j revokes its key for ever',
+  async (text) => {
+    const trust = await new TrustStore(root).create('main');
+    const key = createUser().getPublicKey();
+    trust.revoke('vault', key, Date.now() + 60_000);
+    writeFileSync(`${spacePaths(root, 'main').revokedFolder}/${key}`, text);
+    trust.revoke('vault', key, Date.now());
+    trust.forgetExpired(Date.now());
+    for (const account of ['space', 'vault'] as const)
+      expect(trust.revocations(account)[key]).toBeGreaterThan(Date.UTC(3000, 0) / 1000);
+  },
+);
+
 test('an unreadable revocation is an error: ignoring it would let the credential in again', async () => {
   const trust = await new TrustStore(root).create('main');
   const key = createUser().getPublicKey();
-  trust.revoke('space', key, Date.now() + 60_000);
-  writeFileSync(`${spacePaths(root, 'main').revokedFolder}/${key}`, '{');
+  mkdirSync(`${spacePaths(root, 'main').revokedFolder}/${key}`, { recursive: true });
   expect(() => trust.revocations('space')).toThrow(
     expect.objectContaining({ code: 'credential-unreadable' }),
   );
