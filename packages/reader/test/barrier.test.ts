@@ -23,35 +23,54 @@ const group = (leader: string, heardS: Record<string, number>, ledS = 60) =>
 /** Of each that is left out nobody says who leads. */
 type Groups = Partial<Record<'stream' | 'durable' | 'witness', ReturnType<typeof group>>>;
 
-/** Whether the barrier passes where the brokers `a` to `c` apply it, but for `lagging`. */
-async function passes(groups: Groups, lagging?: string): Promise<boolean> {
-  const sentinels: ((m: { string(): string }) => void)[] = [];
-  const brokerOf = (sentinel: number) => 'abc'[sentinel % 3];
-  const subscribe = async (_: string, onMessage: (typeof sentinels)[number]) => {
-    sentinels.push(onMessage);
-    return done({ active: true, unsubscribe: () => {} });
+/** A barrier on the brokers `a` to `c`, which get sentinels in turn. */
+function brokers(groups: Groups) {
+  type Hear = (m: { string(): string }) => void;
+  const sentinels: { inbox: string; hear: Hear; broker: string | undefined }[] = [];
+  let lagging: string | undefined;
+  const subscribe = async (inbox: string, hear: Hear) => {
+    sentinels.push({ inbox, hear, broker: 'abc'[sentinels.length % 3] });
+    const subscription = {
+      active: true,
+      unsubscribe: () => {
+        subscription.active = false;
+      },
+    };
+    return done(subscription);
   };
   const publish = async (_: string, body: Buffer) => {
-    for (const [i, hear] of sentinels.entries())
-      if (brokerOf(i) !== lagging) hear({ string: () => body.toString() });
+    for (const { broker, hear } of sentinels)
+      if (broker !== lagging) hear({ string: () => body.toString() });
     return done({ seq: 1 });
   };
+  const infoOf = (name: string) =>
+    done({ cluster: { leader: sentinels.find((s) => s.inbox.endsWith(name))?.broker } });
   const barrier = new Barrier({
     names,
     link: { subscribe },
     publisher: { publish },
     remove: () => {},
     api: {
-      consumerInfo: async () => groups.durable ?? unknown('timeout'),
-      consumerCreate: async () => done({ cluster: { leader: brokerOf(sentinels.length - 1) } }),
+      consumerInfo: async (_: string, name: string) =>
+        name === 'durable' ? (groups.durable ?? unknown('timeout')) : infoOf(name),
+      consumerCreate: async (_: string, { name }: { name: string }) => infoOf(name),
       streamInfo: async (name: string) =>
         groups[name === names.streams.dlv ? 'stream' : 'witness'] ?? unknown('timeout'),
     },
   } as unknown as BarrierOptions);
-  const passed = barrier.passedFor('durable', []);
-  await vi.runAllTimersAsync();
-  return (await passed).kind === 'done';
+  return {
+    sentinels,
+    /** Where all apply it but `late`. */
+    async passes(late?: string): Promise<boolean> {
+      lagging = late;
+      const passed = barrier.passedFor('durable', []);
+      await vi.runAllTimersAsync();
+      return (await passed).kind === 'done';
+    },
+  };
 }
+
+const passes = (groups: Groups, lagging?: string) => brokers(groups).passes(lagging);
 
 /** About the broker `c`. */
 async function verdictOf(groups: Groups): Promise<string> {
@@ -113,3 +132,13 @@ test.each([
     expect(await passes({ stream, durable }, 'b')).toBe(false);
   },
 );
+
+test('a sentinel that the brokers have moved speaks no more for the one that it was made at', async () => {
+  const stream = group('a', { b: 0.1, c: 0.1 });
+  const cluster = brokers({ stream, durable: stream });
+  expect(await cluster.passes()).toBe(true);
+  for (const sentinel of cluster.sentinels) sentinel.broker = 'a'; // one replica, then three again
+  expect(await cluster.passes('c')).toBe(false);
+  expect(await cluster.passes()).toBe(true);
+  expect(await cluster.passes('c')).toBe(false);
+});

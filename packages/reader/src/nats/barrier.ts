@@ -39,6 +39,13 @@ export interface BarrierOptions {
   readonly remove: (seq: number) => void;
 }
 
+interface Sentinel {
+  readonly name: string;
+  /** Where it was made. */
+  readonly broker: string;
+  readonly subscription: LinkSubscription;
+}
+
 /**
  * Proves that brokers of a cluster have applied all that the hand-over stream's leader answered so
  * far (ADR 52). A replica applies in order, so a *barrier* is stored behind all that, and a *sentinel*,
@@ -48,9 +55,9 @@ export class Barrier {
   readonly #o: BarrierOptions;
   readonly #subject: string;
   /** By the name of their broker. */
-  readonly #sentinels = new Map<string, LinkSubscription>();
+  readonly #sentinels = new Map<string, Sentinel>();
   /** Who waits, by the text of the barrier. Not by sequence: a stream that is made anew counts anew. */
-  readonly #waits = new Map<string, (sentinel: LinkSubscription) => void>();
+  readonly #waits = new Map<string, (sentinel: string) => void>();
   #placing: Promise<Outcome<void, StoreRefusal> | undefined> | undefined;
   #closed = false;
 
@@ -65,7 +72,7 @@ export class Barrier {
 
   close(): void {
     this.#closed = true;
-    for (const sentinel of this.#sentinels.values()) sentinel.unsubscribe();
+    for (const { subscription } of this.#sentinels.values()) subscription.unsubscribe();
     this.#sentinels.clear();
   }
 
@@ -103,12 +110,13 @@ export class Barrier {
     brokers: ReadonlySet<string>,
     headers: HeaderList,
   ): Promise<Outcome<void, StoreRefusal>> {
-    const awaited = new Map<LinkSubscription, string>();
+    const sentinels: Sentinel[] = [];
     for (const broker of brokers) {
       const sentinel = await this.#sentinelAt(broker);
       if (sentinel.kind !== 'done') return sentinel;
-      awaited.set(sentinel.value, broker);
+      sentinels.push(sentinel.value);
     }
+    const awaited = new Map(sentinels.map((s) => [s.name, s]));
     const text = crypto.randomUUID();
     const seen = new Promise<true>((ok) => {
       this.#waits.set(text, (by) => awaited.delete(by) && awaited.size === 0 && ok(true));
@@ -118,18 +126,32 @@ export class Barrier {
       if (stored.kind !== 'done') return notWritten(stored);
       const isPassed = await within(APPLIED_WAIT_MS, seen);
       this.#o.remove(stored.value.seq);
-      if (isPassed) return done(undefined);
-      for (const sentinel of awaited.keys()) sentinel.unsubscribe();
-      return unknown(`the broker ${[...awaited.values()].join(', ')} lags`);
+      if (isPassed) return await this.#stillInPlace(sentinels);
+      const late = [...awaited.values()];
+      for (const { subscription } of late) subscription.unsubscribe();
+      return unknown(`the broker ${late.map((s) => s.broker).join(', ')} lags`);
     } finally {
       this.#waits.delete(text);
     }
   }
 
-  async #sentinelAt(broker: string): Promise<Outcome<LinkSubscription, StoreRefusal>> {
+  /** Where a stream is moved or gets fewer replicas, a sentinel goes on at another broker without a word. */
+  async #stillInPlace(sentinels: readonly Sentinel[]): Promise<Outcome<void, StoreRefusal>> {
+    const { api, names } = this.#o;
+    const infos = await Promise.all(
+      sentinels.map((s) => api.consumerInfo(names.streams.dlv, s.name)),
+    );
+    const places = infos.map((o) => (o.kind === 'done' ? o.value.cluster?.leader : undefined));
+    const gone = sentinels.filter((s, i) => places[i] !== s.broker);
+    if (gone.length === 0) return done(undefined);
+    for (const { subscription } of gone) subscription.unsubscribe();
+    return unknown(`the sentinel may have left ${gone.map((s) => s.broker).join(', ')}`);
+  }
+
+  async #sentinelAt(broker: string): Promise<Outcome<Sentinel, StoreRefusal>> {
     for (let placements = 0; !this.#closed; placements++) {
       const sentinel = this.#sentinels.get(broker);
-      if (sentinel?.active) return done(sentinel);
+      if (sentinel?.subscription.active) return done(sentinel);
       if (placements === PLACEMENTS_MAX) return unknown(`no sentinel was placed at ${broker}`);
       this.#placing ??= within(PLACEMENT_WAIT_MS, this.#place()).finally(() => {
         this.#placing = undefined;
@@ -145,12 +167,9 @@ export class Barrier {
     const { link, api, names } = this.#o;
     const name = `sentinel_${crypto.randomUUID().replaceAll('-', '')}`;
     const inbox = `${link.inboxPrefix}.${name}`;
-    let sentinel: LinkSubscription | undefined;
-    const subscribed = await link.subscribe(inbox, (m) => {
-      if (sentinel !== undefined) this.#waits.get(m.string())?.(sentinel);
-    });
+    const subscribed = await link.subscribe(inbox, (m) => this.#waits.get(m.string())?.(name));
     if (subscribed.kind !== 'done') return subscribed;
-    sentinel = subscribed.value;
+    const subscription = subscribed.value;
     const made = await api.consumerCreate(names.streams.dlv, {
       name,
       deliver_subject: inbox,
@@ -163,9 +182,9 @@ export class Barrier {
       inactive_threshold: ABANDONED_AFTER_NS,
     });
     const broker = made.kind === 'done' ? made.value.cluster?.leader : undefined;
-    if (broker === undefined || this.#closed || this.#sentinels.get(broker)?.active)
-      sentinel.unsubscribe();
-    else this.#sentinels.set(broker, sentinel);
+    if (broker === undefined || this.#closed || this.#sentinels.get(broker)?.subscription.active)
+      subscription.unsubscribe();
+    else this.#sentinels.set(broker, { name, broker, subscription });
     return made.kind === 'done' ? done(undefined) : inOurWords(made);
   }
 }
