@@ -100,6 +100,7 @@ test.each([
   ['follows another', { witness: group('a', { b: 1, c: 1 }) }, 'sent a barrier'],
   ['leads another', { witness: group('c', { a: 1, b: 1 }) }, 'sent a barrier'],
   ['may follow another', {}, 'waited for'],
+  ['has no part in the other', { witness: group('a', { b: 1, d: 1 }) }, 'waited for'],
 ])('nobody leads the durable: one that has left its stream and %s', async (_, more, verdict) => {
   expect(await verdictOf({ stream: group('a', { b: 1, c: 60 }), ...more })).toBe(verdict);
 });

@@ -103,7 +103,12 @@ export class Barrier {
     // Gone, or stuck? A bad disk takes no broker out of a stream that is hardly ever written.
     const quiet = await this.#o.api.streamInfo(this.#o.names.streams.contracts);
     if (quiet.kind !== 'done') return inOurWords(quiet);
-    return done(heardOf(quiet.value).filter((name) => unheard.some((f) => f.name === name)));
+    const running = heardOf(quiet.value);
+    // With more brokers than replicas that stream may lie elsewhere.
+    const witnessed = [...running, ...followersOf(quiet.value).map((f) => f.name)];
+    const unseen = unheard.find((f) => !witnessed.includes(f.name));
+    if (unseen !== undefined) return unknown(`the broker ${unseen.name} is silent`);
+    return done(running.filter((name) => unheard.some((f) => f.name === name)));
   }
 
   async #passedAt(
