@@ -114,13 +114,13 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
     }
     connections = await openConnections(mesh, names, log, orStopped);
-    await orStopped(requireStreams(connections, names));
+    const found = await orStopped(requireStreams(connections, names));
     const observer = await orStopped(admit(mesh, log));
     const count = await orStopped(shardCount(connections, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;
     const parts = { ...o, log, time, mesh, names, connections, observer, http, count, onClosed };
-    const streams = watchStreams(connections, names, log);
+    const streams = watchStreams(connections, names, found, log);
     shards = new ShardSet({ ...parts, streams, totals });
     await shards.start(orStopped);
     streams.start();

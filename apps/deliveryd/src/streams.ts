@@ -17,8 +17,12 @@ import { StreamsWatch } from './streams-watch.ts';
 /** Nobody pulls from it, so the broker removes it after that. */
 const PROBE_LIVES_NS = 1e9;
 
+interface StreamsAtStart {
+  readonly isReplicated: boolean;
+}
+
 /** Every stream is there with the settings that peers and the promise rely on, or a refusal. */
-export async function requireStreams(c: Connections, names: SpaceNames): Promise<void> {
+export async function requireStreams(c: Connections, names: SpaceNames): Promise<StreamsAtStart> {
   const specs = streamSpecs(names);
   /** The one broker of such a stream can be killed unnoticed, and bring back what was taken back (ADR 74). */
   let lone: string | undefined;
@@ -39,10 +43,16 @@ export async function requireStreams(c: Connections, names: SpaceNames): Promise
   }
   if (lone !== undefined && (await isStoreClustered(c.space, names)))
     throw new Plane3Error('lone-replica', { detail: lone });
+  return { isReplicated: lone === undefined };
 }
 
 /** Of the same streams, by the same rules. */
-export function watchStreams(c: Connections, names: SpaceNames, log: Logger): StreamsWatch {
+export function watchStreams(
+  c: Connections,
+  names: SpaceNames,
+  atStart: StreamsAtStart,
+  log: Logger,
+): StreamsWatch {
   const all = streamSpecs(names);
   return new StreamsWatch({
     specs: [...deliverySpecs(all, 'vault'), ...deliverySpecs(all, 'space')],
@@ -53,11 +63,22 @@ export function watchStreams(c: Connections, names: SpaceNames, log: Logger): St
       if (info.kind === 'unknown') return link.connected ? info : undefined;
       if (info.kind === 'refused')
         return info.reason === 'not-found' ? done(['missing']) : undefined;
-      const { differences } = compareStream(spec, { ...info.value.config });
-      return done(differences.filter((d) => !isChosen(spec, d)).map((d) => d.field));
+      return done(changedFields(spec, { ...info.value.config }, atStart));
     },
     onChanged: (text) => log.error({ event: 'store.changed', component: 'store' }, text),
   });
+}
+
+/** Those for which a start would refuse the stream. */
+export function changedFields(
+  spec: StreamSpec,
+  config: Readonly<Record<string, unknown>>,
+  atStart: StreamsAtStart,
+): string[] {
+  const { differences } = compareStream(spec, config);
+  const fields = differences.filter((d) => !isChosen(spec, d)).map((d) => d.field);
+  const isLone = atStart.isReplicated && config['num_replicas'] === 1;
+  return isLone ? [...fields, 'num_replicas'] : fields;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { done, spaceNames, unknown } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { changedFields } from '../src/streams.ts';
 import { StreamsWatch, type StreamsWatchParts } from '../src/streams-watch.ts';
 
 const SAME = done([]);
@@ -47,4 +48,15 @@ test('a stream without an answer is named, but not for an election or a lost con
 test('nothing is looked at after the stop', async () => {
   watch.stop();
   expect(await after(60_000, CHANGED)).toBeUndefined();
+});
+
+test.each([
+  [3, 1, ['num_replicas']],
+  [3, 5, []],
+  [1, 1, []],
+])('of a stream that had %i replicas and has %i, changed is %j', (had, has, fields) => {
+  for (const spec of streamSpecs(spaceNames('main'))) {
+    const config = { ...spec.config, num_replicas: has };
+    expect(changedFields(spec, config, { isReplicated: had > 1 })).toEqual(fields);
+  }
 });
