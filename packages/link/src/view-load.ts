@@ -143,6 +143,7 @@ async function hasPending(p: LoadPorts): Promise<boolean> {
   const progress = await p.feed.progress();
   return (
     progress.kind !== 'done' ||
+    !progress.value.bound || // as by a broker with an empty disk, which tells all zeros (ADR 113)
     progress.value.pending > 0 ||
     progress.value.delivered > p.feed.received
   );

@@ -1,5 +1,5 @@
 import { done } from '@plane3/protocol';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { JetStreamApi } from '../src/api.ts';
 import type { StoredMessage } from '../src/stored-message.ts';
 import type { Delivery } from '../src/view-feed.ts';
@@ -10,6 +10,8 @@ import { ViewRows } from '../src/view-rows.ts';
 async function load(o: {
   /** `last_seq` as the leader says it, at the first question and at the second. */
   readonly ends: readonly [number, number];
+  /** The leader's disk gives no row. */
+  readonly isDiskFailing?: true;
   readonly first: number;
   readonly brings: readonly (readonly [key: string, seq: number, pending: number])[];
 }): Promise<{ readonly rows: Record<string, number>; readonly asked: number }> {
@@ -38,10 +40,12 @@ async function load(o: {
       nextOf: async (_stream: string, _subject: string, fromSeq: number) => {
         asked++;
         const seq = coming.find((d) => d.row.revision >= fromSeq)?.row.revision;
-        return done(seq === undefined ? undefined : ({ seq } as StoredMessage));
+        return done(seq === undefined || o.isDiskFailing ? undefined : ({ seq } as StoredMessage));
       },
     },
     feed: {
+      received: 0,
+      progress: async () => done({ pending: 0, delivered: 0, lookedUpTo: 0, bound: false }),
       lastEventMs: 0,
       open: async (_replicas: number, onDelivery: (d: Delivery) => void) => {
         deliver = onDelivery;
@@ -105,4 +109,12 @@ test('a row that is written anew behind both ends is waited for, not left as it 
     ['a', 4, 0],
   ] as const;
   expect(await load({ ends: [2, 3], first: 1, brings })).toMatchObject({ rows: { a: 4 } });
+});
+
+test('that no row is pending is not believed of a broker with an empty disk', async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  let looks = 0;
+  vi.spyOn(performance, 'now').mockImplementation(() => 300 * looks++);
+  const loaded = await load({ ends: [2, 2], first: 1, brings: [['a', 1, 0]], isDiskFailing: true });
+  expect(loaded.rows).toEqual({ a: 1 });
 });
