@@ -1,4 +1,4 @@
-import type { StreamInfo } from '@nats-io/jetstream';
+import type { ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/nats-core';
 import { done, type Outcome, refused, unknown } from '@plane3/protocol';
 import {
@@ -71,3 +71,10 @@ export function outcomeOfError(e: ApiError): Outcome<never, ApiRefusal> {
   if (e.err_code === API_CODE.noLeader) return NO_LEADER;
   return isTransient(e) ? unknown(detailOf(e)) : refused(apiRefusalOf(e), detailOf(e));
 }
+
+/**
+ * As a broker of a cluster tells of a consumer whose replica it has yet to make (ADR 113). A single
+ * broker tells the same of one that has never had a message.
+ */
+export const isAllZeros = (c: ConsumerInfo): boolean =>
+  !isByLeader(c) && c.delivered.stream_seq === 0 && c.num_pending === 0;

@@ -1,4 +1,4 @@
-import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
+import { type ConsumerInfo, isAllZeros, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import { ackSubject, done, type Outcome, parseAck, unknown } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
 import { keptBack, type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
@@ -224,7 +224,8 @@ export class DurableReader {
     const { link, stream, durable } = this.#p;
     const api = new JetStreamApi(link, { timeoutMs: INFO_TIMEOUT_MS });
     const info = await api.consumerInfo(stream, durable);
-    return info.kind === 'done' ? info.value : undefined;
+    if (info.kind !== 'done') return undefined;
+    return link.isClustered && isAllZeros(info.value) ? undefined : info.value;
   }
 
   #pull(o: PullOptions): Pull {
