@@ -1,4 +1,4 @@
-import type { ConsumerInfo, JetStreamApi } from '@plane3/link';
+import { type ConsumerInfo, isAllZeros, type JetStreamApi } from '@plane3/link';
 import {
   done,
   handOverDurable,
@@ -40,6 +40,7 @@ export class MemberDurable {
     const o = await this.#o.api.consumerInfo(this.#stream, handOverDurable(lifecycle));
     if (o.kind === 'refused' && o.reason === 'not-found') return done(undefined);
     if (o.kind !== 'done') return inOurWords(o);
+    if (this.#o.isReplicated() && isAllZeros(o.value)) return unknown('not told by its leader');
     const {
       config,
       ack_floor,
