@@ -117,7 +117,8 @@ export function onHoleNoted(s: State, answer: Answer, out: Decision[]): void {
 
 /** A hole behind the last post: nothing will come that shows it. */
 export function onPassedOver(s: State, throughSeq: number, out: Decision[]): void {
-  if (s.phase !== 'running') return;
+  // A source may tell it before its `open` has answered, and tells it only once.
+  if (s.phase !== 'running' && s.phase !== 'recovering') return;
   s.passedOver = Math.max(s.passedOver, throughSeq);
   s.sourcePending = 0; // no post comes that would say so
   s.starvedBy = undefined;

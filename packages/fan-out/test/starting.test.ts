@@ -52,3 +52,19 @@ test('a start that is given up reads no further in the store', async () => {
   await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
   await expect.poll(() => told).toBe(1);
 });
+
+test('a source may tell of posts that are gone before it has answered the opening', async () => {
+  const w = new World();
+  w.chat.evictThrough(w.post({ from: 'alice', channel: 'team' }));
+  const { fanOut, source } = w.daemon();
+  const open = source.open.bind(source);
+  source.open = async (fromSeq, sink) => {
+    const run = await open(fromSeq, sink);
+    w.chat.reader?.feed();
+    await breathe();
+    return run;
+  };
+  await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
+  expect(await w.settle(fanOut)).toBe(true);
+  expect(fanOut.status().counters.evicted).toBe(1);
+});
