@@ -133,7 +133,8 @@ async function presentCopies(
     if (copy.generation !== request.generation && copy.generation !== MENTION_GENERATION) return;
     if (copy.seq <= request.from || copy.seq > request.to) return;
     seqs.set(copy.seq, copy.generation === request.generation ? copy.storeSeq : undefined);
-    if (copy.generation === request.generation) firstStoreSeq ??= copy.storeSeq;
+    if (copy.generation === request.generation)
+      firstStoreSeq = Math.min(firstStoreSeq ?? copy.storeSeq, copy.storeSeq);
   });
   if (scanned.kind !== 'done') return scanned;
   if (firstStoreSeq !== undefined) context.onFound(firstStoreSeq);

@@ -58,7 +58,8 @@ export async function readForRecovery(
   const firstOf = new Map<LifecycleKey, number>();
   let latest: ScannedCopy | undefined;
   const scanned = await store.scan({ storeFloor: cursor.value?.storeFloor ?? 0 }, (copy) => {
-    if (!firstOf.has(copy.member)) firstOf.set(copy.member, copy.storeSeq);
+    if (copy.storeSeq < (firstOf.get(copy.member) ?? Infinity))
+      firstOf.set(copy.member, copy.storeSeq);
     if (copy.incarnation === incarnation && copy.seq > above) {
       const slot = slotOf(copy);
       const others = slots.get(slot);

@@ -123,6 +123,22 @@ describe('catch-up', () => {
     expect(found).toEqual([{ member: key('bob'), fromStoreSeq: Math.min(...toldSeqs) - 1 }]);
   });
 
+  test('the first place of what is found is told, in whatever order the store scans', async () => {
+    const { w, f } = await history(12);
+    w.inbox.fault = (op) => (op === 'cursor' ? 'not-done' : 'none');
+    await f.catchUp(request(2, 11));
+    const first = { member: key('bob'), fromStoreSeq: w.inbox.copies[0]?.storeSeq };
+    w.inbox.stored.sort(
+      (a, b) => (b.kind === 'copy' ? b.storeSeq : 0) - (a.kind === 'copy' ? a.storeSeq : 0),
+    );
+    w.inbox.fault = () => 'none';
+    const found: unknown[] = [];
+    f.onFound((news) => found.push(news));
+    await w.settle(f);
+    await f.catchUp(request(2, 11));
+    expect(found).toEqual([first, first]); // by the recovery, and by the catch-up
+  });
+
   test('gives up as unknown when the store never answers', async () => {
     const { w, f } = await history(12);
     w.inbox.fault = (op) => (op === 'put' ? 'not-done' : 'none');
