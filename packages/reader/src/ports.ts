@@ -11,7 +11,7 @@ import type { GenerationState } from './release-policy.ts';
 export type StoreRefusal = 'missing' | 'permission-denied' | 'store-full' | 'rejected';
 
 export interface StorePage {
-  /** In store order. */
+  /** In store order. They are kept by reference: no buffer of theirs may be used again. */
   readonly entries: readonly StoredEntry[];
   /** Where to go on. */
   readonly nextSeq: number;

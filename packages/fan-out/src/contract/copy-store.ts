@@ -113,6 +113,34 @@ export const copyStoreContract: readonly Case<CopyStoreUnderTest>[] = [
     },
   },
   {
+    name: 'the same post for another member or lifecycle is another copy, and so is one of another stream',
+    run: async (make) => {
+      const { store } = await fenced(make);
+      const bob = durable('bob');
+      const first = storeSeqOf(await put(store, copyOf(5, bob)));
+      const entry = entryOf('b2', 5, bob);
+      for (const other of [
+        copyOf(5, durable('eve')),
+        copyOf(5, { ...bob, member: `local.bob.${'v'.repeat(26)}` }),
+        { ...copyOf(5, bob), entry, messageId: copyMessageId(entry, 0) },
+      ]) {
+        assert.equal(doneOf(await store.isCopy(first, other.entry)), false);
+        assert.ok(storeSeqOf(await put(store, other)) > first);
+      }
+      assert.equal((await scanned(store, { member: bob.member })).copies.length, 2);
+    },
+  },
+  {
+    name: 'a cursor keeps the time of its post, by which a stream that lost its end is noticed',
+    run: async (make) => {
+      const { store } = await fenced(make);
+      const postAtMs = 1_800_000_000_123;
+      const cursor = { incarnation: 'a1', seq: 5, storeFloor: 0, deadFloor: 0, postAtMs };
+      storeSeqOf(await store.writeCursor(cursor, NOTE));
+      assert.deepEqual(doneOf(await store.readCursor()), cursor);
+    },
+  },
+  {
     name: 'after another holder’s fence neither a copy nor a cursor is stored',
     run: async (make) => {
       const { store, raiseFence } = await fenced(make);

@@ -52,6 +52,13 @@ export const fenceContract: readonly FenceCase[] = [
     const second = value(await b.write(mark('b', 5), first));
     assert.ok(second > first);
   }),
+  given('of two marks on one sequence at the same moment one is written', async (a, b) => {
+    for (let round = 0; round < 10; round++) {
+      const seq = value(await a.read())?.seq ?? 0;
+      const both = await Promise.all([a.write(mark('a', 3), seq), b.write(mark('b', 5), seq)]);
+      assert.equal(both.filter((o) => o.kind === 'done').length, 1, JSON.stringify(both));
+    }
+  }),
   given('a mark that expects nothing is written over whatever is there', async (a, b, h) => {
     const first = value(await a.write(mark('a', 3), 0));
     const second = value(await b.write(mark('b', 5), undefined));

@@ -109,10 +109,21 @@ export const rowContract: readonly RowCase[] = [
       value(await a.remove(value(won[0] as Outcome<number>)));
     }
   }),
+  given('of a renewal and a rival on one revision at the same moment one wins', async (a, b) => {
+    for (let round = 0; round < 10; round++) {
+      const at = value(await a.write(sampleRow('a'), value(await a.read())?.revision ?? 0));
+      const both = await Promise.all([
+        a.write(sampleRow('a'), at),
+        round % 2 === 0 ? b.write(sampleRow('b'), at) : b.remove(at),
+      ]);
+      assert.equal(both.filter((o) => o.kind === 'done').length, 1, JSON.stringify(both));
+    }
+  }),
   given('a row that is not renewed ends with its TTL', async (a, b, h) => {
-    value(await a.write(sampleRow('a'), 0));
+    const first = value(await a.write(sampleRow('a'), 0));
     await ended(h, () => b.read());
-    value(await b.write(sampleRow('b'), 0));
+    isConflict(await a.write(sampleRow('a'), first));
+    assert.ok(value(await b.write(sampleRow('b'), 0)) > first);
   }),
   given('a renewed row outlives the TTL of its first writing', async (a, b, h) => {
     let revision = value(await a.write(sampleRow('a'), 0));

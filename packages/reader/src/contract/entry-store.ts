@@ -181,6 +181,31 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
     },
   },
   {
+    name: 'a body stays as it was read: it is handed over later, and must not be that of another by then',
+    run: async (make) => {
+      const { store, put } = await make();
+      await put({ member: BOB, seq: 1, body: Uint8Array.of(1) });
+      const hers = await put({ member: EVE, seq: 2, body: Uint8Array.of(2) });
+      const kept = [...(await read(store, BOB, 1)).entries];
+      const shared = await store.readShared?.(1, PAGE);
+      if (shared?.kind === 'done') kept.push(...(shared.value.members.get(BOB)?.entries ?? []));
+      await read(store, EVE, 1);
+      await store.readShared?.(hers, PAGE);
+      for (const e of kept) assert.deepEqual([...e.body], [1]);
+    },
+  },
+  {
+    name: 'an entry far behind those of others is found, and lies below no sequence of fewer digits',
+    run: async (make) => {
+      const { store, put } = await make();
+      const first = await put({ member: BOB, seq: 1 });
+      for (let seq = 2; seq < 120; seq++) await put({ member: EVE, seq });
+      const far = await put({ member: BOB, seq: 120 });
+      assert.deepEqual(await store.removeBelow(BOB, first + 1), { kind: 'done', value: 1 });
+      assert.equal((await read(store, BOB, 1)).entries[0]?.storeSeq, far);
+    },
+  },
+  {
     name: 'a sequence is never given twice: a late removal would take an unread entry',
     run: async (make) => {
       const { store, put } = await make();

@@ -365,6 +365,43 @@ export const handOverContract: readonly HandOverCase[] = [
     },
   },
   {
+    only: 'stored',
+    name: 'a member gets neither what was taken back nor the copy of another, be it of the same principal',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      const { handOver } = rig;
+      const got: number[] = [];
+      const stop = value(await rig.confirmations.open((a) => got.push(a.seq)));
+      value(await handOver.ensureDurable(BOB));
+      await stored(handOver, entryFor(EVE, 1));
+      await stored(handOver, entryFor(`local.bob.${'c'.repeat(26)}`, 1));
+      await stored(handOver, entryFor(BOB, 1));
+      const second = await stored(handOver, entryFor(BOB, 2));
+      const stays = await stored(handOver, entryFor(BOB, 3));
+      assert.equal(value(await handOver.removeCopiesBelow(second, BOB)), 1);
+      value(await handOver.removeCopy(second));
+      value(await handOver.followed(BOB));
+      await rig.ackNext(BOB, 1);
+      assert.deepEqual(got, [stays]);
+      stop?.();
+      await handOver.close();
+    },
+  },
+  {
+    only: 'stored',
+    name: 'more copies than a page of many stores are listed: a start takes back only what it finds',
+    run: async (make) => {
+      const rig = await make();
+      await ready(rig);
+      const many = Array.from({ length: 300 }, (_, i) => entryFor(BOB, i + 1));
+      await Promise.all(many.map((e) => stored(rig.handOver, e)));
+      assert.equal(value(await rig.handOver.list())?.length, many.length);
+      assert.equal((await ready(rig)).length, many.length);
+      await rig.handOver.close();
+    },
+  },
+  {
     name: 'the incarnation stays the same while what it hands over by does',
     run: async (make) => {
       const { handOver } = await make();

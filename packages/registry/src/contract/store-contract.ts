@@ -99,6 +99,29 @@ export const storeContract: readonly Case<StoreHarness>[] = [
     }
   }),
 
+  one('of a write and a removal at the same time one loses', async ({ store, another }) => {
+    doneOf(await store.load(QUIET));
+    const rival = await another();
+    for (let round = 0; round < 10; round++) {
+      const before = doneOf(await store.read(KEY))?.revision ?? 0;
+      const at = doneOf(await store.write(KEY, rowOf(), before));
+      const both = await Promise.all([rival.remove(KEY, at), store.write(KEY, rowOf(), at)]);
+      assert.deepEqual(both.map((o) => o.kind).sort(), ['done', 'refused']);
+    }
+  }),
+
+  one(
+    'the removal by another counts in the last sequence, and no late write undoes it',
+    async (h) => {
+      doneOf(await h.store.load(QUIET));
+      const first = doneOf(await h.store.write(KEY, rowOf(), 0));
+      const removed = doneOf(await (await h.another()).remove(KEY, first));
+      assert.ok(doneOf(await h.store.lastSeq()) >= removed);
+      const late = await h.store.write(KEY, rowOf(), first);
+      assert.ok(late.kind === 'refused' && late.reason === 'conflict', JSON.stringify(late));
+    },
+  ),
+
   one('all rows are loaded, also those that differ only in lifecycle or case', async (h) => {
     doneOf(await h.store.load(QUIET));
     const rows = Array.from({ length: MANY }, (_, n) => rowOf({ channel: `c${n}` }));
