@@ -10,7 +10,7 @@ import type {
 import { type CatchUpRefusal, type CatchUpRequest, type CaughtUp, catchUp } from './catch-up.ts';
 import { Waiters } from './listeners.ts';
 import { DEFAULT_LIMITS, initial, step } from './machine.ts';
-import type { Event, FanOutCursor, Limits, Reason, StartOptions, State } from './model.ts';
+import type { Event, FanOutCursor, Limits, Reason, StartOptions, State, Trouble } from './model.ts';
 import { Performer, type Term } from './perform.ts';
 import type { Found } from './recovery-reads.ts';
 import { foundFor, isClosed } from './taking.ts';
@@ -30,6 +30,17 @@ const START_WAIT_MS = 30_000;
 const STOP_WAIT_MS = 500;
 const SETTLE_WAIT_MS = 10_000;
 const CATCH_UP_WAIT_MS = 10_000;
+/** A recovery disproves none of these: it writes a cursor only, which may be taken where no copy is. */
+const OF_WRITES: readonly Trouble[] = [
+  'store-full',
+  'store-refused',
+  'store-unknown',
+  'false-duplicates',
+  'dead-refused',
+  'notes-refused',
+];
+
+const lagOf = (s: State): number => s.sourcePending + s.waiting.length + s.window.length;
 
 /**
  * The shell around the machine. Everything is one sequence of events, so no two steps overlap.
@@ -46,8 +57,8 @@ export class FanOut {
   private stepping = false;
   private term: Term | undefined;
   private since: number;
-  /** Of the last back-off, if that was for room. */
-  private lastFull: Reason | undefined;
+  /** Of the last back-off, if that was for a write and posts have waited since. */
+  private failedWrite: Reason | undefined;
 
   constructor(ports: FanOutPorts, settings: FanOutSettings) {
     this.ports = ports;
@@ -313,18 +324,15 @@ export class FanOut {
   status(): FanOutStatus {
     const s = this.state;
     const { stored, found, cursors, events } = this.performer;
-    const cursorLag = s.sourcePending + s.waiting.length + s.window.length;
-    // A new try proves no room: the cursor may fit where no copy does.
-    const isTrying = s.recoveriesInARow > 0 && cursorLag > 0;
     return {
       phase: s.phase,
-      reason: s.reason ?? (isTrying ? this.lastFull : undefined),
+      reason: s.reason ?? (s.recoveriesInARow > 0 ? this.failedWrite : undefined),
       since: this.since,
       waitsForDirectory: s.phase === 'running' && !s.directoryCurrent,
       starvedBy: s.starvedBy,
       cursor: this.cursor(),
       decided: s.decided,
-      cursorLag,
+      cursorLag: lagOf(s),
       copiesOpen: s.copiesOpen,
       membersFull: this.performer.levels.full,
       listenerFaults: stored.faults + found.faults + cursors.faults + events.faults,
@@ -370,7 +378,8 @@ export class FanOut {
   private notePhase(): void {
     const { phase, reason } = this.state;
     if (phase === 'backing-off')
-      this.lastFull = reason?.trouble === 'store-full' ? reason : undefined;
+      this.failedWrite = reason && OF_WRITES.includes(reason.trouble) ? reason : undefined;
+    else if (phase === 'running' && lagOf(this.state) === 0) this.failedWrite = undefined;
     this.since = this.ports.clock.wallMs();
     this.performer.events.tell({ kind: 'phase', phase, reason });
   }

@@ -205,15 +205,33 @@ describe('answers', () => {
     expect(f.status().reason).toBeUndefined();
   });
 
-  test('it says so during each new try too', async () => {
+  test.each([
+    ['store-full', 'store-full'],
+    ['store-unknown', 'not-done'],
+    ['false-duplicates', 'false-duplicate'],
+  ] as const)('it says %s during each new try too', async (trouble, fault) => {
     const w = team();
-    w.inbox.fault = (op) => (op === 'put' ? 'store-full' : 'none');
+    w.inbox.fault = (op) => (op === 'put' ? fault : 'none');
     const f = await w.started();
     const said = new Set<string | undefined>();
     f.onEvent(() => phaseOf(f) === 'running' && said.add(f.status().reason?.trouble));
     say(w);
     await w.settle(f, 20);
-    expect([...said]).toEqual(['store-full']);
+    expect([...said]).toEqual([trouble]);
+  });
+
+  test('a trouble that has passed while no post waited is not said of the next post', async () => {
+    const w = team();
+    const f = await w.started();
+    w.inbox.fault = () => (f.status().counters.recoveries === 0 ? 'store-full' : 'none');
+    f.roomTaken(key('bob'), 1);
+    await w.settle(f);
+    expect(f.status().counters.recoveries).toBe(1);
+    const said = new Set<string | undefined>();
+    f.onStored(() => said.add(f.status().reason?.trouble));
+    say(w);
+    await w.settle(f);
+    expect([...said]).toEqual([undefined]);
   });
 
   test('a raised fence ends it at once: no copy, no cursor, and it says so', async () => {
