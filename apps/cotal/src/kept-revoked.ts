@@ -10,6 +10,7 @@ import {
 } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
 import { onceReady } from './once-ready.ts';
+import { otherRootRefusal } from './other-root.ts';
 import { proved } from './proved.ts';
 import { ReadsDue } from './reads-due.ts';
 
@@ -114,12 +115,15 @@ export async function keepRevoked(
         'ended reads',
       );
   };
+  // While ours is dead the broker of a copy may have its address: each would take on the other's revocations (ADR 81).
+  const isOurs = async () =>
+    (await otherRootRefusal(mesh.root, mesh.space, 'manager')) === undefined;
   let told: string | undefined;
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
       const revoked = Object.keys(trust.revocations('space'));
-      if (revoked.length > 0 && (!isOwn || due.isDue(performance.now())))
+      if (revoked.length > 0 && (!isOwn || (due.isDue(performance.now()) && (await isOurs()))))
         await withAdmin(mesh, look, trust);
       // For the next look, when its command is through.
       due.revoked(revoked);
