@@ -8,7 +8,11 @@ export async function mentionsOf(mesh: MeshContext, typed: readonly string[]): P
   const known = new Set(agentFiles(mesh).map((a) => a.lifecycle.actor));
   const nameOf = async (word: string): Promise<string> => {
     const actor = bareName(word);
-    if (!known.has(actor)) return actor;
+    if (!known.has(actor)) {
+      if (actor !== word && mesh.record.mode !== 'open')
+        mesh.out.warn(`this root does not know ${word}: it mentions whoever is called ${actor}`);
+      return actor;
+    }
     // Another's damaged file holds up no post.
     const { name } = await identityOf(agentFile(mesh, actor)).catch(() => ({ name: actor }));
     if (actor !== word) return name;
