@@ -6,6 +6,7 @@ import {
   deleteStream,
   isRemnant,
   outwaitTransfers,
+  requireLed,
   requirePeers,
 } from '../src/backup/cluster.ts';
 import { onceLed, type Time } from '../src/once-ready.ts';
@@ -35,6 +36,13 @@ it('a deletion without an answer is repeated, but not for ever', async () => {
   });
   await deleteStream(silentFor(2), 'CHAT');
   await expect(deleteStream(silentFor(3), 'CHAT')).rejects.toThrow('timeout');
+});
+
+it('of a stream that finds no leader it is said what gives it one', () => {
+  requireLed(refused('not-found'));
+  expect(() => requireLed(unknown('CHAT has no leader'))).toThrow(
+    expect.objectContaining({ help: expect.stringContaining('restart the brokers') }),
+  );
 });
 
 const peer = (name: string) => ({ name, current: true, active: 1e6 });

@@ -37,6 +37,15 @@ export async function deleteStream(api: Pick<JetStreamApi, 'call'>, name: string
   if (gone.kind !== 'refused' || gone.reason !== 'not-found') proved(gone);
 }
 
+/** With fewer than three replicas what an abandoned transfer has left finds no leader, until its broker starts again. */
+export function requireLed(info: Outcome<unknown>): void {
+  if (info.kind !== 'unknown') return;
+  throw new Plane3Error('broker-unreachable', {
+    detail: info.cause,
+    help: 'repeat the command; if that lasts after a restore that was cut off, first restart the brokers one after the other; else: cotal doctor',
+  });
+}
+
 /** Asks the leader of one stream. */
 export type Look = () => Promise<Outcome<StreamInfo>>;
 

@@ -40,6 +40,7 @@ import {
   isRemnant,
   type Look,
   outwaitTransfers,
+  requireLed,
   requirePeers,
 } from './cluster.ts';
 import { sealIfNew } from './copied-store.ts';
@@ -319,8 +320,10 @@ function requireSameKeys(ctx: Context, set: BackupSet): void {
 const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise<JetStreamApi> =>
   new JetStreamApi(await links.get(PROFILE[account]));
 
-function infoOf(link: Link, name: string): ReturnType<Look> {
-  return onceReady(link, () => new JetStreamApi(link).streamInfo(name));
+async function infoOf(link: Link, name: string): ReturnType<Look> {
+  const info = await onceReady(link, () => new JetStreamApi(link).streamInfo(name));
+  if (link.isClustered) requireLed(info);
+  return info;
 }
 
 const looksAt = (links: AdminLinks, streams: readonly Place[]): Look[] =>
