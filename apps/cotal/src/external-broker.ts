@@ -1,6 +1,6 @@
 import { JetStreamApi } from '@plane3/link';
-import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { streamSpecs } from '@plane3/space';
+import { isPlane3Error, Plane3Error, type SpaceNames } from '@plane3/protocol';
+import { type StreamReport, type StreamSpec, streamSpecs } from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
 import { awaitFollowers } from './backup/cluster.ts';
 import { clocksApart } from './clocks.ts';
@@ -39,8 +39,29 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
         detail: `the streams of this mesh have ${had} replicas, and lose none`,
         help: 'leave --replicas away',
       });
-    return found.some((r) => r.replicas !== undefined && r.replicas < mesh.record.replicas);
+    return lacksReplicas(mesh.names, mesh.record.replicas, async (account, own) => {
+      const at = await links.provisionerOf(account);
+      return proved(await onceReady(at, () => verifyStreams(at, own)));
+    });
   });
+}
+
+/** Whether any stream that is there has fewer: somebody may have scaled a single one down. */
+export async function lacksReplicas(
+  names: SpaceNames,
+  replicas: number,
+  look: (
+    account: StreamSpec['account'],
+    specs: StreamSpec[],
+  ) => Promise<readonly Pick<StreamReport, 'replicas'>[]>,
+): Promise<boolean> {
+  if (replicas === 1) return false;
+  for (const account of ['vault', 'space'] as const) {
+    const own = streamSpecs(names).filter((s) => s.account === account);
+    const found = await look(account, own);
+    if (found.some((r) => r.replicas !== undefined && r.replicas < replicas)) return true;
+  }
+  return false;
 }
 
 /** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
