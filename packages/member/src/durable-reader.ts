@@ -56,6 +56,8 @@ export class DurableReader {
   #atLimit: string | undefined;
   /** While repeats are passed: their acknowledgement subjects. */
   #passed: string[] | undefined;
+  /** A single broker may name a cluster too. Only a real one says where a consumer lies (ADR 74). */
+  #isOnSingleBroker = false;
 
   constructor(ports: DurableReaderPorts) {
     this.#p = ports;
@@ -225,7 +227,9 @@ export class DurableReader {
     const api = new JetStreamApi(link, { timeoutMs: INFO_TIMEOUT_MS });
     const info = await api.consumerInfo(stream, durable);
     if (info.kind !== 'done') return undefined;
-    return link.isClustered && isAllZeros(info.value) ? undefined : info.value;
+    if (!isAllZeros(info.value)) this.#isOnSingleBroker = info.value.cluster === undefined;
+    else if (link.isClustered && !this.#isOnSingleBroker) return undefined;
+    return info.value;
   }
 
   #pull(o: PullOptions): Pull {

@@ -6,8 +6,9 @@ import { type Pull, PullConsumer } from '../src/pull.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
-const infoOf = (out: number, waiting: number) =>
+const infoOf = (out: number, waiting: number, leader?: string) =>
   done({
+    ...(leader && { cluster: { leader } }),
     config: { max_ack_pending: 2 },
     delivered: { consumer_seq: out, stream_seq: out },
     ack_floor: { consumer_seq: 0, stream_seq: 0 },
@@ -47,10 +48,10 @@ function rig(first: Awaited<Pull['answer']>) {
 
 test('the zeros of a broker with an empty disk are no end of a durable that is at its limit', async () => {
   const { reader, info } = rig(refused('not-served'));
-  info.mockResolvedValueOnce(infoOf(2, 5)).mockResolvedValue(ZEROS);
+  info.mockResolvedValueOnce(infoOf(2, 5, 'a')).mockResolvedValue(ZEROS);
   expect(await reader.now(1)).toMatchObject({ answered: false });
   expect(await reader.now(1)).toMatchObject({ answered: false });
-  info.mockResolvedValue(done({ ...ZEROS.value, cluster: { leader: 'a' } }));
+  info.mockResolvedValue(infoOf(0, 0, 'a'));
   expect(await reader.now(1)).toMatchObject({ answered: true });
 });
 
@@ -58,8 +59,15 @@ test('nor do they end the search for what went to a lost pull', async () => {
   const { reader, info, strays } = rig(unknown('the connection was lost'));
   await reader.now(1);
   vi.spyOn(performance, 'now').mockReturnValue(Number.MAX_SAFE_INTEGER);
-  info.mockResolvedValueOnce(ZEROS).mockResolvedValue(infoOf(1, 0));
+  info.mockResolvedValueOnce(ZEROS).mockResolvedValue(infoOf(1, 0, 'a'));
   await reader.now(1);
   await reader.now(1);
   expect(strays).toHaveLength(1);
+});
+
+test('a single broker that names a cluster is believed of a durable that was made anew', async () => {
+  const { reader, info } = rig(refused('not-served'));
+  info.mockResolvedValueOnce(infoOf(2, 5)).mockResolvedValue(ZEROS);
+  expect(await reader.now(1)).toMatchObject({ answered: false });
+  expect(await reader.now(1)).toMatchObject({ answered: true });
 });
