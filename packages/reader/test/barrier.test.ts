@@ -1,4 +1,4 @@
-import { done, spaceNames, unknown } from '@plane3/protocol';
+import { done, type Outcome, spaceNames, unknown } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Barrier, type BarrierOptions } from '../src/nats/barrier.ts';
 
@@ -45,6 +45,7 @@ function brokers(groups: Groups) {
   };
   const infoOf = (name: string) =>
     done({ cluster: { leader: sentinels.find((s) => s.inbox.endsWith(name))?.broker } });
+  const sentinelInfo = vi.fn((name: string): Outcome<unknown, string> => infoOf(name));
   const barrier = new Barrier({
     names,
     link: { subscribe },
@@ -52,7 +53,7 @@ function brokers(groups: Groups) {
     remove: () => {},
     api: {
       consumerInfo: async (_: string, name: string) =>
-        name === 'durable' ? (groups.durable ?? unknown('timeout')) : infoOf(name),
+        name === 'durable' ? (groups.durable ?? unknown('timeout')) : sentinelInfo(name),
       consumerCreate: async (_: string, { name }: { name: string }) => infoOf(name),
       streamInfo: async (name: string) =>
         groups[name === names.streams.dlv ? 'stream' : 'witness'] ?? unknown('timeout'),
@@ -60,6 +61,7 @@ function brokers(groups: Groups) {
   } as unknown as BarrierOptions);
   return {
     sentinels,
+    sentinelInfo,
     /** Where all apply it but `late`. */
     async passes(late?: string): Promise<boolean> {
       lagging = late;
@@ -142,4 +144,13 @@ test('a sentinel that the brokers have moved speaks no more for the one that it 
   expect(await cluster.passes('c')).toBe(false);
   expect(await cluster.passes()).toBe(true);
   expect(await cluster.passes('c')).toBe(false);
+});
+
+test('a sentinel of which no answer came is kept: a cluster without a leader makes no other', async () => {
+  const stream = group('a', { b: 0.1, c: 0.1 });
+  const cluster = brokers({ stream, durable: stream });
+  cluster.sentinelInfo.mockReturnValueOnce(unknown('timeout'));
+  expect(await cluster.passes()).toBe(false);
+  expect(await cluster.passes()).toBe(true);
+  expect(cluster.sentinels).toHaveLength(3);
 });

@@ -149,7 +149,9 @@ export class Barrier {
     const places = infos.map((o) => (o.kind === 'done' ? o.value.cluster?.leader : undefined));
     const gone = sentinels.filter((s, i) => places[i] !== s.broker);
     if (gone.length === 0) return done(undefined);
-    for (const { subscription } of gone) subscription.unsubscribe();
+    // Not for a missing answer: a cluster without a leader makes no other. One that is gone misses the next barrier.
+    const told = sentinels.filter((_, i) => infos[i]?.kind !== 'unknown');
+    for (const s of gone) if (told.includes(s)) s.subscription.unsubscribe();
     return unknown(`the sentinel may have left ${gone.map((s) => s.broker).join(', ')}`);
   }
 
