@@ -154,3 +154,11 @@ test('a sentinel of which no answer came is kept: a cluster without a leader mak
   expect(await cluster.passes()).toBe(true);
   expect(cluster.sentinels).toHaveLength(3);
 });
+
+test('barriers that pass together ask each sentinel once', async () => {
+  const stream = group('a', { b: 0.1, c: 0.1 });
+  const cluster = brokers({ stream, durable: stream });
+  const passed = await Promise.all(Array.from({ length: 20 }, () => cluster.passes()));
+  expect(passed).not.toContain(false);
+  expect(cluster.sentinelInfo).toHaveBeenCalledTimes(3);
+});

@@ -13,6 +13,7 @@ import {
   done,
   handOverBarrierSubject,
   type Outcome,
+  SharedReads,
   type SpaceNames,
   unknown,
 } from '@plane3/protocol';
@@ -58,6 +59,11 @@ export class Barrier {
   readonly #sentinels = new Map<string, Sentinel>();
   /** Who waits, by the text of the barrier. Not by sequence: a stream that is made anew counts anew. */
   readonly #waits = new Map<string, (sentinel: string) => void>();
+  /** Of sentinels, by name. No answer is older than its question. */
+  readonly #infos = new SharedReads(
+    (name: string) => this.#o.api.consumerInfo(this.#o.names.streams.dlv, name),
+    Number.POSITIVE_INFINITY,
+  );
   #placing: Promise<Outcome<void, StoreRefusal> | undefined> | undefined;
   #closed = false;
 
@@ -142,10 +148,7 @@ export class Barrier {
 
   /** Where a stream is moved or gets fewer replicas, a sentinel goes on at another broker without a word. */
   async #stillInPlace(sentinels: readonly Sentinel[]): Promise<Outcome<void, StoreRefusal>> {
-    const { api, names } = this.#o;
-    const infos = await Promise.all(
-      sentinels.map((s) => api.consumerInfo(names.streams.dlv, s.name)),
-    );
+    const infos = await Promise.all(sentinels.map((s) => this.#infos.ask(s.name)));
     const places = infos.map((o) => (o.kind === 'done' ? o.value.cluster?.leader : undefined));
     const gone = sentinels.filter((s, i) => places[i] !== s.broker);
     if (gone.length === 0) return done(undefined);
