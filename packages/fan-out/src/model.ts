@@ -6,6 +6,7 @@ export interface Post {
   readonly seq: number;
   /** The stored subject: what the broker vouches for. */
   readonly subject: string;
+  /** Kept by reference: its buffer may not be used again. */
   readonly body: Uint8Array;
   /** When the broker stored it, wall clock ms. */
   readonly storedAtMs: number;

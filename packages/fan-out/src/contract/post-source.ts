@@ -74,6 +74,26 @@ export const postSourceContract: readonly Case<PostSourceUnderTest>[] = [
     },
   },
   {
+    name: 'a body stays as it came: it is copied later, and must not be that of another channel by then',
+    run: async (make) => {
+      const t = await make();
+      await fill(t, 1);
+      await t.publish(`${t.prefix}.chat.local.alice.other`, 'secret');
+      const read = async (channel: string) =>
+        doneOf(await t.source.read({ channel, fromSeq: 1, toSeq: 2, postsMax: 2 })).posts;
+      const pages = [...(await read('team')), ...(await read('other'))];
+      const to = sink();
+      const run = await open(t.source, 1, to);
+      for (const count of [1, 2]) {
+        run.ask(1);
+        await eventually(() => to.posts.length === count);
+      }
+      run.close();
+      for (const posts of [pages, to.posts])
+        assert.deepEqual(posts.map(textOf), ['post 1', 'secret']);
+    },
+  },
+  {
     name: 'a recreated stream has another incarnation',
     run: async (make) => {
       const t = await make();
