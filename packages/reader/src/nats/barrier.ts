@@ -148,14 +148,18 @@ export class Barrier {
 
   /** Where a stream is moved or gets fewer replicas, a sentinel goes on at another broker without a word. */
   async #stillInPlace(sentinels: readonly Sentinel[]): Promise<Outcome<void, StoreRefusal>> {
-    const infos = await Promise.all(sentinels.map((s) => this.#infos.ask(s.name)));
-    const places = infos.map((o) => (o.kind === 'done' ? o.value.cluster?.leader : undefined));
-    const gone = sentinels.filter((s, i) => places[i] !== s.broker);
-    if (gone.length === 0) return done(undefined);
-    // Not for a missing answer: a cluster without a leader makes no other. One that is gone misses the next barrier.
-    const told = sentinels.filter((_, i) => infos[i]?.kind !== 'unknown');
-    for (const s of gone) if (told.includes(s)) s.subscription.unsubscribe();
-    return unknown(`the sentinel may have left ${gone.map((s) => s.broker).join(', ')}`);
+    const gone: string[] = [];
+    const look = async ({ name, broker, subscription }: Sentinel): Promise<void> => {
+      const o = await this.#infos.ask(name);
+      if (o.kind === 'done' && o.value.cluster?.leader === broker) return;
+      gone.push(broker);
+      // Not for a missing answer: a cluster without a leader makes no other. One that is gone misses the next barrier.
+      if (o.kind !== 'unknown') subscription.unsubscribe();
+    };
+    await Promise.all(sentinels.map(look));
+    return gone.length === 0
+      ? done(undefined)
+      : unknown(`the sentinel may have left ${gone.join(', ')}`);
   }
 
   async #sentinelAt(broker: string): Promise<Outcome<Sentinel, StoreRefusal>> {
