@@ -1,8 +1,13 @@
-import { JetStreamApi } from '@plane3/link';
+import { CONSUMER_LIST_TIMEOUT_MS, JetStreamApi } from '@plane3/link';
 import { isPlane3Error, Plane3Error, type SpaceNames } from '@plane3/protocol';
-import { type StreamReport, type StreamSpec, streamSpecs } from '@plane3/space';
+import {
+  type StreamReport,
+  type StreamSpec,
+  streamSpecs,
+  streamsWithDurables,
+} from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
-import { awaitFollowers } from './backup/cluster.ts';
+import { awaitDurables, awaitFollowers } from './backup/cluster.ts';
 import { clocksApart } from './clocks.ts';
 import { type MeshContext, meshOf, withAdmin } from './context.ts';
 import { requireRevoked } from './kept-revoked.ts';
@@ -75,6 +80,9 @@ export async function awaitReplicas(mesh: MeshContext): Promise<void> {
     };
     const specs = streamSpecs(mesh.names);
     await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
+    const lister = async () =>
+      new JetStreamApi(await links.get('durable-mover'), { timeoutMs: CONSUMER_LIST_TIMEOUT_MS });
+    await awaitDurables(lister, streamsWithDurables(mesh.names), mesh.record.replicas);
   }).catch((e: unknown) => {
     if (!isPlane3Error(e)) throw e;
     mesh.out.warn(

@@ -1,7 +1,8 @@
-import type { StreamInfo } from '@plane3/link';
+import type { ConsumerInfo, StreamInfo } from '@plane3/link';
 import { done, refused, unknown } from '@plane3/protocol';
 import { beforeEach, expect, it } from 'vitest';
 import {
+  awaitDurables,
   awaitFollowers,
   deleteStream,
   isRemnant,
@@ -103,4 +104,38 @@ it('an election is waited for, but not for ever', async () => {
   const elected = () => (nowMs < 9_000 ? none() : stream(() => ({}))());
   expect(await onceLed(elected, time)).toMatchObject({ kind: 'done' });
   expect(await onceLed(none, time)).toMatchObject({ kind: 'unknown' });
+});
+
+const WHOLE = { leader: 'node-1', replicas: [peer('node-2'), peer('node-3')] };
+const LONE = { leader: 'node-1' };
+
+/** Waits for durables that lie so, or are silent, beside a consumer that has one replica for good. */
+function durablesAwaited(places: () => (object | undefined)[]): Promise<void> {
+  const consumerList = async (_: string, tell: (c: ConsumerInfo) => void) => {
+    const silent: string[] = [];
+    tell({ config: {}, cluster: LONE } as ConsumerInfo);
+    for (const cluster of places())
+      if (cluster === undefined) silent.push('dm');
+      else tell({ config: { durable_name: 'dm', num_replicas: 0 }, cluster } as ConsumerInfo);
+    return done({ silent });
+  };
+  return awaitDurables(async () => ({ consumerList }), ['DM'], 3, time);
+}
+
+it.each([
+  ['lies on one broker', LONE],
+  ['is still being placed', { ...WHOLE, desired: {} }],
+  ['has no leader', { replicas: WHOLE.replicas }],
+  ['misses a follower', { ...LONE, replicas: [peer('node-2'), { current: false, active: 0 }] }],
+  ['is silent', undefined],
+])('a durable that %s is waited for, but not for ever', async (_, place) => {
+  await durablesAwaited(() => [WHOLE, nowMs < 30_000 ? place : WHOLE]);
+  expect(nowMs).toBe(30_000);
+  await expect(durablesAwaited(() => [WHOLE, place])).rejects.toThrow('1 durables lack a replica');
+});
+
+it('durables are waited for while the brokers begin with one after the other', async () => {
+  const place = (fromMs: number) => (nowMs < fromMs ? LONE : { ...LONE, desired: {} });
+  await durablesAwaited(() => (nowMs < 150_000 ? [50_000, 100_000].map(place) : [WHOLE, WHOLE]));
+  expect(nowMs).toBe(150_000);
 });

@@ -38,6 +38,7 @@ export {
   MANAGER_LEASE_FAMILY,
   OPERATOR_COMMANDS,
   REPLAYED_ROLES,
+  streamsWithDurables,
 } from './grants/operator.ts';
 export { enforceable } from './grants/patterns.ts';
 export {

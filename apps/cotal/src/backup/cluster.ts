@@ -1,4 +1,4 @@
-import type { JetStreamApi, Link, StreamInfo } from '@plane3/link';
+import type { ConsumerInfo, JetStreamApi, Link, StreamInfo } from '@plane3/link';
 import { type Outcome, Plane3Error } from '@plane3/protocol';
 import { isHeard } from '@plane3/space/nats';
 import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
@@ -15,6 +15,8 @@ const SETTLE_MS = 2_000;
 /** Followers that come no nearer within this have stopped. */
 const PROGRESS_WITHIN_MS = 60_000;
 const FOLLOWED_WITHIN_MS = 60 * 60_000;
+/** A list asks every durable, and the brokers are busy. */
+const LIST_EVERY_MS = 1_000;
 const DELETE_TRIES_MAX = 3;
 
 /**
@@ -102,11 +104,57 @@ export async function awaitFollowers(looks: readonly Look[], time = REAL_TIME): 
   for (const look of looks) await followed(look, untilMs, time);
 }
 
-async function followed(look: Look, untilMs: number, time: Time): Promise<void> {
+/**
+ * nats-server 2.15 gives durables more replicas behind their stream, one after the other. Until then each stands still
+ * without its first broker, and new consumers wait behind them.
+ */
+export async function awaitDurables(
+  lister: () => Promise<Pick<JetStreamApi, 'consumerList'>>,
+  streams: readonly string[],
+  replicas: number,
+  time = REAL_TIME,
+): Promise<void> {
+  const lacking = async (): Promise<string> => {
+    let [left, begun] = [0, 0];
+    for (const stream of streams) {
+      const listed = await (await lister()).consumerList(stream, (c) => {
+        if (isBeingPlaced(c)) begun++;
+        if (isBeingPlaced(c) || lacksReplica(c, replicas)) left++;
+      });
+      if (listed.kind === 'unknown') return listed.cause;
+      left += proved(listed).silent.length;
+    }
+    // For the first half of the time only `begun` shows progress.
+    return left === 0 ? '' : `${left} durables lack a replica, ${begun} are getting theirs`;
+  };
+  await untilWhole(lacking, time.nowMs() + FOLLOWED_WITHIN_MS, LIST_EVERY_MS, time);
+}
+
+const isBeingPlaced = ({ cluster }: ConsumerInfo): boolean => 'desired' in (cluster ?? {});
+
+function lacksReplica({ config, cluster }: ConsumerInfo, ofStream: number): boolean {
+  const has = cluster?.leader ? 1 + (cluster.replicas ?? []).filter(isHeard).length : 1;
+  return config.durable_name !== undefined && has < (config.num_replicas || ofStream);
+}
+
+function followed(look: Look, untilMs: number, time: Time): Promise<void> {
+  const lacking = async (): Promise<string> => {
+    const info = await look();
+    return info.kind === 'unknown' ? info.cause : behindOf(proved(info)).join(', ');
+  };
+  return untilWhole(lacking, untilMs, LOOK_EVERY_MS, time);
+}
+
+/** `lacking`: in words, which change with any progress; none at the end. */
+async function untilWhole(
+  lacking: () => Promise<string>,
+  untilMs: number,
+  everyMs: number,
+  time: Time,
+): Promise<void> {
   let last = { detail: '', sinceMs: 0 };
   for (;;) {
-    const info = await look();
-    const detail = info.kind === 'unknown' ? info.cause : behindOf(proved(info)).join(', ');
+    const detail = await lacking();
     if (detail === '') return;
     if (detail !== last.detail) last = { detail, sinceMs: time.nowMs() };
     if (time.nowMs() >= Math.min(untilMs, last.sinceMs + PROGRESS_WITHIN_MS))
@@ -114,7 +162,7 @@ async function followed(look: Look, untilMs: number, time: Time): Promise<void> 
         detail,
         help: 'see that all brokers run and have room, then finish it: cotal restore DIR',
       });
-    await time.sleep(LOOK_EVERY_MS);
+    await time.sleep(everyMs);
   }
 }
 
