@@ -27,7 +27,7 @@ export async function answered<T>(
   ask: () => Promise<Outcome<T, string>>,
   wait: EventuallyOptions = {},
 ): Promise<T> {
-  const look = () => ask().then((o) => (o.kind === 'done' ? o : undefined));
+  const look = async () => ({ value: must(await ask()) }); // a failure tells the last answer
   return (await eventually(look, wait)).value;
 }
 
