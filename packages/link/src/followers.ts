@@ -1,4 +1,4 @@
-import type { StreamInfo } from '@nats-io/jetstream';
+import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 
 const NS_PER_MS = 1_000_000;
 /** A follower answers a heartbeat each second: this one has missed two. */
@@ -7,12 +7,20 @@ const SILENT_AFTER_NS = 2_000_000_000;
 /** The info of a stream or of a consumer. */
 type Led = Pick<StreamInfo, 'cluster' | 'ts'>;
 
+interface Follower {
+  /** A leader that has not met it since its own start has a placeholder here. */
+  readonly name: string;
+  /** The same whichever leader tells it. */
+  readonly id: string;
+  readonly silentNs: number;
+}
+
 /**
  * For how long the leader of a stream or a consumer has not heard each follower.
  * `active` is 0 of a follower that this leader has never heard. The one before may have, a moment before
  * the election: it is known to be silent only since then.
  */
-export function followersOf({ cluster, ts }: Led): { name: string; silentNs: number }[] {
+export function followersOf({ cluster, ts }: Led): Follower[] {
   const since = cluster?.leader_since;
   // A dead broker must not hold up leaves for good: not where the leader names no time, nor for as
   // long as its clock was set back.
@@ -20,8 +28,9 @@ export function followersOf({ cluster, ts }: Led): { name: string; silentNs: num
     since === undefined || ts === undefined
       ? Number.POSITIVE_INFINITY
       : Math.abs(Date.parse(ts) - Date.parse(since)) * NS_PER_MS;
-  return (cluster?.replicas ?? []).map(({ name, active }) => ({
+  return (cluster?.replicas ?? []).map(({ name, peer, active }: PeerInfo & { peer?: string }) => ({
     name,
+    id: peer ?? name,
     silentNs: active > 0 ? active : ledNs,
   }));
 }

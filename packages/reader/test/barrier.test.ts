@@ -9,14 +9,21 @@ const names = spaceNames('main');
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** What `leader` says, who has led for `ledS`: so many seconds ago it has heard each of the others. */
+/**
+ * What `leader` says, who has led for `ledS`: so many seconds ago it has heard each of the others.
+ * `c?` is `c` to a leader that does not know its name.
+ */
 const group = (leader: string, heardS: Record<string, number>, ledS = 60) =>
   done({
     ts: new Date(NOW_MS).toISOString(),
     cluster: {
       leader,
       leader_since: new Date(NOW_MS - ledS * 1_000).toISOString(),
-      replicas: Object.entries(heardS).map(([name, s]) => ({ name, active: s * 1e9 })),
+      replicas: Object.entries(heardS).map(([name, s]) => ({
+        name,
+        peer: `id of ${name[0]}`,
+        active: s * 1e9,
+      })),
     },
   });
 
@@ -106,6 +113,21 @@ test.each([
 ])('nobody leads the durable: one that has left its stream and %s', async (_, more, verdict) => {
   expect(await verdictOf({ stream: group('a', { b: 1, c: 60 }), ...more })).toBe(verdict);
 });
+
+test.each([
+  { inStream: 'c?', inWitness: 'c', heardS: 60, verdict: 'passed over' },
+  { inStream: 'c', inWitness: 'c?', heardS: NEVER, verdict: 'passed over' },
+  { inStream: 'c?', inWitness: 'c?', heardS: NEVER, verdict: 'passed over' },
+  { inStream: 'c?', inWitness: 'c', heardS: 1, verdict: 'sent a barrier' },
+  { inStream: 'c?', inWitness: 'd?', heardS: NEVER, verdict: 'waited for' },
+])(
+  'a restarted leader knows no name of one that is away: $inStream beside $inWitness, heard $heardS s ago, is $verdict',
+  async ({ inStream, inWitness, heardS, verdict }) => {
+    const stream = group('a', { b: 1, [inStream]: NEVER });
+    const witness = group('b', { a: 1, [inWitness]: heardS });
+    expect(await verdictOf({ stream, witness })).toBe(verdict);
+  },
+);
 
 test.each<Record<string, number>>([
   { b: 11, c: 11 },

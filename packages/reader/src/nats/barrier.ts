@@ -109,12 +109,16 @@ export class Barrier {
     // Gone, or stuck? A bad disk takes no broker out of a stream that is hardly ever written.
     const quiet = await this.#o.api.streamInfo(this.#o.names.streams.contracts);
     if (quiet.kind !== 'done') return inOurWords(quiet);
-    const running = heardOf(quiet.value);
-    // With more brokers than replicas that stream may lie elsewhere.
-    const witnessed = [...running, ...followersOf(quiet.value).map((f) => f.name)];
-    const unseen = unheard.find((f) => !witnessed.includes(f.name));
-    if (unseen !== undefined) return unknown(`the broker ${unseen.name} is silent`);
-    return done(running.filter((name) => unheard.some((f) => f.name === name)));
+    const [running, witnessed] = [heardOf(quiet.value), followersOf(quiet.value)];
+    const stuck: string[] = [];
+    for (const { id, name } of unheard) {
+      const follower = witnessed.find((f) => f.id === id);
+      const broker = follower?.name ?? name;
+      if (running.includes(broker)) stuck.push(broker);
+      // With more brokers than replicas that stream may lie elsewhere.
+      else if (follower === undefined) return unknown(`the broker ${name} is silent`);
+    }
+    return done(stuck);
   }
 
   async #passedAt(
