@@ -90,7 +90,7 @@ class Person {
         break;
       }
       this.note(`leave: ${left.why}`);
-      if (this.renewals !== renewals) return;
+      if (this.retired || this.renewals !== renewals) return;
       await sleep(400);
     }
     if (!this.draining) await sleep(this.world.random() * 1_500);
