@@ -51,13 +51,14 @@ export async function requireRevoked(
 ): Promise<void> {
   if (record.broker === 'own' && !hasRevoked(links.trust)) return;
   try {
-    const missed = await revokeAgain(links);
-    if (missed > 0)
-      out.warn(
-        record.broker === 'own'
-          ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
-          : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
-      );
+    const missed = await countMissed(links);
+    if (missed === 0) return;
+    proved(await links.push('space'));
+    out.warn(
+      record.broker === 'own'
+        ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
+        : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+    );
   } catch (e) {
     if (!isPlane3Error(e) || (e.code !== 'credential-refused' && e.code !== 'conflict')) throw e;
     // To deliver nothing would keep no revoked key out.
@@ -69,8 +70,8 @@ export async function requireRevoked(
   }
 }
 
-/** Answers how many keys the broker had forgotten. */
-async function revokeAgain(links: AdminLinks): Promise<number> {
+/** How many revoked keys the broker lets in. */
+async function countMissed(links: AdminLinks): Promise<number> {
   const link = await links.get('claims-pusher');
   const missed = await onceReady(link, () =>
     missedRevocations(link, links.trust, { learns: true }),
@@ -80,9 +81,7 @@ async function revokeAgain(links: AdminLinks): Promise<number> {
       detail: `it does not say whom it refuses: ${missed.cause}`,
       help: 'no key can be revoked unless its configuration has: resolver { type: full }',
     });
-  const count = proved(missed);
-  if (count > 0) proved(await links.push('space'));
-  return count;
+  return proved(missed);
 }
 
 /** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
@@ -93,13 +92,28 @@ export async function keepRevoked(
 ): Promise<void> {
   const isOwn = mesh.record.broker === 'own';
   const due = new ReadsDue();
+  let isPushFailing = false;
+  const revokeAgain = async (links: AdminLinks): Promise<void> => {
+    const keys = await countMissed(links);
+    if (keys === 0) {
+      isPushFailing = false;
+      return;
+    }
+    const pushed = await links.push('space').catch((e: Error) => unknown(e.message));
+    const told = { component: 'manager', keys };
+    if (pushed.kind === 'done') {
+      due.hurry();
+      log.warn({ event: 'manager.revoked-again', ...told }, 'revoked again');
+    } else if (!isPushFailing)
+      log.error(
+        { event: 'manager.not-revoked', ...told, reason: causeOf(pushed) },
+        'revoked keys may get in',
+      );
+    isPushFailing = pushed.kind !== 'done';
+  };
   const look = async (links: AdminLinks): Promise<void> => {
     // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
-    const keys = await (isOwn ? revokeAgain(links).catch(() => 0) : revokeAgain(links));
-    if (keys > 0) {
-      due.hurry();
-      log.warn({ event: 'manager.revoked-again', component: 'manager', keys }, 'revoked again');
-    }
+    await (isOwn ? revokeAgain(links).catch(() => {}) : revokeAgain(links));
     if (due.awaitsBroker || due.isDue(performance.now())) {
       const away = await unheardBrokers(links);
       if (away.kind === 'done') due.away(away.value);

@@ -99,6 +99,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.adopted': 'the daemon has them in force',
   'manager.revoked-again':
     'the broker did not refuse so many revoked keys, and was told them: it had forgotten them, or a command was cut off and is to be repeated',
+  'manager.not-revoked':
+    'the broker does not refuse so many revoked keys, and could not be told; said once, and tried until it works: see `cotal doctor`',
   'manager.revocations-unread':
     'that file cannot be read: until it can, no broker is told revoked keys again, and none of their reads is ended',
   'manager.durables-moved':
