@@ -116,8 +116,9 @@ export async function leave(mesh: MeshContext, channel: string, name: string): P
       help: `the daemon may still be at it, or nobody serves this agent's shard; ask again: cotal leave ${channel} --as ${name}; if that does not help: cotal status`,
     });
   if (left.kind === 'refused')
-    throw new Plane3Error(left.reason === 'rejected' ? 'failed-precondition' : left.reason, {
-      detail: left.detail,
+    throw refusalOf({
+      code: left.reason === 'rejected' ? (left.code ?? 'failed-precondition') : left.reason,
+      message: left.detail,
     });
   syncStore(mesh);
   const { leaveCursor, disposed, alreadyLeft } = left.value;

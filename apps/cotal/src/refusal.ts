@@ -1,13 +1,24 @@
 import type { CallFailure } from '@plane3/endpoint/nats';
 import { NO_RESPONDERS_KIND } from '@plane3/endpoint/nats';
-import { Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, Plane3Error } from '@plane3/protocol';
 
 /** Never on the wire: who is to be asked could not be read. */
 export const LEASE_UNREAD_KIND = 'lease-unread';
 
+/** Where the catalogue's advice is too general for an answer of the daemon. */
+const ADVICE: Partial<Record<ErrorCode, string>> = {
+  'contract-mismatch': 'the daemon is of another version; start this one: cotal down && cotal up',
+  'deadline-exceeded': 'the daemon is busy or stuck; try again, or see which: cotal status',
+  'resource-exhausted': 'try again later; if that lasts, see whether a store is full: cotal doctor',
+};
+
 /** A refusal of the daemon as the failure of a verb. That nobody serves has one code and one repair. */
 export function refusalOf(
-  { code, message, details }: CallFailure,
+  {
+    code,
+    message,
+    details,
+  }: Pick<CallFailure, 'message' | 'details'> & { readonly code: ErrorCode },
   context: { readonly shard?: number } = {},
 ): Plane3Error {
   if (details?.some((d) => d.kind === NO_RESPONDERS_KIND) === true)
@@ -18,14 +29,6 @@ export function refusalOf(
       context,
       help: 'see what is wrong: cotal doctor',
     });
-  return new Plane3Error(code, {
-    detail: message,
-    context,
-    ...(code === 'contract-mismatch'
-      ? { help: 'the daemon is of another version; start this one: cotal down && cotal up' }
-      : {}),
-    ...(code === 'deadline-exceeded'
-      ? { help: 'the daemon is busy or stuck; try again, or see which: cotal status' }
-      : {}),
-  });
+  const help = ADVICE[code];
+  return new Plane3Error(code, { detail: message, context, ...(help && { help }) });
 }

@@ -121,6 +121,21 @@ test.each([
   });
 });
 
+test.each([
+  ['resource-exhausted', 'cotal doctor'],
+  ['contract-mismatch', 'another version'],
+])('a leave that the daemon refuses as %s has the advice of that code', async (code, hint) => {
+  const member = {
+    leave: async () => ({ ...refused('rejected', ''), code }),
+    close: async () => {},
+  };
+  vi.spyOn(Member, 'open').mockResolvedValue(member as unknown as Member);
+  await expect(leave({ record: {} } as MeshContext, 'team', 'bob')).rejects.toMatchObject({
+    code,
+    help: expect.stringContaining(hint),
+  });
+});
+
 const NO_STREAM = refused('no-stream', '');
 test.each([
   ['a single broker lacks the stream', false, [NO_STREAM], 'refused'],

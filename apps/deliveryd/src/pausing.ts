@@ -40,7 +40,11 @@ export function pausing(p: PausingParts): DeliveryHandlers {
     for (const member of members()) {
       const o = await p.holds.set(member, a.channel, onHold, (m) => p.rights.mayBeLive(m));
       if (o.kind === 'unknown') return no('unavailable', o.cause, 'unknown');
-      if (o.kind === 'refused') return no('failed-precondition', `${o.reason}: ${o.detail}`);
+      if (o.kind === 'refused')
+        return no(
+          o.reason === 'store-full' ? 'resource-exhausted' : 'failed-precondition',
+          `${o.reason}: ${o.detail}`,
+        );
       // Answered once nothing that is paused lies within the member's reach. An earlier try may have
       // noted it, and its answer was lost.
       await p.reader.holdsChanged(member);

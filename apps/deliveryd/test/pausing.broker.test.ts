@@ -51,6 +51,19 @@ test('a held channel is kept back, also from a member that has copies in reach, 
   await world.retire(agent); // what it holds would be in the hands of the next test
 });
 
+test('a hold that finds the vault full is refused as one that may be tried again', async () => {
+  await world.agent('hilda');
+  const member = 'local.hilda';
+  const api = new JetStreamApi(await world.links.provisionerOf('vault'));
+  const { config } = must(await api.streamInfo(`KV_${NAMES.buckets.state}`));
+  const update = (to: object) => api.call(`STREAM.UPDATE.${config.name}`, to).then(must);
+  const { bytes } = must(await api.streamInfo(config.name)).state;
+  await update({ ...config, max_bytes: bytes + 1, discard: 'new' });
+  const answer = await world.askAs('operator', 'hold', { member });
+  await update(config);
+  expect(answer).toMatchObject({ code: 'resource-exhausted', outcome: 'not-executed' });
+});
+
 test('drain waits for what is in hand, hands nothing more over, and ends the daemon in order', async () => {
   const agent = await world.agent('dora', { read: ['team'] });
   await world.joinAs(agent, 'team');

@@ -266,6 +266,6 @@ export interface BackstopState {
 export type LeaveRefusal = 'not-serving' | 'not-found' | 'permission-denied' | 'rejected';
 
 export type LeaveOutcome = Outcome<LeaveReport, LeaveRefusal> & {
-  /** Beside `unknown`: how the call to the daemon failed, if one did. */
+  /** Beside `unknown` and `rejected`: how the call to the daemon failed, if one did. */
   readonly code?: ErrorCode;
 };

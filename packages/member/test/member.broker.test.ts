@@ -175,14 +175,19 @@ describe('joining', () => {
     expect(daemon.joins).toHaveLength(1);
   });
 
-  test('a leave without a known end has the code of its failure', async () => {
-    const code = 'deadline-exceeded';
-    await startDaemon(link, {
-      handlers: { leave: async () => ({ ok: false, code, message: 'slow', outcome: 'unknown' }) },
-    });
-    alice = await open();
-    expect(await alice.leave('team')).toMatchObject({ kind: 'unknown', code });
-  });
+  test.each([
+    { code: 'deadline-exceeded', outcome: 'unknown', kind: 'unknown' },
+    { code: 'resource-exhausted', outcome: 'not-executed', kind: 'refused' },
+  ] as const)(
+    'a leave that is $kind has the code of its failure',
+    async ({ code, outcome, kind }) => {
+      await startDaemon(link, {
+        handlers: { leave: async () => ({ ok: false, code, message: 'no', outcome }) },
+      });
+      alice = await open();
+      expect(await alice.leave('team')).toMatchObject({ kind, code });
+    },
+  );
 
   test('without a daemon a leave says so, and nothing of the channel surfaces here', async () => {
     alice = await open();
