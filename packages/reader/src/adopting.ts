@@ -4,7 +4,7 @@ import type { Leaver } from './leaving.ts';
 import type { Listener } from './listening.ts';
 import type { Marker } from './marking.ts';
 import type { AdoptedCopy, EntryFacts } from './model.ts';
-import type { StoredCopy, StoreRefusal } from './ports.ts';
+import type { FloorSeen, StoredCopy, StoreRefusal } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 import { answeredThrough } from './reconciling.ts';
 import { isStoredSince } from './stored-since.ts';
@@ -40,9 +40,11 @@ export async function adoptAll(
   }
   const waiting = [...byMember];
   let failed: Outcome<never, StoreRefusal> | undefined;
+  const floorOf = floorsUntilSilence(term);
   const worker = async (): Promise<void> => {
     for (let next = waiting.pop(); next !== undefined && !failed; next = waiting.pop()) {
-      const o = await adoptMember(term, parts, next[0], next[1]);
+      const [member, own] = next;
+      const o = await adoptMember(term, parts, member, own, await floorOf(member));
       if (o.kind !== 'done') failed = o;
     }
   };
@@ -51,25 +53,39 @@ export async function adoptAll(
 }
 
 type Parts = Parameters<typeof adoptAll>[1];
+type Floor = Outcome<FloorSeen | undefined, StoreRefusal>;
+
+/** Durables may elect nobody for as long as a broker is gone (ADR 53): after one was waited for in vain, no other is. */
+function floorsUntilSilence(term: Term): (member: LifecycleKey) => Promise<Floor> {
+  let silence: Floor | undefined;
+  return async (member) => {
+    if (silence !== undefined) return silence;
+    const deadlineMs = term.nowMs() + term.settings.retractWaitMs;
+    const floor = await untilAnswered(term, deadlineMs, () => term.ports.handOver.floorOf(member));
+    if (floor.kind === 'unknown') silence = floor;
+    return floor;
+  };
+}
 
 async function adoptMember(
   term: Term,
   parts: Parts,
   member: LifecycleKey,
   copies: readonly StoredCopy[],
+  floor: Floor,
 ): Promise<Outcome<void, StoreRefusal>> {
   const { handOver } = term.ports;
   const answered = <T, R extends string>(call: () => Promise<Outcome<T, R>>) =>
     untilAnswered(term, term.nowMs() + term.settings.retractWaitMs, call);
-  const floor = await answered(() => handOver.floorOf(member));
-  if (floor.kind !== 'done') return floor;
+  if (floor.kind === 'refused' || (floor.kind === 'unknown' && term.ended)) return floor;
   const matched = await matchEntries(term, member, copies);
   if (matched.kind !== 'done') return matched;
-  const floorSeq = floor.value?.floor ?? 0;
-  const upTo = answeredThrough(
-    floor.value,
-    copies.map((c) => c.copySeq),
-  );
+  const copySeqs = copies.map((c) => c.copySeq);
+  // A floor confirms nothing: without one the kept ack of each copy is read.
+  const [floorSeq, upTo] =
+    floor.kind === 'done'
+      ? [floor.value?.floor ?? 0, answeredThrough(floor.value, copySeqs)]
+      : [0, Number.POSITIVE_INFINITY];
   const adopted: AdoptedCopy[] = [];
   const desk = parts.deskOf(member);
   const confirmed = (facts: EntryFacts, copySeq: number): void => {

@@ -1,4 +1,4 @@
-import { done, refused } from '@plane3/protocol';
+import { done, refused, unknown } from '@plane3/protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { World } from './world.ts';
 
@@ -471,3 +471,24 @@ test.each(['floorOf', 'keptAckOf', 'read'] as const)(
     expect(w.store.of(bob)).toEqual([post]);
   },
 );
+
+test('durables that elect nobody hold a start up once, however many: kept acks say what was confirmed', async () => {
+  const members = Array.from({ length: 20 }, (_, i) => w.member(`m${i}`));
+  for (const member of members) {
+    w.handOver.makeDurable(member);
+    await w.attach(member);
+    w.post(member);
+  }
+  const owed = members.map((member) => w.post(member));
+  await w.time.settle();
+  await w.reader.stop({ retract: false });
+  for (const first of members.flatMap((member) => w.handOver.of(member).slice(0, 1)))
+    w.handOver.ack(first, { heard: false });
+  w.handOver.floorOf = async () => unknown('no leader');
+  const booted = w.boot();
+  await w.time.settle();
+  await w.time.advance(12_000);
+  expect(counters()).toMatchObject({ confirmedAtStart: 20, adopted: 20 });
+  await booted;
+  expect(members.flatMap((member) => w.store.of(member))).toEqual(owed);
+});
