@@ -110,13 +110,13 @@ const WHOLE = { leader: 'node-1', replicas: [peer('node-2'), peer('node-3')] };
 const LONE = { leader: 'node-1' };
 
 /** Waits for durables that lie so, or are silent, beside a consumer that has one replica for good. */
-function durablesAwaited(places: () => (object | undefined)[]): Promise<void> {
+function durablesAwaited(places: () => (object | undefined)[], name = 'dm'): Promise<void> {
   const consumerList = async (_: string, tell: (c: ConsumerInfo) => void) => {
     const silent: string[] = [];
-    tell({ config: {}, cluster: LONE } as ConsumerInfo);
+    tell({ name: 'walk', config: {}, cluster: LONE } as ConsumerInfo);
     for (const cluster of places())
-      if (cluster === undefined) silent.push('dm');
-      else tell({ config: { durable_name: 'dm', num_replicas: 0 }, cluster } as ConsumerInfo);
+      if (cluster === undefined) silent.push(name);
+      else tell({ name, config: { durable_name: name, num_replicas: 0 }, cluster } as ConsumerInfo);
     return done({ silent });
   };
   return awaitDurables(async () => ({ consumerList }), ['DM'], 3, time);
@@ -132,6 +132,11 @@ it.each([
   await durablesAwaited(() => [WHOLE, nowMs < 30_000 ? place : WHOLE]);
   expect(nowMs).toBe(30_000);
   await expect(durablesAwaited(() => [WHOLE, place])).rejects.toThrow('1 durables lack a replica');
+});
+
+it("an agent's read of history is not waited for", async () => {
+  await durablesAwaited(() => [LONE, { ...WHOLE, desired: {} }, undefined], 'chathist_local-bob');
+  expect(nowMs).toBe(0);
 });
 
 it('durables are waited for while the brokers begin with one after the other', async () => {

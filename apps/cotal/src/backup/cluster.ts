@@ -1,5 +1,5 @@
 import type { ConsumerInfo, JetStreamApi, Link, StreamInfo } from '@plane3/link';
-import { type Outcome, Plane3Error } from '@plane3/protocol';
+import { HISTORY_DURABLE_PREFIX, type Outcome, Plane3Error } from '@plane3/protocol';
 import { isHeard } from '@plane3/space/nats';
 import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
 import { proved } from '../proved.ts';
@@ -118,17 +118,21 @@ export async function awaitDurables(
     let [left, begun] = [0, 0];
     for (const stream of streams) {
       const listed = await (await lister()).consumerList(stream, (c) => {
+        if (!isAwaited(c.name)) return;
         if (isBeingPlaced(c)) begun++;
         if (isBeingPlaced(c) || lacksReplica(c, replicas)) left++;
       });
       if (listed.kind === 'unknown') return listed.cause;
-      left += proved(listed).silent.length;
+      left += proved(listed).silent.filter(isAwaited).length;
     }
     // For the first half of the time only `begun` shows progress.
     return left === 0 ? '' : `${left} durables lack a replica, ${begun} are getting theirs`;
   };
   await untilWhole(lacking, time.nowMs() + FOLLOWED_WITHIN_MS, LIST_EVERY_MS, time);
 }
+
+/** An agent can change the replicas of its read of history again and again, which would pass for progress. */
+const isAwaited = (name: string): boolean => !name.startsWith(HISTORY_DURABLE_PREFIX);
 
 const isBeingPlaced = ({ cluster }: ConsumerInfo): boolean => 'desired' in (cluster ?? {});
 
