@@ -1,11 +1,6 @@
 import { CONSUMER_LIST_TIMEOUT_MS, JetStreamApi } from '@plane3/link';
-import { isPlane3Error, Plane3Error, type SpaceNames } from '@plane3/protocol';
-import {
-  type StreamReport,
-  type StreamSpec,
-  streamSpecs,
-  streamsWithDurables,
-} from '@plane3/space';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type StreamReport, streamSpecs, streamsWithDurables } from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
 import { awaitDurables, awaitFollowers } from './backup/cluster.ts';
 import { clocksApart } from './clocks.ts';
@@ -18,13 +13,13 @@ import { stopOwnBroker } from './unsynced.ts';
 
 /** What only a broker itself can say: its folders may be there, and empty, and one elsewhere shows none (ADR 74, 75). */
 
-/** Before any stream is made or changed there. Answers whether one that is there is to get more replicas. */
-export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
-  return withAdmin(mesh, async (links) => {
+/** Before any stream is made or changed there. */
+export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): Promise<void> {
+  await withAdmin(mesh, async (links) => {
     const apart = await clocksApart(mesh, links.trust);
     if (apart !== undefined) mesh.out.warn(apart);
     await requireRevoked(mesh, links);
-    if (!wasStored(mesh.paths)) return false;
+    if (!wasStored(mesh.paths)) return;
     const link = await links.get('provisioner-vault');
     const specs = streamSpecs(mesh.names).filter((s) => s.account === 'vault' && s.truth);
     const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
@@ -44,30 +39,14 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
         detail: `the streams of this mesh have ${had} replicas, and lose none`,
         help: 'leave --replicas away',
       });
-    return lacksReplicas(mesh.names, mesh.record.replicas, async (account, own) => {
-      const at = await links.provisionerOf(account);
-      return proved(await onceReady(at, () => verifyStreams(at, own)));
-    });
   });
 }
 
+type Found = readonly Pick<StreamReport, 'replicas'>[];
+
 /** Whether any stream that is there has fewer: somebody may have scaled a single one down. */
-export async function lacksReplicas(
-  names: SpaceNames,
-  replicas: number,
-  look: (
-    account: StreamSpec['account'],
-    specs: StreamSpec[],
-  ) => Promise<readonly Pick<StreamReport, 'replicas'>[]>,
-): Promise<boolean> {
-  if (replicas === 1) return false;
-  for (const account of ['vault', 'space'] as const) {
-    const own = streamSpecs(names).filter((s) => s.account === account);
-    const found = await look(account, own);
-    if (found.some((r) => r.replicas !== undefined && r.replicas < replicas)) return true;
-  }
-  return false;
-}
+export const lacksReplicas = (found: Found, replicas: number): boolean =>
+  found.some((r) => r.replicas !== undefined && r.replicas < replicas);
 
 /** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
 export async function awaitReplicas(mesh: MeshContext): Promise<void> {

@@ -18,7 +18,7 @@ import { type BrokerStep, ensureBroker, forgetRefused } from './broker-step.ts';
 import { type Context, type MeshContext, meshOf, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
-import { awaitReplicas, requireFitBroker } from './external-broker.ts';
+import { awaitReplicas, lacksReplicas, requireFitBroker } from './external-broker.ts';
 import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
@@ -75,10 +75,11 @@ export async function ensureMesh(
   const mesh = { ...openMeshContext(ctx), record: broker.record };
   ctx.out.step('looking at streams and buckets');
   const provided = async (): Promise<boolean> => {
-    const getsMore = await requireFitBroker(mesh, o.acceptRecreated);
-    const changed = await provision(mesh, o.acceptRecreated);
-    if (getsMore || replicas > begun.record.replicas) await awaitReplicas(mesh);
-    return changed;
+    await requireFitBroker(mesh, o.acceptRecreated);
+    const { found, isChanged } = await provision(mesh, o.acceptRecreated);
+    if (lacksReplicas(found, replicas) || replicas > begun.record.replicas)
+      await awaitReplicas(mesh);
+    return isChanged;
   };
   const repaired = await provided().catch((e: unknown) => {
     if (before === undefined) forgetRefused(ctx, wanted);
@@ -130,17 +131,25 @@ async function serving(
   };
 }
 
-/** What a space consists of, made or repaired and read back; answers whether something was. */
-export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<boolean> {
+interface Provided {
+  /** The streams as they were before. */
+  readonly found: readonly StreamReport[];
+  readonly isChanged: boolean;
+}
+
+/** What a space consists of, made or repaired and read back. */
+export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise<Provided> {
   const { replicas, leaseTtlMs } = mesh.record;
   const specs = streamSpecs(mesh.names, { replicas, leaseTtlMs });
   return withAdmin(mesh, async (links) => {
     const specsOf = (account: string) => specs.filter((s) => s.account === account);
+    const found: StreamReport[] = [];
     for (const account of ACCOUNTS) {
       const link = await links.provisionerOf(account);
-      const found = proved(await onceReady(link, () => verifyStreams(link, specsOf(account))));
-      requireStreamsFinished(found);
-      if (mesh.record.broker === 'own') requireLoaded(mesh, links.trust, found);
+      const own = proved(await onceReady(link, () => verifyStreams(link, specsOf(account))));
+      requireStreamsFinished(own);
+      if (mesh.record.broker === 'own') requireLoaded(mesh, links.trust, own);
+      found.push(...own);
     }
     const reports: StreamReport[] = [];
     const once = wasStored(mesh.paths) ? onceReady : onceFormed;
@@ -166,7 +175,7 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
     proved(await onceReady(vault, () => writeDefaults(vault, mesh.names, 'durable')));
     const changed = reports.filter((r) => r.kind === 'created' || r.kind === 'repaired');
     for (const r of changed) mesh.out.note(`${r.name}: ${r.kind}`);
-    return changed.length > 0;
+    return { found, isChanged: changed.length > 0 };
   });
 }
 

@@ -61,7 +61,7 @@ test('a start asks a cluster again that is not ready, at each of its steps', asy
     const isEarly = /INFO\.(CHAT|INBOX)/.test(args[0]) && asked++ % 2 === 0;
     return isEarly ? unknown('not enabled for account (10039)') : call.apply(this, args);
   });
-  await expect(provision(openMeshContext(context()), false)).resolves.toBeTypeOf('boolean');
+  await expect(provision(openMeshContext(context()), false)).resolves.toHaveProperty('isChanged');
   expect(asked).toBe(8);
   expect(defaults).toHaveBeenCalledTimes(3);
 });
