@@ -48,6 +48,14 @@ type Found = readonly Pick<StreamReport, 'replicas'>[];
 export const lacksReplicas = (found: Found, replicas: number): boolean =>
   found.some((r) => r.replicas !== undefined && r.replicas < replicas);
 
+/** As an `up --replicas` leaves them that is cut off in its wait. Not recorded unasked: the number cannot be lowered. */
+export function unrecordedReplicas(found: Found, recorded: number): string | undefined {
+  const has = found.flatMap((r) => r.replicas ?? []);
+  const least = Math.min(...has);
+  if (has.length === 0 || least <= recorded) return undefined;
+  return `the streams have ${least} replicas and this root knows of ${recorded}, so durables may still lack theirs; finish it: cotal down, then cotal up --replicas ${least}`;
+}
+
 /** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
 export async function awaitReplicas(mesh: MeshContext): Promise<void> {
   mesh.out.step('waiting until the other brokers have all of it');

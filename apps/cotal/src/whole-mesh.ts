@@ -18,7 +18,12 @@ import { type BrokerStep, ensureBroker, forgetRefused } from './broker-step.ts';
 import { type Context, type MeshContext, meshOf, openMeshContext, withAdmin } from './context.ts';
 import { renewStanding } from './credentials.ts';
 import { type DaemonWishes, ensureDaemon, type Serving } from './daemon-step.ts';
-import { awaitReplicas, lacksReplicas, requireFitBroker } from './external-broker.ts';
+import {
+  awaitReplicas,
+  lacksReplicas,
+  requireFitBroker,
+  unrecordedReplicas,
+} from './external-broker.ts';
 import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
@@ -77,6 +82,8 @@ export async function ensureMesh(
   const provided = async (): Promise<boolean> => {
     await requireFitBroker(mesh, o.acceptRecreated);
     const { found, isChanged } = await provision(mesh, o.acceptRecreated);
+    const unrecorded = unrecordedReplicas(found, replicas);
+    if (unrecorded !== undefined) ctx.out.warn(unrecorded);
     if (lacksReplicas(found, replicas) || replicas > begun.record.replicas)
       await awaitReplicas(mesh);
     return isChanged;

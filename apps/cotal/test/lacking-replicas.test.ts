@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lacksReplicas } from '../src/external-broker.ts';
+import { lacksReplicas, unrecordedReplicas } from '../src/external-broker.ts';
 
 test('replicas are awaited where a single stream was scaled down', () => {
   expect(lacksReplicas([{ replicas: 3 }, { replicas: 1 }], 3)).toBe(true);
@@ -7,4 +7,10 @@ test('replicas are awaited where a single stream was scaled down', () => {
 
 test('not for a stream that is missing', () => {
   expect(lacksReplicas([{ replicas: 3 }, {}], 3)).toBe(false);
+});
+
+test('a raise that was cut off is told, but no single stream with more, and no first start', () => {
+  expect(unrecordedReplicas([{ replicas: 3 }, {}], 1)).toContain('cotal up --replicas 3');
+  expect(unrecordedReplicas([{ replicas: 5 }, { replicas: 3 }], 3)).toBeUndefined();
+  expect(unrecordedReplicas([{}], 1)).toBeUndefined();
 });
