@@ -1,8 +1,8 @@
-import { CONSUMER_LIST_TIMEOUT_MS, JetStreamApi } from '@plane3/link';
+import { JetStreamApi } from '@plane3/link';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { type StreamReport, streamSpecs, streamsWithDurables } from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
-import { awaitDurables, awaitFollowers } from './backup/cluster.ts';
+import { awaitDurables, awaitFollowers, listerOf } from './backup/cluster.ts';
 import { clocksApart } from './clocks.ts';
 import { type MeshContext, meshOf, withAdmin } from './context.ts';
 import { requireRevoked } from './kept-revoked.ts';
@@ -67,9 +67,7 @@ export async function awaitReplicas(mesh: MeshContext): Promise<void> {
     };
     const specs = streamSpecs(mesh.names);
     await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
-    const lister = async () =>
-      new JetStreamApi(await links.get('durable-mover'), { timeoutMs: CONSUMER_LIST_TIMEOUT_MS });
-    await awaitDurables(lister, streamsWithDurables(mesh.names), mesh.record.replicas);
+    await awaitDurables(listerOf(links), streamsWithDurables(mesh.names), mesh.record);
   }).catch((e: unknown) => {
     if (!isPlane3Error(e)) throw e;
     mesh.out.warn(

@@ -4,6 +4,7 @@ import { beforeEach, expect, it } from 'vitest';
 import {
   awaitDurables,
   awaitFollowers,
+  awaitRestoredDurables,
   deleteStream,
   isRemnant,
   outwaitTransfers,
@@ -119,7 +120,7 @@ function durablesAwaited(places: () => (object | undefined)[], name = 'dm'): Pro
       else tell({ name, config: { durable_name: name, num_replicas: 0 }, cluster } as ConsumerInfo);
     return done({ silent });
   };
-  return awaitDurables(async () => ({ consumerList }), ['DM'], 3, time);
+  return awaitDurables(async () => ({ consumerList }), ['DM'], { replicas: 3 }, time);
 }
 
 it.each([
@@ -143,4 +144,25 @@ it('durables are waited for while the brokers begin with one after the other', a
   const place = (fromMs: number) => (nowMs < fromMs ? LONE : { ...LONE, desired: {} });
   await durablesAwaited(() => (nowMs < 150_000 ? [50_000, 100_000].map(place) : [WHOLE, WHOLE]));
   expect(nowMs).toBe(150_000);
+});
+
+it('a restore waits for durables that are not listed yet, and only warns of one that never is', async () => {
+  const consumerList = async (_: string, tell: (c: ConsumerInfo) => void) => {
+    if (nowMs >= 9_000) tell({ name: 'dm', config: {}, cluster: WHOLE } as ConsumerInfo);
+    return done({ silent: [] });
+  };
+  const restored = (consumer_count: number) => {
+    const head = {
+      config: { num_replicas: 3 },
+      state: { messages: 0, last_seq: 0, consumer_count },
+    };
+    return awaitRestoredDurables(
+      async () => ({ consumerList }),
+      { name: 'DM', role: 'dm', head },
+      time,
+    );
+  };
+  expect(await restored(1)).toBeUndefined();
+  expect(nowMs).toBe(9_000);
+  expect(await restored(2)).toContain('1 durables lack a replica');
 });

@@ -1,6 +1,13 @@
-import type { ConsumerInfo, JetStreamApi, Link, StreamInfo } from '@plane3/link';
-import { HISTORY_DURABLE_PREFIX, type Outcome, Plane3Error } from '@plane3/protocol';
-import { isHeard } from '@plane3/space/nats';
+import {
+  CONSUMER_LIST_TIMEOUT_MS,
+  type ConsumerInfo,
+  JetStreamApi,
+  type Link,
+  type StreamInfo,
+} from '@plane3/link';
+import { HISTORY_DURABLE_PREFIX, isPlane3Error, type Outcome, Plane3Error } from '@plane3/protocol';
+import type { StreamCopy } from '@plane3/space';
+import { type AdminLinks, isHeard } from '@plane3/space/nats';
 import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
 import { proved } from '../proved.ts';
 
@@ -104,27 +111,58 @@ export async function awaitFollowers(looks: readonly Look[], time = REAL_TIME): 
   for (const look of looks) await followed(look, untilMs, time);
 }
 
+type Lister = () => Promise<Pick<JetStreamApi, 'consumerList'>>;
+
+export const listerOf =
+  (links: AdminLinks): Lister =>
+  async () =>
+    new JetStreamApi(await links.get('durable-mover'), { timeoutMs: CONSUMER_LIST_TIMEOUT_MS });
+
+/**
+ * A cluster places the durables of a copy after it has answered, and makes no other stream meanwhile.
+ * Answers a warning: one agent's durable must not keep the mesh from coming back.
+ */
+export async function awaitRestoredDurables(
+  lister: Lister,
+  { name, role, head }: Pick<StreamCopy, 'name' | 'role' | 'head'>,
+  time = REAL_TIME,
+): Promise<string | undefined> {
+  const replicas = Number(head.config['num_replicas'] ?? 1);
+  if (replicas === 1) return undefined;
+  // The list grows as they are placed. Other streams count consumers that do not come back.
+  const expected = role === 'dm' || role === 'task' ? Number(head.state['consumer_count'] ?? 0) : 0;
+  try {
+    await awaitDurables(lister, [name], { replicas, expected }, time);
+    return undefined;
+  } catch (e) {
+    if (!isPlane3Error(e)) throw e;
+    return `durables of ${name} may stand still after the loss of a broker: ${e.message}`;
+  }
+}
+
 /**
  * nats-server 2.15 gives durables more replicas behind their stream, one after the other. Until then each stands still
  * without its first broker, and new consumers wait behind them.
  */
 export async function awaitDurables(
-  lister: () => Promise<Pick<JetStreamApi, 'consumerList'>>,
+  lister: Lister,
   streams: readonly string[],
-  replicas: number,
+  { replicas, expected = 0 }: { readonly replicas: number; readonly expected?: number },
   time = REAL_TIME,
 ): Promise<void> {
   const lacking = async (): Promise<string> => {
-    let [left, begun] = [0, 0];
+    let [left, begun, whole] = [0, 0, 0];
     for (const stream of streams) {
       const listed = await (await lister()).consumerList(stream, (c) => {
         if (!isAwaited(c.name)) return;
         if (isBeingPlaced(c)) begun++;
         if (isBeingPlaced(c) || lacksReplica(c, replicas)) left++;
+        else whole++;
       });
       if (listed.kind === 'unknown') return listed.cause;
       left += proved(listed).silent.filter(isAwaited).length;
     }
+    left = Math.max(left, expected - whole);
     // For the first half of the time only `begun` shows progress.
     return left === 0 ? '' : `${left} durables lack a replica, ${begun} are getting theirs`;
   };

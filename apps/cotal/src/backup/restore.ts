@@ -19,6 +19,7 @@ import {
   readBackupSet,
   readMeshRecord,
   type StreamCopy,
+  streamsWithDurables,
   TrustStore,
   writeSecretFile,
 } from '@plane3/space';
@@ -36,9 +37,11 @@ import { moveUnloadedAside } from '../torn-store.ts';
 import { stopOwnBroker } from '../unsynced.ts';
 import {
   awaitFollowers,
+  awaitRestoredDurables,
   deleteStream,
   isRemnant,
   type Look,
+  listerOf,
   outwaitTransfers,
   requireLed,
   requirePeers,
@@ -184,6 +187,7 @@ async function bringBack(
     const { config, state } = s.head;
     if (config['deny_purge'] && !config['allow_msg_ttl'] && messages < state.messages)
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
+    await letDurablesSettle(ctx, links, s);
   }
   if (replace.some((s) => Number(s.head.config['num_replicas']) > 1)) {
     ctx.out.step('waiting until the other brokers have all of it');
@@ -208,6 +212,13 @@ async function bringBack(
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return [...keep, ...done];
+}
+
+async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy): Promise<void> {
+  if (!streamsWithDurables(ctx.names).includes(s.name)) return;
+  ctx.out.step(`waiting for the durables of ${s.name}`);
+  const warning = await awaitRestoredDurables(listerOf(links), s);
+  if (warning !== undefined) ctx.out.warn(warning);
 }
 
 function report(
