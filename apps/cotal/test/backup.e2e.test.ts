@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, JetStreamApi, Link, Publisher } from '@plane3/link';
@@ -19,6 +19,7 @@ import {
   TrustStore,
   writeBackupSet,
 } from '@plane3/space';
+import { pathsBelow } from '@plane3/testkit';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
 import { Mesh } from './cli.ts';
@@ -130,8 +131,8 @@ async function restoreCutOff(mesh: Mesh, folder: string, role: 'records' | 'inbo
   writeBackupSet(folder, set);
   for (const flags of [[], ['--accept-recreated']])
     expect((await mesh.run('up', ...flags)).stderr).toContain('finish it: cotal restore');
-  const store = readdirSync(spacePaths(mesh.root, 'main').jetStreamFolder, { recursive: true });
-  expect(store.map((f) => path.basename(String(f)))).not.toContain(names.streams.chat);
+  const store = [...pathsBelow(spacePaths(mesh.root, 'main').jetStreamFolder)];
+  expect(store.map((f) => path.basename(f))).not.toContain(names.streams.chat);
 }
 
 it('a backup of large streams that are being written to brings back a copy of each of its posts', async () => {

@@ -1,6 +1,5 @@
 import {
   existsSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -12,6 +11,7 @@ import path from 'node:path';
 import { findBroker, startBroker } from '@plane3/broker';
 import { bucketStream, spaceNames } from '@plane3/protocol';
 import { readMeshRecord, spacePaths } from '@plane3/space';
+import { pathsBelow } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
 import { keptOf } from './store-copies.ts';
@@ -179,7 +179,7 @@ async function bootBehind(behindMs: number): Promise<{ writtenAtMs: number; note
 
 function lastWrittenIn(ms: number): number {
   const store = spacePaths(mesh.root, 'main').jetStreamFolder;
-  const files = readdirSync(store, { recursive: true, encoding: 'utf8' });
+  const files = [...pathsBelow(store)];
   const block = files.find((f) => f.includes(streams.chat) && f.endsWith('.blk')) ?? '?';
   const at = new Date(Date.now() + ms);
   utimesSync(path.join(store, block), at, at);

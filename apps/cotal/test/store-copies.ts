@@ -1,11 +1,12 @@
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
+import { pathsBelow } from '@plane3/testkit';
 import type { Mesh } from './cli.ts';
 
 export function folderOf(mesh: Mesh, stream: string): string {
   const { jetStreamFolder: store } = spacePaths(mesh.root, 'main');
-  const found = readdirSync(store, { recursive: true, encoding: 'utf8' });
+  const found = [...pathsBelow(store)];
   return path.join(store, found.find((f) => path.basename(f) === stream) ?? '?');
 }
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { Bucket, openLink } from '@plane3/link';
 import { leaseKey } from '@plane3/protocol';
-import { startRelay } from '@plane3/testkit';
+import { pathsBelow, startRelay } from '@plane3/testkit';
 import { pino } from 'pino';
 import { Gauge, Registry } from 'prom-client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -34,9 +34,9 @@ const HOUR_MS = 3_600_000;
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGUSR2', 'uncaughtException', 'beforeExit'];
 const listeners = (): number[] => SIGNALS.map((s) => process.listenerCount(s));
 const without = (world: World): string[] =>
-  [...readdirSync('.'), ...readdirSync(path.join(world.root, '.cotal'), { recursive: true })]
-    .map(String)
-    .filter((f) => !f.includes('jetstream'));
+  [...readdirSync('.'), ...pathsBelow(path.join(world.root, '.cotal'))].filter(
+    (f) => !f.includes('jetstream'),
+  );
 
 function hostOf({ space, root }: World) {
   const events: string[] = [];

@@ -2,7 +2,6 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -44,7 +43,14 @@ import {
   setChannel,
   writeDefaults,
 } from '@plane3/space/nats';
-import { eventually, type NatsProc, type Relay, startNats, startRelay } from '@plane3/testkit';
+import {
+  eventually,
+  type NatsProc,
+  pathsBelow,
+  type Relay,
+  startNats,
+  startRelay,
+} from '@plane3/testkit';
 import { makeShard } from '../src/shard.ts';
 import { ForeignAgent } from './foreign-agent.ts';
 import { RunningDaemon, type WorldSettings } from './running-daemon.ts';
@@ -464,7 +470,7 @@ export class World {
   }
 
   #folderOf(stream: string): string {
-    const folders = readdirSync(this.root, { recursive: true, encoding: 'utf8' });
+    const folders = [...pathsBelow(this.root)];
     const all = folders.filter((f) => path.basename(f) === stream);
     // The other account has display copies under the same names.
     const folder = all.find((f) => f.includes(this.trust.accountKey('vault'))) ?? all[0];

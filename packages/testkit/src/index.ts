@@ -6,6 +6,7 @@ export { type EventuallyOptions, eventually } from './eventually.ts';
 export { Lines } from './lines.ts';
 export { keptBytesEach, liveBytes, liveObjects } from './memory.ts';
 export { type NatsOptions, type NatsProc, startNats } from './nats.ts';
+export { pathsBelow } from './paths-below.ts';
 export {
   type Exit,
   type Program,

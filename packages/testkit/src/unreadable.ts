@@ -1,5 +1,6 @@
-import { readdirSync, renameSync, symlinkSync } from 'node:fs';
+import { renameSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
+import { pathsBelow } from './paths-below.ts';
 
 /**
  * The broker fails to open the files of a stream's messages, as for a bad disk or want of descriptors; this takes no root.
@@ -9,7 +10,7 @@ import path from 'node:path';
  * @param below a folder that holds the store
  */
 export function failReads(below: string, stream: string): () => void {
-  const files = readdirSync(below, { recursive: true, encoding: 'utf8' })
+  const files = [...pathsBelow(below)]
     .filter((file) => file.includes(`/streams/${stream}/msgs/`) && file.endsWith('.blk'))
     .map((file) => path.join(below, file));
   if (files.length === 0) throw new Error(`no files of ${stream}`);
