@@ -53,7 +53,7 @@ export function unrecordedReplicas(found: Found, recorded: number): string | und
   const has = found.flatMap((r) => r.replicas ?? []);
   const least = Math.min(...has);
   if (has.length === 0 || least <= recorded) return undefined;
-  return `the streams have ${least} replicas and this root knows of ${recorded}, so durables may still lack theirs; finish it: cotal down, then cotal up --replicas ${least}`;
+  return `the streams have ${least} replicas and this root knows of ${recorded}, so durables may lack theirs, and a revocation waits for too few brokers; finish it: cotal down, then cotal up --replicas ${least}`;
 }
 
 /** After streams were given replicas. It keeps no daemon from starting: a broker may stay away for long. */
