@@ -56,7 +56,7 @@ test('durables that it leads are moved: posts come, and a leave is answered once
   const settings = await cluster.settings({ broker: 'hub' });
   const mia = await cluster.present('mia', { broker: 'hub' });
   const poster = await cluster.present('poster', { broker: 'hub' });
-  const daemon = await startDelivery({ settings, log });
+  const daemon = await eventually(() => startDelivery({ settings, log }), ELECTED);
   onTestFinished(async () => void (await daemon.close()));
   const caller = must(
     await Caller.open({ link: mia.link, prefix: NAMES.prefix, caller: mia.lifecycle }),

@@ -1,4 +1,5 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
+import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { evictAll, readUntil, reboot, scene, up } from './power-cuts.ts';
 import { must, NAMES } from './world.ts';
@@ -20,7 +21,7 @@ test.concurrent.for([
     await world.joinAs(mia, 'team');
     const cuts = [world.synced(inbox)];
     await post('before the leave');
-    await world.callAs(mia, 'leave', { channel: 'team' });
+    await eventually(() => world.callAs(mia, 'leave', { channel: 'team' })); // five daemons share the process
     await post('away 1');
     if (c.postsLeft !== 'all') cuts.push(world.synced(chat));
     await post('away 2', 'away 3');
