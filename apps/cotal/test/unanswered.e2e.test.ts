@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { Bucket, BucketView, JetStreamApi, Link, NO_STREAM } from '@plane3/link';
 import { done, unknown } from '@plane3/protocol';
+import { streamSpecs } from '@plane3/space';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
 import { openContext, openMeshContext } from '../src/context.ts';
@@ -61,7 +62,13 @@ test('a start asks a cluster again that is not ready, at each of its steps', asy
     const isEarly = /INFO\.(CHAT|INBOX)/.test(args[0]) && asked++ % 2 === 0;
     return isEarly ? unknown('not enabled for account (10039)') : call.apply(this, args);
   });
-  await expect(provision(openMeshContext(context()), false)).resolves.toHaveProperty('isChanged');
+  const opened = openMeshContext(context());
+  const { found, isChanged } = await provision(opened, false);
+  expect(isChanged).toBeTypeOf('boolean');
+  // Of both accounts: replicas are awaited where any one lacks some.
+  expect(new Map(found.map((s) => [s.name, s.replicas]))).toEqual(
+    new Map(streamSpecs(opened.names).map((s) => [s.config.name, 1])),
+  );
   expect(asked).toBe(8);
   expect(defaults).toHaveBeenCalledTimes(3);
 });

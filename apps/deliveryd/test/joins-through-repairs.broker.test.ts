@@ -1,5 +1,4 @@
 import { goOnBehindLostEnd } from '@plane3/deliveryd';
-import { eventually } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { evictAll, readUntil, reboot, scene, up } from './power-cuts.ts';
 import { must, NAMES } from './world.ts';
@@ -21,7 +20,7 @@ test.concurrent.for([
     await world.joinAs(mia, 'team');
     const cuts = [world.synced(inbox)];
     await post('before the leave');
-    await eventually(() => world.callAs(mia, 'leave', { channel: 'team' })); // five daemons share the process
+    await world.leaveAs(mia, 'team');
     await post('away 1');
     if (c.postsLeft !== 'all') cuts.push(world.synced(chat));
     await post('away 2', 'away 3');

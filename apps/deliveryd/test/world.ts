@@ -284,6 +284,7 @@ export class World {
     agent: IssuedAgent,
     command: C,
     args: DeliveryCalls[C]['args'],
+    { repeatsUnknown = false } = {},
   ): Promise<DeliveryCalls[C]['data']> {
     const link = await this.link(agent);
     const caller = must(
@@ -295,6 +296,7 @@ export class World {
     const answer = await eventually(async () => {
       const a = await caller.call(command, args, { deadlineMs: 10_000 });
       if (!a.ok && a.code === 'unavailable' && a.outcome === 'not-executed') throw said(a);
+      if (!a.ok && a.outcome === 'unknown' && repeatsUnknown) throw said(a);
       return a;
     });
     caller.close();
@@ -309,6 +311,11 @@ export class World {
       channel,
       ...(joinCursor === undefined ? {} : { joinCursor }),
     });
+  }
+
+  /** On a busy machine a leave outlasts the bound of its answer. A refusal is not asked again. */
+  async leaveAs(agent: IssuedAgent, channel: string): Promise<void> {
+    await this.callAs(agent, 'leave', { channel }, { repeatsUnknown: true });
   }
 
   /** Entries that wait for the agent, as the daemon counts them. */
