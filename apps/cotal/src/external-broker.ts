@@ -48,7 +48,7 @@ type Found = readonly Pick<StreamReport, 'replicas'>[];
 export const lacksReplicas = (found: Found, replicas: number): boolean =>
   found.some((r) => r.replicas !== undefined && r.replicas < replicas);
 
-/** As an `up --replicas` leaves them that is cut off in its wait. Not recorded unasked: the number cannot be lowered. */
+/** As an `up --replicas` leaves them that is cut off in its wait. Not recorded unasked: a daemon may be running (ADR 115). */
 export function unrecordedReplicas(found: Found, recorded: number): string | undefined {
   const has = found.flatMap((r) => r.replicas ?? []);
   const least = Math.min(...has);

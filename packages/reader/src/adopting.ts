@@ -1,5 +1,5 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import { type Desk, type LateAcks, type Term, untilAnswered } from './desk.ts';
+import { answerOf, type Desk, type LateAcks, type Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { Listener } from './listening.ts';
 import type { Marker } from './marking.ts';
@@ -60,8 +60,7 @@ function floorsUntilSilence(term: Term): (member: LifecycleKey) => Promise<Floor
   let silence: Floor | undefined;
   return async (member) => {
     if (silence !== undefined) return silence;
-    const deadlineMs = term.nowMs() + term.settings.retractWaitMs;
-    const floor = await untilAnswered(term, deadlineMs, () => term.ports.handOver.floorOf(member));
+    const floor = await answerOf(term, () => term.ports.handOver.floorOf(member));
     if (floor.kind === 'unknown') silence = floor;
     return floor;
   };
@@ -75,8 +74,6 @@ async function adoptMember(
   floor: Floor,
 ): Promise<Outcome<void, StoreRefusal>> {
   const { handOver } = term.ports;
-  const answered = <T, R extends string>(call: () => Promise<Outcome<T, R>>) =>
-    untilAnswered(term, term.nowMs() + term.settings.retractWaitMs, call);
   if (floor.kind === 'refused' || (floor.kind === 'unknown' && term.ended)) return floor;
   const matched = await matchEntries(term, member, copies);
   if (matched.kind !== 'done') return matched;
@@ -104,7 +101,7 @@ async function adoptMember(
     } else if (parts.marker.isMarked(facts)) confirmed(facts, copy.copySeq);
     else if (term.charges.isRefused(copy)) parts.leaver.dropCopy(desk, copy.copySeq);
     else if (copy.copySeq <= upTo) {
-      const kept = await answered(() => handOver.keptAckOf(copy));
+      const kept = await answerOf(term, () => handOver.keptAckOf(copy));
       if (kept.kind !== 'done') return kept;
       if (kept.value?.payload === 'ack') confirmed(facts, copy.copySeq);
       else {

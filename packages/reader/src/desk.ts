@@ -130,6 +130,12 @@ export async function untilAnswered<T, R extends string>(
   }
 }
 
+/** {@link untilAnswered}, for `retractWaitMs` from now. */
+export const answerOf = <T, R extends string>(
+  term: Term,
+  call: () => Promise<Outcome<T, R>>,
+): Promise<Outcome<T, R>> => untilAnswered(term, term.nowMs() + term.settings.retractWaitMs, call);
+
 /**
  * What `look` finds in the state of the member, as soon as it does; `undefined`: not in time, or the
  * member was forgotten.

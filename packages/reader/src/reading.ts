@@ -1,5 +1,5 @@
 import { done, type Outcome } from '@plane3/protocol';
-import { type Desk, type Term, untilAnswered } from './desk.ts';
+import { answerOf, type Desk, type Term } from './desk.ts';
 import type { Decision, EntryFacts, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
 
@@ -237,11 +237,9 @@ export async function readEntry(
   term: Term,
   { entry, entryId, storeSeq }: EntryFacts,
 ): Promise<Outcome<StoredEntry | undefined, StoreRefusal>> {
-  const { pageBytes, retractWaitMs } = term.settings;
+  const { pageBytes } = term.settings;
   const max = { entries: 1, bytes: pageBytes };
-  const o = await untilAnswered(term, term.nowMs() + retractWaitMs, () =>
-    term.ports.store.read(entry.member, storeSeq, max),
-  );
+  const o = await answerOf(term, () => term.ports.store.read(entry.member, storeSeq, max));
   if (o.kind !== 'done') return o;
   const [first] = o.value.entries;
   return done(first?.entryId === entryId ? first : undefined);

@@ -1,4 +1,4 @@
-import { type Desk, eachOf, pause, readCopyOf, type Term, untilAnswered } from './desk.ts';
+import { answerOf, type Desk, eachOf, pause, readCopyOf, type Term } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Listener } from './listening.ts';
@@ -132,10 +132,7 @@ export class Reconciler {
     const passed = this.#doubted(desk, returnedMs).filter((h) => h.copySeq <= upTo);
     for (const { copySeq, facts } of passed) {
       if (this.#term.ended) return;
-      const deadlineMs = this.#term.nowMs() + this.#term.settings.retractWaitMs;
-      const still = await untilAnswered(this.#term, deadlineMs, () =>
-        readCopyOf(this.#term, copySeq, facts),
-      );
+      const still = await answerOf(this.#term, () => readCopyOf(this.#term, copySeq, facts));
       if (still.kind !== 'done' || still.value === undefined) continue;
       if (!(await this.#listener.hearKept(still.value, floor.value.floor))) return; // until the next look
     }

@@ -1,6 +1,7 @@
 import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
 import {
   allResolved,
+  answerOf,
   type Desk,
   eachOf,
   orWithoutStream,
@@ -64,10 +65,7 @@ export class Strays {
     const gone = await this.takeAway(member);
     if (gone.kind !== 'done') return gone;
     const term = this.#term;
-    const deadlineMs = term.nowMs() + term.settings.retractWaitMs;
-    const followed = await untilAnswered(term, deadlineMs, () =>
-      term.ports.handOver.followed(member),
-    );
+    const followed = await answerOf(term, () => term.ports.handOver.followed(member));
     return followed.kind === 'done' ? gone : unknown('a replica may still have some');
   }
 

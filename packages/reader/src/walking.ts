@@ -1,6 +1,6 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
 import { add } from './counters.ts';
-import { pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
+import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, StoredEntry } from './model.ts';
@@ -66,11 +66,11 @@ export async function walk(
   onPage: () => Promise<void> = () => Promise.resolve(),
   fromSeq = 1,
 ): Promise<Outcome<void, StoreRefusal>> {
-  const { pageEntries, pageBytes, retractWaitMs } = term.settings;
+  const { pageEntries, pageBytes } = term.settings;
   const max = { entries: pageEntries, bytes: pageBytes };
   let from = fromSeq;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const o = await untilAnswered(term, term.nowMs() + retractWaitMs, () =>
+    const o = await answerOf(term, () =>
       lookAtPage(term, member, from, max, ({ entries, complete, nextSeq }) => ({
         isStopped: entries.some((e) => visit(e) === 'stop'),
         complete,

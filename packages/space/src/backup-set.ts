@@ -45,6 +45,10 @@ const streamCopySchema = backupFileSchema.extend({
 });
 export type StreamCopy = z.infer<typeof streamCopySchema>;
 
+/** How many the stream had, and gets when the copy is put back. */
+export const replicasOf = ({ head }: Pick<StreamCopy, 'head'>): number =>
+  Number(head.config['num_replicas'] ?? 1);
+
 /** What a folder with a backup holds. Written last: a folder without it is no backup. */
 const backupSetSchema = z.strictObject({
   v: z.literal(1),

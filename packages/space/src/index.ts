@@ -11,6 +11,7 @@ export {
   type BackupSet,
   piecesOf,
   readBackupSet,
+  replicasOf,
   rowsOf,
   type SavedRow,
   type StreamCopy,

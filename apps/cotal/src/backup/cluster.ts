@@ -6,7 +6,7 @@ import {
   type StreamInfo,
 } from '@plane3/link';
 import { HISTORY_DURABLE_PREFIX, isPlane3Error, type Outcome, Plane3Error } from '@plane3/protocol';
-import type { StreamCopy } from '@plane3/space';
+import { replicasOf, type StreamCopy } from '@plane3/space';
 import { type AdminLinks, isHeard } from '@plane3/space/nats';
 import { LOOK_EVERY_MS, REAL_TIME, type Time } from '../once-ready.ts';
 import { proved } from '../proved.ts';
@@ -127,7 +127,7 @@ export async function awaitRestoredDurables(
   { name, role, head }: Pick<StreamCopy, 'name' | 'role' | 'head'>,
   time = REAL_TIME,
 ): Promise<string | undefined> {
-  const replicas = Number(head.config['num_replicas'] ?? 1);
+  const replicas = replicasOf({ head });
   if (replicas === 1) return undefined;
   // The list grows as they are placed. Other streams count consumers that do not come back.
   const expected = role === 'dm' || role === 'task' ? Number(head.state['consumer_count'] ?? 0) : 0;

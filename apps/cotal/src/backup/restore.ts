@@ -18,6 +18,7 @@ import {
   RESTORING,
   readBackupSet,
   readMeshRecord,
+  replicasOf,
   type StreamCopy,
   streamsWithDurables,
   TrustStore,
@@ -189,7 +190,7 @@ async function bringBack(
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
     await letDurablesSettle(ctx, links, s);
   }
-  if (replace.some((s) => Number(s.head.config['num_replicas']) > 1)) {
+  if (replace.some((s) => replicasOf(s) > 1)) {
     ctx.out.step('waiting until the other brokers have all of it');
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
@@ -215,7 +216,7 @@ async function bringBack(
 }
 
 async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy): Promise<void> {
-  if (!streamsWithDurables(ctx.names).includes(s.name)) return;
+  if (replicasOf(s) === 1 || !streamsWithDurables(ctx.names).includes(s.name)) return;
   ctx.out.step(`waiting for the durables of ${s.name}`);
   const warning = await awaitRestoredDurables(listerOf(links), s);
   if (warning !== undefined) ctx.out.warn(warning);

@@ -1,6 +1,6 @@
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import { Plane3Error, type SpaceNames } from '@plane3/protocol';
-import { type StreamCopy, streamSpecs } from '@plane3/space';
+import { replicasOf, type StreamCopy, streamSpecs } from '@plane3/space';
 import type { AdminLinks } from '@plane3/space/nats';
 import type { MeshContext } from '../context.ts';
 import { proved } from '../proved.ts';
@@ -22,7 +22,7 @@ export function bytesNeeded(
   const reserved = streamSpecs(names)
     .filter((s) => s.account === account)
     .reduce((sum, s) => sum + Math.max(0, s.config.max_bytes), 0);
-  const replicas = Math.max(0, ...own.map((s) => Number(s.head.config['num_replicas'] ?? 1)));
+  const replicas = Math.max(0, ...own.map(replicasOf));
   return replicas * own.reduce((sum, s) => sum + bytesOf(s), reserved);
 }
 
