@@ -186,7 +186,7 @@ const READ_ONCE = {
     '--replicas': r.replicas,
     ...addressOf(r),
   }),
-  manager: addressOf,
+  manager: (r: MeshRecord) => ({ '--replicas': r.replicas, ...addressOf(r) }),
 };
 
 /** One that runs would go on with what it has read. */

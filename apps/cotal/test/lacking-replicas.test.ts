@@ -1,4 +1,6 @@
+import type { MeshRecord } from '@plane3/space';
 import { expect, test } from 'vitest';
+import { requireAsRead } from '../src/broker-step.ts';
 import { lacksReplicas, unrecordedReplicas } from '../src/external-broker.ts';
 
 test('replicas are awaited where a single stream was scaled down', () => {
@@ -14,3 +16,13 @@ test('a raise that was cut off is told, but no single stream with more, and no f
   expect(unrecordedReplicas([{ replicas: 5 }, { replicas: 3 }], 3)).toBeUndefined();
   expect(unrecordedReplicas([{}], 1)).toBeUndefined();
 });
+
+test.each(['daemon', 'manager'] as const)(
+  'none are added beside a %s, which would go by the old number',
+  (program) => {
+    const before = { replicas: 1, ports: {} } as MeshRecord;
+    expect(() => requireAsRead(program, before, { ...before, replicas: 3 })).toThrow(
+      `the ${program} runs with --replicas 1`,
+    );
+  },
+);
