@@ -93,11 +93,13 @@ export async function keepRevoked(
   const isOwn = mesh.record.broker === 'own';
   const due = new ReadsDue();
   let isPushFailing = false;
-  const revokeAgain = async (links: AdminLinks): Promise<void> => {
+  /** The last look has proved that the broker refuses all. */
+  let isTold = false;
+  const revokeAgain = async (links: AdminLinks): Promise<boolean> => {
     const keys = await countMissed(links);
     if (keys === 0) {
       isPushFailing = false;
-      return;
+      return true;
     }
     const pushed = await links.push('space').catch((e: Error) => unknown(e.message));
     const told = { component: 'manager', keys };
@@ -110,10 +112,11 @@ export async function keepRevoked(
         'revoked keys may get in',
       );
     isPushFailing = pushed.kind !== 'done';
+    return !isPushFailing;
   };
   const look = async (links: AdminLinks): Promise<void> => {
     // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
-    await (isOwn ? revokeAgain(links).catch(() => {}) : revokeAgain(links));
+    isTold = await (isOwn ? revokeAgain(links).catch(() => false) : revokeAgain(links));
     if (due.awaitsBroker || due.isDue(performance.now())) {
       const away = await unheardBrokers(links);
       if (away.kind === 'done') due.away(away.value);
@@ -137,7 +140,8 @@ export async function keepRevoked(
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
       const revoked = Object.keys(trust.revocations('space'));
-      if (revoked.length > 0 && (!isOwn || (due.isDue(performance.now()) && (await isOurs()))))
+      const isDue = !isTold || due.isDue(performance.now());
+      if (revoked.length > 0 && (!isOwn || (isDue && (await isOurs()))))
         await withAdmin(mesh, look, trust);
       // For the next look, when its command is through.
       due.revoked(revoked);

@@ -1,6 +1,6 @@
 import type { Logger } from '@plane3/deliveryd';
 import * as link from '@plane3/link';
-import { done, Plane3Error, refused, unknown } from '@plane3/protocol';
+import { done, type Outcome, Plane3Error, refused, unknown } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
 import * as nats from '@plane3/space/nats';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -24,34 +24,54 @@ test.each([
   expect(look).toHaveBeenCalledTimes(looks);
 });
 
+/** So many looks of the manager at a broker that lets a revoked key in, and answers pushes so. */
+async function looksAt(broker: string, looks: number, pushes: Outcome<void>[]) {
+  const stop = new AbortController();
+  const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
+  const links = {
+    get: async () => ({}),
+    push: async () => pushes.shift(),
+  } as unknown as nats.AdminLinks;
+  vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
+  vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(undefined);
+  vi.spyOn(context, 'withAdmin').mockImplementation((_, look) => look(links));
+  const asks = vi.spyOn(nats, 'missedRevocations').mockResolvedValue(done(1));
+  const endReads = vi.spyOn(nats, 'endForbiddenReads').mockResolvedValue(done(0));
+  let left = looks;
+  vi.spyOn(link, 'pause').mockImplementation(async () => void (--left === 0 && stop.abort()));
+  const events: string[] = [];
+  const tell = ({ event }: { event: string }) => events.push(event);
+  const mesh = { root: '/mesh', space: 'main', record: { broker } } as context.MeshContext;
+  await keepRevoked(mesh, { warn: tell, error: tell } as unknown as Logger, stop.signal);
+  return { events, asks, endReads };
+}
+
+const TIMEOUT = unknown('timeout');
+
 test.each(['own', 'external'])(
   'that an %s broker takes no revocations is said once each time that it begins',
   async (broker) => {
-    const pushes = [
-      unknown('timeout'),
-      refused('rejected', 'disk'),
-      done(undefined),
-      unknown('timeout'),
-    ];
-    const stop = new AbortController();
-    const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
-    const links = {
-      get: async () => ({}),
-      push: async () => pushes.shift(),
-    } as unknown as nats.AdminLinks;
-    vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
-    vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(undefined);
-    vi.spyOn(context, 'withAdmin').mockImplementation((_, look) => look(links));
     vi.spyOn(ReadsDue.prototype, 'isDue').mockReturnValue(true);
-    vi.spyOn(nats, 'missedRevocations').mockResolvedValue(done(1));
-    const endReads = vi.spyOn(nats, 'endForbiddenReads').mockResolvedValue(done(0));
-    let looks = pushes.length;
-    vi.spyOn(link, 'pause').mockImplementation(async () => void (--looks === 0 && stop.abort()));
-    const events: string[] = [];
-    const tell = ({ event }: { event: string }) => events.push(event);
-    const mesh = { root: '/mesh', space: 'main', record: { broker } } as context.MeshContext;
-    await keepRevoked(mesh, { warn: tell, error: tell } as unknown as Logger, stop.signal);
+    const pushes = [TIMEOUT, refused('rejected', 'disk'), done(undefined), TIMEOUT];
+    const { events, endReads } = await looksAt(broker, 4, pushes);
     expect(events).toEqual(['manager.not-revoked', 'manager.revoked-again', 'manager.not-revoked']);
     expect(endReads).toHaveBeenCalledTimes(4);
+  },
+);
+
+test.each([
+  ['pushes', 0, 3],
+  ['questions', 3, 0],
+])(
+  'an own broker that fails %s is asked at each look, until it knows all',
+  async (_, unanswered, untaken) => {
+    for (let n = 0; n < unanswered; n++)
+      vi.spyOn(nats, 'missedRevocations').mockResolvedValueOnce(TIMEOUT);
+    const { events, asks } = await looksAt('own', 8, [
+      ...Array(untaken).fill(TIMEOUT),
+      done(undefined),
+    ]);
+    expect(events.at(-1)).toBe('manager.revoked-again');
+    expect(asks).toHaveBeenCalledTimes(4);
   },
 );
