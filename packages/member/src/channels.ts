@@ -90,7 +90,7 @@ export class Channels {
       return refused('not-serving', message);
     if (outcome === 'unknown') return { ...unknown(`${code}: ${message}`), code };
     if (code === 'not-found' || code === 'permission-denied') return refused(code, message);
-    return { ...refused('rejected', `${code}: ${message}`), code };
+    return { ...refused('rejected', message), code };
   }
 
   /** The connection is back after at most so long: what has no backstop may have missed posts. */

@@ -1,4 +1,11 @@
-import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
+import {
+  causeOf,
+  done,
+  type LifecycleKey,
+  OneAtATime,
+  type Outcome,
+  unknown,
+} from '@plane3/protocol';
 import {
   allResolved,
   answerOf,
@@ -66,7 +73,9 @@ export class Strays {
     if (gone.kind !== 'done') return gone;
     const term = this.#term;
     const followed = await answerOf(term, () => term.ports.handOver.followed(member));
-    return followed.kind === 'done' ? gone : unknown('a replica may still have some');
+    return followed.kind === 'done'
+      ? gone
+      : unknown(`a replica may still have some: ${causeOf(followed)}`);
   }
 
   /** Before a durable is made. A member for which nothing unknown lies there is not held up. */

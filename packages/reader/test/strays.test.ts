@@ -108,6 +108,13 @@ test.each([
   expect(isAnswered).toBe(true);
 });
 
+test('a leave that a replica holds up says which', async () => {
+  Object.assign(w.handOver, { followed: async () => unknown('the broker n2 lags') });
+  const left = leave();
+  await w.time.advance(15_000);
+  expect(await left).toEqual(unknown(expect.stringContaining('n2 lags')));
+});
+
 test('a good-bye waits for no replica: the next attach would wait behind it', async () => {
   await w.attach(bob);
   w.post(bob);
