@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildBundles } from './bundles.mjs';
-import { fetchDebianBroker } from './debian-broker.mjs';
+import { fetchFromDebian } from './debian-programs.mjs';
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '..');
 const pkg = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
@@ -83,7 +83,7 @@ else {
     );
   if (existsSync('/etc/debian_version') && !process.env.NATS_SERVER_BIN)
     try {
-      say(`Debian's ${fetchDebianBroker(path.join(root, 'node_modules', '.bin', 'nats-server'))}`);
+      say(`Debian's ${fetchFromDebian('nats-server')}`);
     } catch (e) {
       const why = (e.stderr || e.message).trim().split('\n').at(-1);
       say(

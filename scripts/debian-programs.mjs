@@ -1,4 +1,4 @@
-// Debian's build of nats-server, by this machine's apt and from its mirror, but in a folder of its own: nothing is
+// Debian's build of a program, by this machine's apt and from its mirror, but in a folder of its own: nothing is
 // installed and no root is needed. apt checks the archive's signature and the package's hash (ADR 82).
 import { execFileSync } from 'node:child_process';
 import {
@@ -12,14 +12,20 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 
-/** The first with 2.12 or newer. */
-const SUITE = 'forky';
+const PROGRAMS = {
+  // The first suite with 2.12 or newer.
+  'nats-server': { suite: 'forky', deb: 'nats-server', folder: 'usr/sbin' },
+  promtool: { suite: 'bookworm', deb: 'prometheus', folder: 'usr/bin' },
+};
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const STEP_MS_MAX = 60_000;
 
-/** Puts the program at `target`, and answers what it says of its version. Throws where there is no Debian, or no mirror. */
-export function fetchDebianBroker(target) {
+/** Puts the program into `node_modules/.bin`, and answers what it says of its version. Throws where there is no Debian, or no mirror. */
+export function fetchFromDebian(name) {
+  const { suite, deb, folder } = PROGRAMS[name];
+  const target = fileURLToPath(new URL(`../node_modules/.bin/${name}`, import.meta.url));
   const dir = mkdtempSync(path.join(tmpdir(), 'plane3-apt-'));
   const run = (program, ...args) =>
     execFileSync(program, args, {
@@ -32,9 +38,9 @@ export function fetchDebianBroker(target) {
     const mirrors = run('apt-get', 'indextargets', '--no-release-info', '--format', '$(REPO_URI)');
     const mirror = mirrors.split('\n').find((uri) => /\/debian\/?$/.test(uri));
     if (mirror === undefined) throw new Error('apt knows no mirror of Debian');
-    writeFileSync(`${dir}/sources.list`, `deb [signed-by=${KEYRING}] ${mirror} ${SUITE} main\n`);
-    for (const folder of ['lists', 'cache/archives'])
-      mkdirSync(`${dir}/${folder}/partial`, { recursive: true });
+    writeFileSync(`${dir}/sources.list`, `deb [signed-by=${KEYRING}] ${mirror} ${suite} main\n`);
+    for (const part of ['lists', 'cache/archives'])
+      mkdirSync(`${dir}/${part}/partial`, { recursive: true });
     const own = Object.entries({
       'Dir::Etc::SourceList': `${dir}/sources.list`,
       'Dir::Etc::SourceParts': '-',
@@ -48,7 +54,7 @@ export function fetchDebianBroker(target) {
     writeFileSync(`${dir}/apt.conf`, '#clear APT::Update;\n');
     const apt = (...args) => run('apt-get', '-qq', '-c', `${dir}/apt.conf`, ...own, ...args);
     apt('update');
-    apt('download', 'nats-server');
+    apt('download', deb);
     run(
       'dpkg-deb',
       '--extract',
@@ -56,8 +62,8 @@ export function fetchDebianBroker(target) {
       'unpacked',
     );
     const draft = `${target}.draft`;
-    copyFileSync(`${dir}/unpacked/usr/sbin/nats-server`, draft);
-    const version = run(draft, '--version').trim(); // it may need a newer libc
+    copyFileSync(`${dir}/unpacked/${folder}/${name}`, draft);
+    const version = run(draft, '--version').split('\n')[0]; // it may need a newer libc
     renameSync(draft, target);
     return version;
   } finally {
