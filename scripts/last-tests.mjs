@@ -12,6 +12,7 @@ export const LAST_FILES = [
   'apps/deliveryd/test/doctor.e2e.test.ts',
 ];
 
+export const UNTIL_S = process.env.PLANE3_LAST_TESTS_UNTIL_S;
 export const OUT_OF_TIME = 'the time of a landing is up (ADR 103)';
 
 /** Its place among those; -1 for any other file. */
