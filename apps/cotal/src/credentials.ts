@@ -11,11 +11,12 @@ import {
   renewAtMs,
   type StandingCredential,
   type Trust,
+  TrustStore,
   type UserKey,
   userKeyOf,
   writeSecretFile,
 } from '@plane3/space';
-import { identityOf } from './context.ts';
+import { type Context, identityOf } from './context.ts';
 
 /** Credentials that stand in files and are renewed by the manager. */
 export const STANDING: readonly StandingCredential[] = [
@@ -80,6 +81,26 @@ export async function provedState(
   const found = await credentialState(paths, name, nowMs);
   const signer = trust.signer(PROFILES[name].account).getPublicKey();
   return [undefined, signer].includes(found.issuer) ? found : { ...found, state: 'foreign' };
+}
+
+/** All of them, proved where this root has the keys; not during a rotation, when two keys count. */
+export function standingStates(
+  { root, space, paths }: Context,
+  nowMs: number,
+): Promise<CredentialState[]> {
+  let trust: Trust | undefined;
+  try {
+    trust = new TrustStore(root).open(space);
+  } catch {
+    // As on the machine of a further daemon: the files alone are judged.
+  }
+  return Promise.all(
+    STANDING.map((name) =>
+      trust === undefined || trust.isRotating(PROFILES[name].account)
+        ? credentialState(paths, name, nowMs)
+        : provedState(paths, trust, name, nowMs),
+    ),
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
 import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { TrustStore } from '@plane3/space';
 import { type MeshContext, requireAuth } from './context.ts';
-import { credentialState, renewStanding, STANDING } from './credentials.ts';
+import { renewStanding, standingStates } from './credentials.ts';
 import { Holder } from './holder.ts';
 import { inTurn } from './mesh-lock.ts';
 import { ago, isoOf, printable } from './output.ts';
@@ -15,7 +15,7 @@ import { table } from './table.ts';
 export async function listCreds(mesh: MeshContext): Promise<number> {
   requireAuth(mesh, 'a standing credential');
   const nowMs = Date.now();
-  const all = await Promise.all(STANDING.map((n) => credentialState(mesh.paths, n, nowMs)));
+  const all = await standingStates(mesh, nowMs);
   // A manager that ended has left its last word, which may be that all is well.
   const manager = await managerPart(mesh);
   const report = manager.state === 'serving' ? lastReport(mesh) : undefined;

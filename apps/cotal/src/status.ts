@@ -6,7 +6,7 @@ import { ERRORS, isPlane3Error } from '@plane3/protocol';
 import type { MeshRecord } from '@plane3/space';
 import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext, openStanding } from './context.ts';
-import { credentialState, STANDING } from './credentials.ts';
+import { standingStates } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
 import { failedWriteText, ifAskable } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
@@ -263,7 +263,7 @@ export async function credentialsPart(
 ): Promise<PartReport & { readonly ends_at: string | null }> {
   if (mesh.record.mode === 'open')
     return { state: 'unknown', since: null, reason: 'open mode', ends_at: null };
-  const all = await Promise.all(STANDING.map((n) => credentialState(mesh.paths, n, nowMs)));
+  const all = await standingStates(mesh, nowMs);
   // A mesh may do without it; `doctor` warns of that.
   const bad = all
     .filter((c) => c.name !== 'connection-evictor' || c.state !== 'missing')
