@@ -49,7 +49,7 @@ interface ManagerStep {
 export interface WholeMesh {
   readonly mesh: MeshContext;
   readonly broker: BrokerStep;
-  /** Streams, buckets or durables were made or changed, as behind a lost end. */
+  /** Streams, buckets, durables or credentials were made or changed, as behind a lost end. */
   readonly repaired: boolean;
   readonly manager: ManagerStep;
   readonly daemon: Serving;
@@ -105,7 +105,12 @@ export async function ensureMesh(
   if (o.acceptRecreated) unmarkRoot(ctx.paths);
   await noteIfCopied(mesh, broker.started);
   syncStore(mesh); // before the credentials, by which the next start expects a store
-  await renewStanding({ trust, names: ctx.names, paths: ctx.paths, nowMs: Date.now() });
+  const signed = await renewStanding({
+    trust,
+    names: ctx.names,
+    paths: ctx.paths,
+    nowMs: Date.now(),
+  });
   await finishRotation(mesh);
   ctx.out.step('waiting until manager and daemon serve');
   // Neither waits for the other: two programs begin in the time of one.
@@ -117,7 +122,8 @@ export async function ensureMesh(
   // If one fails the other is there all the same, and has to be found by whoever stops the rest.
   await Promise.allSettled([...both, durables]);
   const [manager, { daemon, wasEndLost }] = await Promise.all(both);
-  return { mesh, broker, repaired: (await durables) || repaired || wasEndLost, manager, daemon };
+  const isChanged = (await durables) || repaired || wasEndLost || signed.length > 0;
+  return { mesh, broker, repaired: isChanged, manager, daemon };
 }
 
 async function serving(

@@ -115,6 +115,8 @@ describe('a mesh whose parts die', () => {
     expect(await mesh.type(faults[0]?.repair ?? '')).toBe(0);
     // Once more there is nothing to do, and it says so.
     expect((await mesh.run('up')).stdout).toContain('nothing to do');
+    rmSync(pathsOf(mesh).credential('connection-evictor'));
+    expect((await mesh.run('up')).stdout).not.toContain('nothing to do');
     const unread = `DELIVERYD_HTTP=127.0.0.1:0 cotal up --root ${mesh.root} 2>&1`;
     expect(await mesh.type(`${unread} | grep -e '^warning: DELIVERYD_HTTP.*--keep-broker'`)).toBe(
       0,
