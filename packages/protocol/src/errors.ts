@@ -239,7 +239,7 @@ export const ERRORS = {
     'refuse',
     6,
     'the $SYS observer belongs to another account',
-    'start in the right root: --root DIR',
+    'start in the right root (--root DIR), or issue it anew in this one: cotal up',
   ),
   'observer-torn': e(
     'observer',
