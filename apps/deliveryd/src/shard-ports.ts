@@ -79,6 +79,8 @@ export const copiesOfShard = (store: CopyStore, { count, serves }: Shard): CopyS
     ? store
     : withMethods(store, {
         scan: (what, onCopy) => store.scan(what, (copy) => !serves(copy.member) || onCopy(copy)),
+        levels: (of) =>
+          narrowed(store.levels(of), (all) => ({ ...all, entries: ofMine(serves)(all.entries) })),
       });
 
 /** A mention of a member of another shard is copied there. */

@@ -96,6 +96,16 @@ test('a scan of the member store keeps no copies of other shards', async () => {
   expect(seen.flat().sort()).toEqual(members);
 });
 
+test('only its own shard counts the entries of a member: no other would hear that it has room again', async () => {
+  const member = `local.bob.${UIDS[0]}`;
+  const levels = (entries: [string, number][]) => done({ entries: new Map(entries), meanBytes: 1 });
+  const store = { levels: async () => levels([[member, 7]]) } as unknown as CopyStore;
+  for (const shard of [0, 1].map((index) => makeShard(index, 2, names)))
+    expect(await copiesOfShard(store, shard).levels()).toEqual(
+      levels(shard.serves(member) ? [[member, 7]] : []),
+    );
+});
+
 test('all shards of a process together have no more copies open than its publisher takes', () => {
   const WINDOW = 8_192;
   for (let count = 1; count <= SHARDS_MAX; count++) {

@@ -106,7 +106,7 @@ export class StoreLevels {
     this.limits = limits;
   }
 
-  /** Members that were full when they were measured last. */
+  /** Members that have met a limit, and have made little room since. */
   get full(): number {
     return this.#full;
   }
@@ -116,8 +116,11 @@ export class StoreLevels {
     this.#levels.clear();
     this.#full = 0;
     const each = meanBytes * MEAN_FACTOR;
-    for (const [member, entries] of counts)
-      this.#levels.set(member, { ...fresh(entries, entries * each), weight: 'guessed' });
+    for (const [member, entries] of counts) {
+      const level: MemberLevel = { ...fresh(entries, entries * each), weight: 'guessed' };
+      this.#levels.set(member, level);
+      this.#judgeFull(level, entries >= this.limits.entriesMax);
+    }
   }
 
   /**
@@ -136,7 +139,10 @@ export class StoreLevels {
     const fits = level.entries < entriesMax && level.bytes + bytes <= bytesMax;
     const admission = fits ? 'yes' : atLimit(level, bytes, this.#widened(member, part), nowMs);
     if (admission === 'measure' || admission === 'no-measure') level.measuring = true;
-    if (admission === 'no' || admission === 'no-measure') return admission;
+    if (admission === 'no' || admission === 'no-measure') {
+      this.#judgeFull(level, part === 1);
+      return admission;
+    }
     level.entries++;
     level.bytes += bytes;
     level.bookedEntries++;
@@ -229,7 +235,7 @@ export class StoreLevels {
     level.countedBytes = level.bookedBytes - missing * level.heaviestBytes;
     const { entriesMax, bytesMax } = this.limits;
     const weighs = level.readAtMs !== undefined && level.bytes >= bytesMax;
-    this.#setFull(level, level.entries >= entriesMax || weighs);
+    this.#judgeFull(level, level.entries >= entriesMax || weighs);
   }
 
   /**
@@ -251,9 +257,7 @@ export class StoreLevels {
     level.leftEntries++;
     // A read that was under way may have counted it or not.
     if (level.weight === 'exact') level.weight = 'estimated';
-    const { entriesMax, bytesMax } = this.limits;
-    if (level.entries < entriesMax * FULL_PART && level.bytes < bytesMax * FULL_PART)
-      this.#setFull(level, false);
+    this.#judgeFull(level, false);
   }
 
   /** Somebody else removed an entry, before the last measurement or after: it is in doubt, and refuses nothing. */
@@ -278,8 +282,7 @@ export class StoreLevels {
   }
 
   forget(member: LifecycleKey): void {
-    const level = this.#levels.get(member);
-    if (level !== undefined) this.#setFull(level, false);
+    if (this.#levels.get(member)?.isFull) this.#full--;
     this.#levels.delete(member);
   }
 
@@ -320,7 +323,10 @@ export class StoreLevels {
     return weight === 'guessed' && bookedBytes >= this.limits.bytesMax * GUESS_GROWTH_PART;
   }
 
-  #setFull(level: MemberLevel, isFull: boolean): void {
+  #judgeFull(level: MemberLevel, isAtLimit: boolean): void {
+    const { entriesMax, bytesMax } = this.limits;
+    const isNear = level.entries >= entriesMax * FULL_PART || level.bytes >= bytesMax * FULL_PART;
+    const isFull = isNear && (isAtLimit || level.isFull);
     this.#full += Number(isFull) - Number(level.isFull);
     level.isFull = isFull;
   }

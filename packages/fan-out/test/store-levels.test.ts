@@ -268,3 +268,26 @@ describe.each([
     expect(isTaken(l)).toBe(false);
   });
 });
+
+describe('who gets no copies counts as full', () => {
+  test('after a recovery too, before anything is posted', () => {
+    const l = levels();
+    l.begin(new Map([[MEMBER, 3]]), 1);
+    expect(l.full).toBe(1);
+    l.roomMade(MEMBER, 1);
+    expect(l.full).toBe(0);
+  });
+
+  test('a few bytes below the limit too, where the next copy does not fit', () => {
+    const l = levels(1_000, 100);
+    for (let i = 0; i < 11; i++) l.admit(MEMBER, 9, 0);
+    l.measured(MEMBER, { entries: 11, bytes: 99 }, l.levelOf(MEMBER), 0);
+    expect([l.admit(MEMBER, 9, 0, 1 / 2), l.full]).toEqual(['no', 0]);
+    expect([l.admit(MEMBER, 9, 0), l.full]).toEqual(['no', 1]);
+    l.measured(MEMBER, { entries: 11 }, l.levelOf(MEMBER), 0);
+    expect(l.full).toBe(1);
+    l.roomMade(MEMBER, 9);
+    l.roomMade(MEMBER, 9);
+    expect([l.admit(MEMBER, 90, 0), l.full]).toEqual(['no', 0]);
+  });
+});
