@@ -8,7 +8,7 @@ const report = (posts: number, lag: number, handedOver: number, open: number): D
   ...startingReport('main'),
   state: 'serving',
   parts: {
-    fan_out: part({ posts, cursor_lag: lag }),
+    fan_out: part({ posts: posts + lag, posts_covered: posts, cursor_lag: lag }),
     reader: part({ handed_over: handedOver, open_publishes: open }),
   },
 });
@@ -22,6 +22,12 @@ test('a loop with work and nothing done stands still, however well its part says
   expect(motion.look(of(10, 5, 3, 0), STANDSTILL_MS)).toEqual(['fan-out']);
   expect(motion.look(of(11, 4, 3, 1), STANDSTILL_MS + 1)).toEqual([]);
   expect(motion.look(of(11, 0, 3, 1), 2 * STANDSTILL_MS + 1)).toEqual(['hand-over']);
+});
+
+test('new posts that are decided and never stored hide no standstill', () => {
+  const motion = new Motion();
+  motion.look(of(10, 1, 0, 0), 0);
+  expect(motion.look(of(10, 2, 0, 0), STANDSTILL_MS)).toEqual(['fan-out']);
 });
 
 test('an idle loop does not stand still, and work that comes later has its whole time', () => {

@@ -5,6 +5,7 @@ const zeroes = <K extends string>(...keys: readonly K[]): Record<K, number> =>
 
 export const noCounts = (): Counters => ({
   posts: 0,
+  postsCovered: 0,
   copies: 0,
   found: 0,
   duplicates: 0,

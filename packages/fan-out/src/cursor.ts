@@ -53,6 +53,7 @@ export function covered(s: State, cursor: FanOutCursor, out: Decision[]): void {
   for (let work = s.window.at(0); work !== undefined && work.seq <= seq; work = s.window.at(0)) {
     s.window.shift();
     s.finished--;
+    if (isPost(work)) s.counters.postsCovered++;
   }
   for (const [entry, of] of s.announced) if (of <= seq) s.announced.delete(entry);
   if (seq >= s.foundThrough) {

@@ -207,6 +207,8 @@ export type PullEnd = (typeof PULL_ENDS)[number];
 export interface Counters {
   /** Posts decided, each once however often it was replayed. */
   posts: number;
+  /** Posts that the stored cursor has passed. Deciding goes on while nothing can be stored; this does not. */
+  postsCovered: number;
   /** Copies that this process wrote and the store acknowledged. */
   copies: number;
   /** Owed copies that a scan found in the store already. */

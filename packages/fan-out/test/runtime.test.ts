@@ -141,6 +141,7 @@ describe('answers', () => {
     expect(await w.settle(f)).toBe(true);
     expect(w.copies()).toEqual([`1>${key('bob')}/1`, `1>${key('carol')}/2`]);
     expect(f.status().counters).toMatchObject({ recoveries: 1, found: 2, posts: 1 });
+    expect(f.status().counters.postsCovered).toBe(1);
     expect(w.told.map((t) => t.entryId)).toHaveLength(2);
   });
 

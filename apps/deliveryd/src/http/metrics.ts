@@ -118,7 +118,7 @@ export const CATALOGUE: readonly Metric[] = [
   ),
   gauge(
     'deliveryd_standstill_seconds',
-    'For how long scrapes have seen posts wait and none decided, in the worst shard',
+    'For how long scrapes have seen posts wait and none finished, in the worst shard',
     (f) => seconds(f.stillMs ?? 0),
   ),
   counter('deliveryd_posts_buried_total', 'Posts put aside', total('fan_out', 'buried.'), 'reason'),

@@ -13,7 +13,7 @@ interface Loop {
 }
 
 const LOOPS: readonly Loop[] = [
-  { name: 'fan-out', part: 'fan_out', waiting: 'cursor_lag', done: ['posts'] },
+  { name: 'fan-out', part: 'fan_out', waiting: 'cursor_lag', done: ['posts_covered'] },
   {
     name: 'hand-over',
     part: 'reader',
