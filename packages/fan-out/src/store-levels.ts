@@ -325,7 +325,8 @@ export class StoreLevels {
 
   #judgeFull(level: MemberLevel, isAtLimit: boolean): void {
     const { entriesMax, bytesMax } = this.limits;
-    const isNear = level.entries >= entriesMax * FULL_PART || level.bytes >= bytesMax * FULL_PART;
+    const bytes = level.weight === 'guessed' ? level.bookedBytes : level.bytes;
+    const isNear = level.entries >= entriesMax * FULL_PART || bytes >= bytesMax * FULL_PART;
     const isFull = isNear && (isAtLimit || level.isFull);
     this.#full += Number(isFull) - Number(level.isFull);
     level.isFull = isFull;

@@ -278,6 +278,13 @@ describe('who gets no copies counts as full', () => {
     expect(l.full).toBe(0);
   });
 
+  test('and not for longer because the recovery has guessed its entries heavy', () => {
+    const l = levels();
+    l.begin(new Map([[MEMBER, 3]]), 20);
+    l.roomMade(MEMBER, 20);
+    expect(l.full).toBe(0);
+  });
+
   test('a few bytes below the limit too, where the next copy does not fit', () => {
     const l = levels(1_000, 100);
     for (let i = 0; i < 11; i++) l.admit(MEMBER, 9, 0);
