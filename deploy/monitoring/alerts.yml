@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: Mentions beyond the budget of their sender were not copied
       - alert: DeliveryDeadLetters
-        expr: deliveryd_dead_letter_oldest_seconds > 3600
+        expr: max without (instance) (deliveryd_dead_letter_oldest_seconds) > 3600
         labels: { severity: warning }
         annotations:
           summary: Dead letters wait for a person

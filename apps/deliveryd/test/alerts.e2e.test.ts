@@ -82,12 +82,12 @@ function expectPassed(verb: 'check' | 'test', content: object): void {
   expect(status, stdout + stderr).toBe(0);
 }
 
-/** These alerts fire at some time and no others, and none is left at the end. */
+/** These alerts fire at some time, each once, and no others; none is left at the end. */
 async function expectFired(alerts: readonly string[], ...daemons: Daemon[]): Promise<void> {
   const firing = 'ALERTS{alertstate="firing"}';
   const eval_time = `${LAST}m`;
   const ever = {
-    expr: `group by (alertname) (last_over_time(${firing}[1d]))`,
+    expr: `count by (alertname) (last_over_time(${firing}[1d]))`,
     eval_time,
     exp_samples: alerts.map((a) => ({ labels: `{alertname="${a}"}`, value: 1 })),
   };
@@ -156,6 +156,11 @@ describe.skipIf(promtool('--version').error !== undefined)('by promtool', () => 
       ...has({ isUp: false }, BEGINS, BEGINS + 1)(minute),
       ...has({ state: 'starting', heldShare: 0 }, BEGINS + 1, BEGINS + 2)(minute),
     })));
+
+  test('dead letters are told once, though each daemon sees them', () => {
+    const daemon = has({ letterAgeMs: 3_601_000 });
+    return expectFired(['DeliveryDeadLetters'], daemon, daemon);
+  });
 
   test('each expression of the board is PromQL', () => {
     const board = readFileSync(shipped('grafana.json'), 'utf8').replaceAll(
