@@ -294,6 +294,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     ofPart('fan_out', { state: 'degraded', facts: { trouble: 'store-full' } }),
   ],
   ['overdue timers', 'timers-overdue', ofPart('schedule_writer', { counters: { overdue_now: 2 } })],
+  ['a full member', 'members-full', ofPart('fan_out', { counters: { members_full: 1 } })],
   ['dropped mentions', 'mentions-dropped', dropped(WELL.nowMs)],
   ['dead letters', 'dead-letters', ofPart('reader', { counters: { dead_letters_kept: 3 } })],
   [
@@ -331,6 +332,7 @@ const BY_HAND = [
   'no-room',
   'store-full',
   'posts-lost',
+  'members-full',
   'mentions-dropped',
 ];
 

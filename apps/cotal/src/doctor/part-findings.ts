@@ -103,7 +103,7 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         'dead-letters',
         `${letters} dead letters wait for a person`,
         'cotal dead-letters retry --all',
-        'look first: cotal dead-letters list',
+        'look first, for posts that were put aside can only be dropped: cotal dead-letters list',
       ),
     );
   const notices = count('fan_out', 'loss_notices');
@@ -116,7 +116,23 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         'each member is told at its next read and acknowledges it; what the channel still has: cotal history CH --as NAME',
       ),
     );
-  return [...found, ...droppedMentions(fanOut?.counters ?? {}, nowMs)];
+  return [
+    ...found,
+    ...fullMembers(count('fan_out', 'members_full')),
+    ...droppedMentions(fanOut?.counters ?? {}, nowMs),
+  ];
+}
+
+function fullMembers(members: number): Finding[] {
+  if (members === 0) return [];
+  return [
+    warning(
+      'members-full',
+      `${members} members get no new copies: their part of the store is full`,
+      null,
+      'start their agents, or retire them; who they are, and why their entries wait: cotal pending',
+    ),
+  ];
 }
 
 function droppedMentions(counters: Readonly<Record<string, number>>, nowMs: number): Finding[] {
