@@ -2,7 +2,7 @@ import type { Cursor } from '@plane3/deliveryd';
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
-import { placeOf, planRestore, type Standing } from '../src/backup/plan.ts';
+import { placeOf, planRestore, type Standing, warningsOf } from '../src/backup/plan.ts';
 
 /** A backup in which every stream ended at 10. */
 const COPIES = (['vault', 'space'] as const).flatMap((account) =>
@@ -133,4 +133,17 @@ test('a backup knows the restores that came before it, the last of many too', ()
   expect(sharedSeq(forks, { ...forks, later: 120 })).toBe(120);
   // The mesh has forgotten the oldest for it.
   expect(sharedSeq(forks, forksOf({ metadata: forkMark(config, 120) }))).toBe(120);
+});
+
+test.each([
+  ['have changed since', standing(), true],
+  ['were made anew', standing({ incarnation: 'i2', lastSeq: 5 }), true],
+  ['are as in the backup', standing({ lastSeq: 10 }), false],
+])('going back warns, or not, where memberships %s', (_, now, warns) => {
+  const members = COPIES.filter((c) => c.role === 'members');
+  const found = { streams: new Map([['vault members', now]]), cursors: [] };
+  expect(warningsOf({ keep: [], replace: members }, found)).toEqual(
+    warns ? [expect.stringContaining('who has left since')] : [],
+  );
+  expect(warningsOf({ keep: members, replace: [] }, found)).toEqual([]);
 });

@@ -35,6 +35,9 @@ const NEWEST_WINS: readonly string[] = ['acl', 'lease'];
 /** All that one of these has is what somebody was told is kept: rights, memberships, direct messages, tasks. */
 const EMPTY_AT_FIRST: readonly string[] = ['acl', 'members', 'dm', 'task'];
 
+/** A daemon writes rows of its own into these, so that their count cannot refuse a restore. */
+const WARNED_ANEW: readonly string[] = ['dead', 'channels', 'records'];
+
 /** Hold positions in the channel stream: cursors, intervals of memberships, changes of class. */
 const COUNT_IN_CHAT: readonly string[] = ['inbox', 'members', 'state'];
 
@@ -86,13 +89,25 @@ export function takenAnew(copy: StreamCopy, { streams }: Found): number {
     : now.messages;
 }
 
-/** Whether a timer was asked for, or has fired, since those copies were made. */
-export const areTimersNewer = (copies: readonly StreamCopy[], { streams }: Found): boolean =>
-  copies.some(
-    (c) =>
-      TIMER_ROLES.some((role) => role === c.role) &&
-      (streams.get(placeOf(c))?.lastSeq ?? 0) > c.head.state.last_seq,
-  );
+/** What goes with a plan that nobody may have thought of. */
+export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
+  const isNewer = (c: StreamCopy): boolean =>
+    (found.streams.get(placeOf(c))?.lastSeq ?? 0) > c.head.state.last_seq;
+  const warnings = replace
+    .filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0)
+    .map((c) => `${c.name} was made anew since the backup: what it has taken since is lost`);
+  const members = replace.filter((c) => c.role === 'members');
+  if (members.some((c) => isNewer(c) || isForked(c, found) || takenAnew(c, found) > 0))
+    warnings.push(
+      'memberships go back to the backup: who has joined since is owed nothing, and who has left since is a member again. Look who is: cotal members CH',
+    );
+  const timers = [...keep, ...replace].filter((c) => TIMER_ROLES.some((role) => role === c.role));
+  if (timers.some(isNewer) && replace.some((c) => c.role === 'records'))
+    warnings.push(
+      'timers go back to the backup: one that was asked for since never expires, and one that was moved, cancelled or fired since expires as it stood then',
+    );
+  return warnings;
+}
 
 function lossOf({ keep, replace }: Plan, found: Found): string | undefined {
   const { streams, cursors } = found;

@@ -52,20 +52,18 @@ import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from '.
 import { forksOf } from './forks.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import {
-  areTimersNewer,
   type Found,
   isForked,
   placeOf,
   planRestore,
   type Standing,
   takenAnew,
+  warningsOf,
 } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
 
 const PROFILE = { space: 'restorer', vault: 'restorer-vault' } as const;
-/** A daemon writes rows of its own into these, so that their count cannot refuse a restore. */
-const WARNED_ANEW: readonly string[] = ['dead', 'channels', 'records'];
 /** Exit code: nothing of what was asked was needed. */
 const NOTHING_DONE = 1;
 
@@ -170,12 +168,7 @@ async function bringBack(
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
-  for (const s of replace.filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0))
-    ctx.out.warn(`${s.name} was made anew since the backup: what it has taken since is lost`);
-  if (areTimersNewer(set.streams, found) && replace.some((s) => s.role === 'records'))
-    ctx.out.warn(
-      'timers go back to the backup: one that was asked for since never expires, and one that was moved, cancelled or fired since expires as it stood then',
-    );
+  for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
   if (f.dryRun) return coming;
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
