@@ -93,7 +93,7 @@ export const ERRORS = {
     'refuse',
     1,
     'there is no such thing',
-    'look what there is: cotal agent list, cotal channel list',
+    'look what there is: cotal agent list, cotal channel list, cotal dead-letters list, cotal history CH --as NAME',
   ),
   'already-exists': e('endpoint', 'refuse', 1, 'it exists already', 'use the existing one'),
   conflict: e('endpoint', 'retry', 1, 'somebody else changed it meanwhile', 'try again'),
