@@ -159,7 +159,7 @@ function faultsOfCommands() {
   const known = new Set(verbs.flatMap(({ verb }) => [verb, verb.split(' ')[0]]));
   for (const [code, { help }] of Object.entries(ERRORS))
     for (const [, verb] of help.matchAll(
-      /\bcotal ([a-z]+(?: (?:add|set|renew|retire|list|arm))?)/g,
+      /\bcotal ([a-z][a-z-]*(?: (?:add|set|renew|retire|list|arm))?)/g,
     ))
       if (!known.has(verb)) faults.push(`error ${code} names cotal ${verb}, which does not exist`);
   return faults;
