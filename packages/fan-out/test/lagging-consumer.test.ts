@@ -1,4 +1,4 @@
-import type { JetStreamApi, Link, Msg } from '@plane3/link';
+import { ELECTED_WITHIN_MS, type JetStreamApi, type Link, type Msg, NO_LEADER } from '@plane3/link';
 import { done, spaceNames, unknown } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NatsPostSource } from '../src/nats/post-source.ts';
@@ -128,4 +128,30 @@ test.each([
   const names = made.mock.calls.map(([, config]) => config.durable_name);
   expect(new Set(names).size).toBe(c.draws);
   expect(deleted.mock.calls.slice(1).map(([, name]) => name)).toEqual(names.slice(0, -1));
+});
+
+test.each([
+  [true, [[`the consumer does not answer: ${NO_LEADER.cause}`]]],
+  [false, []],
+])(
+  'a consumer that is silent beyond an election ends its run, on a cluster: %s',
+  async (isClustered, told) => {
+    const { api, sink } = await runOf({ isClustered });
+    api.consumerInfo = async () => NO_LEADER;
+    await vi.advanceTimersByTimeAsync(ELECTED_WITHIN_MS);
+    expect(sink.broken.mock.calls).toEqual([]);
+    await vi.advanceTimersByTimeAsync(CHECK_MS);
+    expect(sink.broken.mock.calls).toEqual(told);
+  },
+);
+
+test.each(['a post', 'an answer'])('%s ends that silence', async (sign) => {
+  const { api, sink, handOut } = await runOf({});
+  const answer = await api.consumerInfo('', '');
+  const info = vi.spyOn(api, 'consumerInfo').mockResolvedValue(NO_LEADER);
+  await vi.advanceTimersByTimeAsync(ELECTED_WITHIN_MS);
+  if (sign === 'a post') handOut();
+  else info.mockResolvedValueOnce(answer);
+  await vi.advanceTimersByTimeAsync(ELECTED_WITHIN_MS);
+  expect(sink.broken.mock.calls).toEqual([]);
 });

@@ -1,4 +1,11 @@
-import { type JetStreamApi, Leaps, type Link, provedNextOf, unreadUpTo } from '@plane3/link';
+import {
+  ELECTED_WITHIN_MS,
+  type JetStreamApi,
+  Leaps,
+  type Link,
+  provedNextOf,
+  unreadUpTo,
+} from '@plane3/link';
 import { done, Fifo, type Outcome } from '@plane3/protocol';
 import { PULL_ENDS } from '../model.ts';
 import type { PostRun, PostSink } from '../ports.ts';
@@ -91,6 +98,8 @@ export class NatsPostRun implements PostRun {
   private awaited: { readonly seq: number; readonly sinceMs: number } | undefined;
   /** Since when posts wait that are asked for, with none on its way. */
   private starvedSinceMs: number | undefined;
+  /** Since when checks go unanswered, and no post comes. */
+  private silentSinceMs: number | undefined;
   private undo: (() => void)[] = [];
 
   private constructor(o: RunOptions) {
@@ -184,6 +193,7 @@ export class NatsPostRun implements PostRun {
     this.consumerSeq = m.consumerSeq;
     this.endedInARow = 0;
     this.starvedSinceMs = undefined;
+    this.silentSinceMs = undefined;
     const pull = this.pulls[0];
     if (pull !== undefined && --pull.left <= 0) {
       this.pulls.shift();
@@ -249,7 +259,9 @@ export class NatsPostRun implements PostRun {
   private async look(): Promise<boolean> {
     const seen = this.consumerSeq;
     const o = await this.o.api.consumerInfo(this.o.stream, this.o.consumer);
+    if (o.kind === 'unknown') this.judgeSilence(o.cause);
     if (this.closed || o.kind === 'unknown') return false;
+    this.silentSinceMs = undefined;
     if (o.kind === 'refused') {
       this.breakOff(`consumer: ${o.reason}`);
       return false;
@@ -318,6 +330,14 @@ export class NatsPostRun implements PostRun {
     this.starvedSinceMs =
       isDue && this.missing === undefined ? (this.starvedSinceMs ?? nowMs) : undefined;
     return nowMs - (this.starvedSinceMs ?? nowMs) >= STARVED_MS_MAX;
+  }
+
+  /** One that was made while a broker was away may get no leader, where a new one does. */
+  private judgeSilence(cause: string): void {
+    const nowMs = performance.now();
+    this.silentSinceMs ??= nowMs;
+    if (this.o.link.isClustered && nowMs - this.silentSinceMs >= ELECTED_WITHIN_MS)
+      this.breakOff(`the consumer does not answer: ${cause}`);
   }
 
   private judgeUnseen(seq: number): void {
