@@ -28,7 +28,7 @@ export function program(
     .version(versionText(), '--version', 'of this program, and of what --json prints')
     .exitOverride();
   const verb = (parent: Command, usage: string, about: string, isDefault = false): Command =>
-    parent
+    (isDefault ? parent.hook('preSubcommand', requireVerb) : parent)
       .command(usage, { isDefault })
       .description(about)
       .option('--space <name>', 'which space (default: the only one)')
@@ -82,6 +82,14 @@ Examples:
 Exit codes: ${[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 70, 124].join(' ')} (docs/reference/cli.md)`,
   );
   return p;
+}
+
+/** Commander would give a mistyped verb to the default one, as an argument too many. */
+function requireVerb(group: Command, chosen: Command): void {
+  const [word] = group.args;
+  if (word === undefined || word.startsWith('-') || word === chosen.name()) return;
+  const verbs = group.commands.map((c) => c.name()).join(', ');
+  group.error(`error: unknown command '${word}' (there are: ${verbs})`);
 }
 
 async function refusalOf(command: Command): Promise<Error | undefined> {

@@ -55,6 +55,15 @@ test('an inbox that is followed confirms what it shows', async () => {
   });
 });
 
+test.each(WHOLE.commands.filter((c) => c.commands.length > 0).map((c) => c.name()))(
+  'a mistyped verb of %s is refused as such, also where there is a default',
+  async (group) => {
+    await expect(program(() => {}).parseAsync([group, 'rotate'], { from: 'user' })).rejects.toThrow(
+      "unknown command 'rotate'",
+    );
+  },
+);
+
 test('words complete to what may stand there', () => {
   expect(complete('cotal age')).toEqual(['agent']);
   expect(complete('cotal agent re')).toEqual(['renew', 'retire']);
