@@ -12,6 +12,7 @@ import {
 import {
   isActor,
   type Lifecycle,
+  lifecycleKey,
   Plane3Error,
   parseLifecycle,
   principalId,
@@ -183,7 +184,7 @@ export interface Identity {
   readonly name: string;
 }
 
-/** Lifecycle that a credential was minted for, by its tags. */
+/** Lifecycle that a credential was minted for, by its tags. One in the file of another lifecycle is refused. */
 export async function identityOf(file: string): Promise<Identity> {
   const credentials = fileCredential(file);
   let facts: Awaited<ReturnType<typeof credentialFacts>>;
@@ -195,19 +196,17 @@ export async function identityOf(file: string): Promise<Identity> {
   }
   const tag = (name: string): string =>
     facts.tags.find((t) => t.startsWith(`${name}:`))?.slice(name.length + 1) ?? '';
-  const lifecycle = parseLifecycle(
-    `${tag('owner')}.${originalActor(file, tag('actor'))}.${tag('uid')}`,
-  );
+  const tagged = `${tag('owner')}.${tag('actor')}.${tag('uid')}`;
+  // Tags are kept in lower case by the token library; the name of an agent's file has the actor as it is.
+  const lifecycle = parseLifecycle(path.basename(file, '.creds')) ?? parseLifecycle(tagged);
   if (lifecycle === undefined)
     throw new Plane3Error('credential-unreadable', { detail: `${file} names no lifecycle` });
+  if (lifecycleKey(lifecycle).toLowerCase() !== tagged.toLowerCase())
+    throw new Plane3Error('credential-unreadable', {
+      detail: `${file} holds that of ${facts.name}`,
+    });
   const name = nameInTags(facts.tags) ?? lifecycle.actor;
   return { lifecycle, credentials, account: facts.account, userKey: facts.userKey, name };
-}
-
-/** Tags are kept in lower case by the token library; the file's name has the actor as it is. */
-function originalActor(file: string, tagged: string): string {
-  const named = parseLifecycle(path.basename(file, '.creds'))?.actor;
-  return named !== undefined && named.toLowerCase() === tagged.toLowerCase() ? named : tagged;
 }
 
 /** Enough to get past one silent broker. With more of them there is nothing to choose. */

@@ -38,12 +38,15 @@ export const OF_MANAGER: readonly StandingCredential[] = ['manager', 'manager-va
 
 export interface CredentialState {
   readonly name: StandingCredential;
-  /** `foreign`: another key has signed it than the one in use; told only by whoever has the keys. */
-  readonly state: 'fresh' | 'due' | 'expired' | 'missing' | 'unreadable' | 'foreign';
+  /**
+   * `misplaced`: the file holds a credential of another profile.
+   * `foreign`: another key has signed it than the one in use; told only by whoever has the keys.
+   */
+  readonly state: 'fresh' | 'due' | 'expired' | 'missing' | 'unreadable' | 'misplaced' | 'foreign';
   readonly expiresAtMs: number | undefined;
   /** When it is renewed; `Infinity`: never. */
   readonly renewAtMs: number;
-  /** The key that signed it; undefined where it cannot be read. */
+  /** The key that signed it; undefined where the file has none of this profile. */
   readonly issuer: string | undefined;
 }
 
@@ -65,6 +68,7 @@ export async function credentialState(
   } catch {
     return { ...none, state: 'unreadable' };
   }
+  if (!facts.name.startsWith(`${name} `)) return { ...none, state: 'misplaced' };
   const { expiresAtMs = Infinity, issuer } = facts;
   const dueMs = renewAtMs(facts);
   const state = expiresAtMs <= nowMs ? 'expired' : dueMs <= nowMs ? 'due' : 'fresh';
@@ -122,16 +126,18 @@ export async function renewStanding(o: {
   ensureSecretFolder(o.paths.credentialsFolder);
   const lifetimeMs = readMeshRecord(o.paths.root, o.trust.space)?.credentialLifetimeMs ?? Infinity;
   const names = o.only ?? STANDING;
-  const due = new Set<StandingCredential>();
+  const due = new Map<StandingCredential, CredentialState['state']>();
   for (const name of names) {
     const { state } = await provedState(o.paths, o.trust, name, o.nowMs);
-    if (state !== 'fresh' || !(await isOfToday(o, name))) due.add(name);
+    if (state !== 'fresh' || !(await isOfToday(o, name))) due.set(name, state);
   }
   const all = o.force === true || (o.together === true && due.size > 0);
   const renewed = names.filter((name) => all || due.has(name));
   for (const name of renewed) {
     const profile = PROFILES[name];
-    const before = await previous(o.paths.credential(name));
+    // Whoever holds the key of a misplaced one would read the answers to this one.
+    const before =
+      due.get(name) === 'misplaced' ? undefined : await previous(o.paths.credential(name));
     const minted = await mint({
       trust: o.trust,
       names: o.names,

@@ -374,6 +374,17 @@ test.each(['set', 'retire'] as const)(
   },
 );
 
+test.each(['renew', 'add'] as const)(
+  "%s signs nothing for another agent's key, whose holder would read the answers",
+  async (act) => {
+    const other = value(await agents.add(ask('key_holder'))).minted;
+    const who = ask(`mixed_up_${act}`);
+    value(await agents.add(who));
+    const mixedUp = new Agents(links, { keyOf: () => userKeyOf(other.creds) });
+    expect(value(await mixedUp[act](who)).minted.userKey).not.toBe(other.userKey);
+  },
+);
+
 test('a key that was renewed beside a change of rights is refused for as long as that lasts', async () => {
   const who = local('overtaken');
   const { minted } = value(await new Agents(links, { lifetimeMs: 60_000 }).add(ask(who.actor)));

@@ -282,10 +282,19 @@ export class Agents {
     return done(all.value.filter((a) => isLiving(a) && samePrincipal(a.lifecycle, who)));
   }
 
-  /** One more credential, for the key that its client has unless that was revoked: it never comes back. */
+  /**
+   * One more credential, for the key that its client has. Not for a revoked one, which never comes back, nor for
+   * another agent's: whoever holds a key reads all that is sent to its inbox.
+   */
   async #continue(agent: Agent): Promise<Outcome<IssuedAgent, AgentRefusal>> {
     const key = await this.#keyOf(agent.lifecycle);
-    const isUsable = key !== undefined && !this.#isRevoked(key.publicKey);
+    const all = key === undefined ? done([]) : await this.list();
+    if (all.kind !== 'done') return all;
+    const taken = keysOf(all.value.filter((a) => a.lifecycle.uid !== agent.lifecycle.uid));
+    const isUsable =
+      key !== undefined &&
+      !this.#isRevoked(key.publicKey) &&
+      taken.every((k) => k.key !== key.publicKey);
     const begin = await beginOf(this.#links, agent.lifecycle, agent.row.directBegin);
     if (begin.kind !== 'done') return begin;
     const row = { ...agent.row, directBegin: begin.value };
