@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
+import { type ConsumerInfo, isAllZeros, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import {
   chatFilter,
   done,
@@ -131,7 +131,7 @@ export class HistoryReader {
     if (pulled.kind === 'unknown') return pulled;
     if (pulled.kind !== 'done' || pulled.value.created !== begun.value.created) return SHARED;
     // Evicted posts are counted no more. It waits before those that the disk does not give back (ADR 101).
-    if (posts.value.length < wanted && pulled.value.num_pending > 0)
+    if (posts.value.length < wanted && (pulled.value.num_pending > 0 || isAllZeros(pulled.value)))
       return unknown('the broker counts posts that it does not give');
     return done({ posts: posts.value.filter((p) => p.seq <= (upTo ?? p.seq)), more });
   }

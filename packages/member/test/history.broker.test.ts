@@ -1,6 +1,6 @@
 import { JetStreamApi, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { chatFilter, historyDurable, refused } from '@plane3/protocol';
+import { chatFilter, done, historyDurable, refused } from '@plane3/protocol';
 import { failReads, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HistoryReader } from '../src/history.ts';
@@ -199,6 +199,16 @@ test('posts that the disk does not give back are no empty history', async () => 
   const history = new HistoryReader({ link, stream, prefix: NAMES.prefix, member: ALICE });
   const mend = failReads(own.store, stream);
   for (const seq of [1, 2]) await new JetStreamApi(link).atSeq(stream, seq);
+  expect(await history.read('team', { last: 5 })).toMatchObject({ kind: 'unknown' });
+  // Nor where a broker with an empty disk answers for the consumer.
+  const { consumerInfo } = JetStreamApi.prototype;
+  const asked = vi.spyOn(JetStreamApi.prototype, 'consumerInfo');
+  onTestFinished(() => asked.mockRestore());
+  asked.mockImplementationOnce(async (...a) => {
+    const o = await consumerInfo.apply(new JetStreamApi(link), a);
+    if (o.kind !== 'done') throw new Error(JSON.stringify(o));
+    return done({ ...o.value, num_pending: 0, delivered: { ...o.value.delivered, stream_seq: 0 } });
+  });
   expect(await history.read('team', { last: 5 })).toMatchObject({ kind: 'unknown' });
   mend();
   expect(await history.read('team', { last: 5 })).toMatchObject({ value: { posts: [{}, {}] } });

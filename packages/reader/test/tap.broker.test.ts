@@ -1,4 +1,4 @@
-import { JetStreamApi, type Link, type Msg } from '@plane3/link';
+import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import { done, refused } from '@plane3/protocol';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -117,13 +117,18 @@ test.each([
   },
 );
 
-test('nor because its own consumer has gone', async () => {
-  const s = await Space.make(nats, 'gone');
+const ZEROS = { num_pending: 0, delivered: { consumer_seq: 0, stream_seq: 0 } } as ConsumerInfo;
+
+test.each([
+  ['gone', refused('not-found', '10014')],
+  ['zeros', done(ZEROS)],
+])('nor is it empty because its own consumer is told as %s', async (name, told) => {
+  const s = await Space.make(nats, name);
   onTestFinished(() => s.close());
   const subject = `${s.names.prefix}.dlv.local.bob.${'b'.repeat(26)}`;
   must(await s.publisher.publish(subject, new Uint8Array(1), []));
   const api = new OneVanishes(s.link);
   must(await api.purge(s.names.streams.dlv, { subject }));
-  vi.spyOn(api, 'consumerInfo').mockResolvedValue(refused('not-found', '10014'));
+  vi.spyOn(api, 'consumerInfo').mockResolvedValue(told);
   expect(await new Tap(s.link, api, s.names).open(() => {})).toMatchObject({ kind: 'unknown' });
 });

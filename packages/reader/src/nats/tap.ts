@@ -73,10 +73,10 @@ export class Tap {
       // It waits before copies that the disk does not give back, of which the leader says that there are none (ADR 101).
       if (unread.kind === 'done' && !unread.value && !isThrough) {
         const own = await this.#api.consumerInfo(streams.dlv, name);
-        unread =
-          own.kind === 'done'
-            ? done(own.value.num_pending > 0 || own.value.delivered.consumer_seq >= next)
-            : unknown(causeOf(own)); // that it is gone says nothing of the stream
+        // That it is gone says nothing of the stream, nor do the zeros of a broker with an empty disk (ADR 113).
+        if (own.kind !== 'done') unread = unknown(causeOf(own));
+        else if (own.value.push_bound !== true) unread = unknown('its consumer is not bound');
+        else unread = done(own.value.num_pending > 0 || own.value.delivered.consumer_seq >= next);
       }
       isAsking = false;
       if (unread.kind !== 'done') loaded(inOurWords(unread));
