@@ -11,7 +11,7 @@ import { EndpointTimers } from '@plane3/timers';
 const root = path.resolve(process.argv[2] ?? '.');
 const afterMs = Number(process.argv[3] ?? 2) * 1_000;
 const names = spaceNames('main');
-const { server } = readMeshRecord(root, 'main');
+const { server, transport } = readMeshRecord(root, 'main');
 const endpoint = 'flow';
 // Timers belong to their instance: one that starts again under another id hears none of them.
 const file = path.join(root, 'flow.instance');
@@ -30,7 +30,7 @@ const connect = async (profile, args) => {
   };
   setInterval(renew, HALF_A_DAY_MS).unref();
   const credentials = () => Buffer.from(creds);
-  return openLink({ name: profile, servers: [server], transport: { kind: 'plain' }, credentials });
+  return openLink({ name: profile, servers: [server], transport, credentials });
 };
 const space = await connect('endpoint-author', { endpoint, instanceId });
 const records = await connect('record-writer', { endpoint });
