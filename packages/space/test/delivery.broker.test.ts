@@ -23,6 +23,7 @@ let broker: SpaceBroker;
 let space: Link;
 let vault: Link;
 let agent: { link: Link; lifecycle: Lifecycle };
+let connectAgent: () => Promise<Link>;
 beforeAll(async () => {
   broker = await SpaceBroker.provisioned();
   space = await broker.connect(await broker.mint('delivery', {}));
@@ -35,7 +36,8 @@ beforeAll(async () => {
     write: ['team', 'ops.>'],
   });
   if (o.kind !== 'done') throw new Error(JSON.stringify(o));
-  agent = { link: await broker.connect(o.value.minted), lifecycle: o.value.lifecycle };
+  connectAgent = () => broker.connect(o.value.minted);
+  agent = { link: await connectAgent(), lifecycle: o.value.lifecycle };
 });
 afterAll(() => broker.stop());
 
@@ -252,18 +254,23 @@ test('requests: the class rail in its queue, the instance rail, and the reply to
   await expect.poll(() => replies).toHaveLength(1);
 });
 
-test('a pattern that ends in a star reaches one segment, however wide the subscription', async () => {
-  const { prefix } = broker.names;
-  const got: string[] = [];
-  await agent.link.subscribe(`${prefix}.chat.*.*.ops.>`, (m) => got.push(m.subject));
-  const publisher = new Publisher(agent.link);
-  for (const channel of ['ops.a.b', 'ops.a'])
-    done(await publisher.publish(`${prefix}.chat.local.alice.${channel}`, body, undefined));
-  publisher.close();
-  done(await agent.link.flush());
-  await expect.poll(() => got).toContain(`${prefix}.chat.local.alice.ops.a`);
-  expect(got).toEqual([`${prefix}.chat.local.alice.ops.a`]);
-});
+// The broker turns its filter on for a whole connection; 2.9.10 did not where a sender is named.
+test.each(['*.*', 'local.alice'])(
+  'a pattern that ends in a star reaches one segment, however wide the subscription to %s',
+  async (sender) => {
+    const { prefix } = broker.names;
+    const link = await connectAgent();
+    const got: string[] = [];
+    await link.subscribe(`${prefix}.chat.${sender}.ops.>`, (m) => got.push(m.subject));
+    const publisher = new Publisher(link);
+    for (const channel of ['ops.a.b', 'ops.a'])
+      done(await publisher.publish(`${prefix}.chat.local.alice.${channel}`, body, undefined));
+    publisher.close();
+    done(await link.flush());
+    await expect.poll(() => got).toContain(`${prefix}.chat.local.alice.ops.a`);
+    expect(got).toEqual([`${prefix}.chat.local.alice.ops.a`]);
+  },
+);
 
 test('all of this left no violation in the log of the broker', () => {
   expect(broker.nats.violations()).toEqual([]);
