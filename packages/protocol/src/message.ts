@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { brokerHeadersIn } from './broker-headers.ts';
 import { isChannel } from './channels.ts';
 import { type Principal, parsePrincipal, principalId } from './ids.ts';
+import { namesSenderTwice } from './sender-twice.ts';
 import { parseChat, parseDirect } from './subjects.ts';
 
 /** The message of SPEC 5 (wire contract section 3). Unknown fields are kept and ignored. */
@@ -171,15 +172,17 @@ function isNestedWithin(text: string, depthMax: number): boolean {
   return true;
 }
 
-/** Bytes to a JSON value, or why not. Never throws. */
+/** Bytes to a JSON value and its text, or why not. Never throws. */
 export function parseJson(
   bytes: Uint8Array | string,
   depthMax: number = JSON_DEPTH_MAX,
-): { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly why: string } {
+):
+  | { readonly ok: true; readonly value: unknown; readonly text: string }
+  | { readonly ok: false; readonly why: string } {
   try {
     const text = typeof bytes === 'string' ? bytes : utf8.decode(bytes);
     if (!jsonDepthWithin(text, depthMax)) return { ok: false, why: 'nested too deep' };
-    return { ok: true, value: JSON.parse(text) };
+    return { ok: true, value: JSON.parse(text), text };
   } catch {
     return { ok: false, why: 'not JSON in UTF-8' };
   }
@@ -242,6 +245,7 @@ function readMessage(
   if (typeof message === 'string') return anomaly('malformed-json', message);
   if (message.from.id !== principalId(from))
     return anomaly('sender-mismatch', `from.id is not ${principalId(from)}`);
+  if (namesSenderTwice(json.text)) return anomaly('sender-mismatch', 'the sender is named twice');
   return { kind: 'message', message };
 }
 

@@ -270,3 +270,36 @@ describe('a direct message', () => {
     expect(judgeDirect(P, at, bytes(body), [])).toMatchObject({ kind: 'anomaly', anomaly });
   });
 });
+
+describe('a sender that is named twice, of which some parsers read the first', () => {
+  const text = JSON.stringify(post);
+  const ahead = (fields: string): string => `{${fields},${text.slice(1)}`;
+  const inFrom = (fields: string): string => text.replace('"from":{', `"from":{${fields},`);
+  const BOSS = '{"id":"local.boss","name":"boss"}';
+
+  it.each([
+    ahead(`"from":${BOSS}`),
+    ahead(`"\\u0066r\\u006Fm" \n: {"\\u0069d":"local.boss"}`),
+    ahead(`"x":"{[\\\\","y":["\\"{"],"from":${BOSS}`),
+    ahead('"from":null'),
+    inFrom('"id":"local.boss"'),
+    inFrom('"x":{"y":[]},"i\\u0064":"local.boss"'),
+  ])('is refused: %s', (body) => {
+    expect(judge(body)).toMatchObject({ anomaly: 'sender-mismatch' });
+    const direct = bytes(body.replace('"channel":"team"', '"to":"local.bob"'));
+    expect(judgeDirect(P, `${P}.inst.local.bob.local.alice`, direct, [])).toMatchObject({
+      anomaly: 'sender-mismatch',
+    });
+  });
+
+  it.each([
+    ahead(`"quoted":${text},"list":["from","id",${text}]`),
+    ahead(`"x":${JSON.stringify(text)},"y":"from"`),
+    ahead(`"From":${BOSS},"x":{"id":1,"id":2}`),
+    inFrom(`"from":${BOSS},"x":"id"`),
+    text.replace('"from"', '"\\u0066rom"'),
+    `${text.slice(0, -1)},"x":${BOSS}}`,
+  ])('is not seen in unknown fields: %s', (body) => {
+    expect(judge(body)).toMatchObject({ kind: 'post' });
+  });
+});
