@@ -20,6 +20,7 @@ import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
 import { revoking } from './revoking.ts';
+import { unprovedStars } from './star-rights.ts';
 import { table } from './table.ts';
 import { syncStore } from './unsynced.ts';
 
@@ -59,6 +60,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
   };
   const issued = await withAdmin(mesh, async (links) => {
+    await warnOfStars(mesh, links, f);
     // Of two at once each would find none and make its own.
     const lock = await takeStartLock(`${mesh.paths.meshRecord}.agent.${actor}.lock`);
     try {
@@ -90,6 +92,12 @@ function warnOfStreamInfo(mesh: MeshContext, { row, lifecycle: { actor } }: Issu
     );
 }
 
+async function warnOfStars(mesh: MeshContext, links: AdminLinks, f: AgentFlags): Promise<void> {
+  const { serverVersion } = await links.get('operator-vault');
+  const text = unprovedStars(f.read ?? [], serverVersion);
+  if (text !== undefined) mesh.out.warn(text);
+}
+
 function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgent): void {
   if (skipsDirect === true) mesh.out.warn(skippedText(lifecycle));
 }
@@ -113,14 +121,15 @@ const CREDENTIAL_HELD_MS_MAX = 1_500;
 /** Old key revoked, rights recorded, hand-overs taken back; then the daemon must have settled it. */
 export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
   requirePatterns(f);
-  const issued = await revoking(mesh, (agents) =>
-    agents.set(localPrincipal(actor), {
+  const issued = await revoking(mesh, async (agents, links) => {
+    await warnOfStars(mesh, links, f);
+    return agents.set(localPrincipal(actor), {
       ...(f.read === undefined ? {} : { read: f.read }),
       ...(f.write === undefined ? {} : { write: f.write }),
       ...(f.smallMessages === undefined ? {} : { smallMessages: f.smallMessages }),
       ...(f.streamInfo === undefined ? {} : { streamInfo: f.streamInfo }),
-    }),
-  );
+    });
+  });
   const { keys } = issued.row;
   const older = keys.map((k) => k.key).filter((key) => key !== issued.minted.userKey);
   // Before the agent can be back, the daemon puts what was purged ahead of what came since.

@@ -54,13 +54,13 @@ async function warnOfUnheard({ out }: MeshContext, links: AdminLinks): Promise<v
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */
 export async function revoking<T>(
   mesh: MeshContext,
-  act: (agents: Agents) => Promise<Outcome<T>>,
+  act: (agents: Agents, links: AdminLinks) => Promise<Outcome<T>>,
 ): Promise<T> {
   let signedBy: Trust | undefined;
   const once = () =>
     withAdmin(mesh, async (links) => {
       signedBy = links.trust;
-      const result = proved(await act(revokerOf(mesh, links)));
+      const result = proved(await act(revokerOf(mesh, links), links));
       await warnOfUnheard(mesh, links);
       return result;
     });

@@ -41,7 +41,7 @@ export {
   REPLAYED_ROLES,
   streamsWithDurables,
 } from './grants/operator.ts';
-export { enforceable } from './grants/patterns.ts';
+export { endsInStar, enforceable } from './grants/patterns.ts';
 export {
   type GrantContext,
   grantLines,
