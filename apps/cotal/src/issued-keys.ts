@@ -1,19 +1,28 @@
 import { readFile } from 'node:fs/promises';
 import { connectedUsers } from '@plane3/deliveryd';
 import { credentialFacts } from '@plane3/link';
-import { isPlane3Error, parseLifecycle } from '@plane3/protocol';
+import { isPlane3Error, parseLifecycle, principalId } from '@plane3/protocol';
 import { PROFILES } from '@plane3/space';
 import type { AdminLinks, IssuedKey } from '@plane3/space/nats';
 import type { agentFiles } from './context.ts';
 
-/** Of the credentials in these files. One that is damaged or gone tells nothing, and stops no revocation. */
-export async function issuedKeys(files: ReturnType<typeof agentFiles>): Promise<IssuedKey[]> {
+/**
+ * Of the credentials in these files. One that is damaged or gone tells nothing, and stops no revocation.
+ * Nor does somebody else's count, which may be the daemon's.
+ */
+export async function issuedKeys(
+  files: ReturnType<typeof agentFiles>,
+  onMisplaced?: (what: string) => void,
+): Promise<IssuedKey[]> {
   const keys: IssuedKey[] = [];
   for (const { file, lifecycle } of files) {
     const facts = await readFile(file)
       .then(credentialFacts)
       .catch(() => undefined);
-    if (facts?.expiresAtMs !== undefined)
+    if (facts === undefined) continue;
+    if (facts.name !== `agent ${principalId(lifecycle)}`)
+      onMisplaced?.(`${file} holds the credential of ${facts.name}`);
+    else if (facts.expiresAtMs !== undefined)
       keys.push({ lifecycle, publicKey: facts.userKey, expiresAtMs: facts.expiresAtMs });
   }
   return keys;

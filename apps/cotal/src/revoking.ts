@@ -28,7 +28,9 @@ export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
     issuedTo: async (who) => {
       const isOwn = (x: { readonly lifecycle: Lifecycle }) => samePrincipal(x.lifecycle, who);
-      const filed = await issuedKeys(agentFiles(mesh).filter(isOwn));
+      const filed = await issuedKeys(agentFiles(mesh).filter(isOwn), (what) =>
+        mesh.out.warn(`${what}: that is not revoked, and whoever has read the file has it`),
+      );
       const connected = await connectedKeys(links, (why) =>
         mesh.out.warn(
           `not all connections were listed (${why}): a key that neither the agent's row nor its file names is missed`,

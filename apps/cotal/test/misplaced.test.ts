@@ -2,10 +2,18 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { spaceNames } from '@plane3/protocol';
-import { mint, newUid, spacePaths, TrustStore, writeSecretFile } from '@plane3/space';
+import {
+  type MintRequest,
+  mint,
+  newUid,
+  spacePaths,
+  TrustStore,
+  writeSecretFile,
+} from '@plane3/space';
 import { afterAll, expect, test } from 'vitest';
 import { identityOf } from '../src/context.ts';
 import { provedState, renewStanding } from '../src/credentials.ts';
+import { issuedKeys } from '../src/issued-keys.ts';
 
 const root = mkdtempSync(path.join(tmpdir(), 'misplaced-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -39,4 +47,27 @@ test("nobody acts by a credential in another lifecycle's file", async () => {
   expect(await inFileOf({})).toMatchObject({ lifecycle });
   for (const other of [{ actor: 'bob' }, { uid: newUid() }])
     await expect(inFileOf(other)).rejects.toMatchObject({ code: 'credential-unreadable' });
+});
+
+const bob = { owner: 'local', actor: 'bob', uid: newUid() };
+async function inBobsFile(o: Partial<MintRequest<'agent' | 'delivery'>>): Promise<string> {
+  const args = { allowSubscribe: [], allowPublish: [] };
+  const minted = await mint({ trust, names, profile: 'agent', args, lifecycle: bob, ...o });
+  writeSecretFile(paths.agentCredential(bob), minted.creds);
+  return minted.userKey;
+}
+
+test.each([
+  ['its own', true, {}],
+  ['that of another life of it', true, { lifecycle: { ...bob, uid: newUid() } }],
+  ["another agent's", false, { lifecycle: { ...bob, actor: 'Bob' } }],
+  ["the daemon's", false, { profile: 'delivery' }],
+] as const)("%s in an agent's file is revoked with it: %s", async (_, isOwn, o) => {
+  const publicKey = await inBobsFile(o);
+  const told: string[] = [];
+  const files = [{ file: paths.agentCredential(bob), lifecycle: bob }];
+  expect(await issuedKeys(files, (what) => told.push(what))).toMatchObject(
+    isOwn ? [{ publicKey }] : [],
+  );
+  expect(told).toHaveLength(isOwn ? 0 : 1);
 });
