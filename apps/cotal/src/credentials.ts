@@ -39,7 +39,7 @@ export const OF_MANAGER: readonly StandingCredential[] = ['manager', 'manager-va
 export interface CredentialState {
   readonly name: StandingCredential;
   /**
-   * `misplaced`: the file holds a credential of another profile.
+   * `misplaced`: the file holds a credential of another profile or principal.
    * `foreign`: another key has signed it than the one in use; told only by whoever has the keys.
    */
   readonly state: 'fresh' | 'due' | 'expired' | 'missing' | 'unreadable' | 'misplaced' | 'foreign';
@@ -68,7 +68,9 @@ export async function credentialState(
   } catch {
     return { ...none, state: 'unreadable' };
   }
-  if (!facts.name.startsWith(`${name} `)) return { ...none, state: 'misplaced' };
+  // The principal too: earlier releases renewed a misplaced one for its lifecycle and key.
+  if (facts.name !== `${name} local.${name.replaceAll('-', '_')}`)
+    return { ...none, state: 'misplaced' };
   const { expiresAtMs = Infinity, issuer } = facts;
   const dueMs = renewAtMs(facts);
   const state = expiresAtMs <= nowMs ? 'expired' : dueMs <= nowMs ? 'due' : 'fresh';

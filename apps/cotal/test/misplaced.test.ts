@@ -71,3 +71,10 @@ test.each([
   );
   expect(told).toHaveLength(isOwn ? 0 : 1);
 });
+
+test("a standing one that an earlier release has signed for an agent's key gets its own", async () => {
+  const shared = await mint({ trust, names, profile: 'operator', args: {}, lifecycle: bob });
+  writeSecretFile(paths.credential('operator'), shared.creds);
+  await renewStanding({ trust, names, paths, nowMs: Date.now(), only: ['operator'] });
+  expect((await identityOf(paths.credential('operator'))).userKey).not.toBe(shared.userKey);
+});
