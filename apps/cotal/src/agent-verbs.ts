@@ -13,7 +13,7 @@ import { credentialEnd, ensureSecretFolder, TrustStore, writeSecretFile } from '
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
-import { previous } from './credentials.ts';
+import { keptKey } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
 import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
@@ -45,7 +45,7 @@ const requirePatterns = (f: AgentFlags): void => {
 /** What runs as an agent reads the file of this root at each connect, and goes on with the same key only. */
 const agentsOf = ({ paths }: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
-    keyOf: async (agent) => (await previous(paths.agentCredential(agent)))?.userKey,
+    keyOf: (agent) => keptKey(paths.agentCredential(agent), links.trust),
   });
 
 export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {

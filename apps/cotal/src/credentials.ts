@@ -146,7 +146,7 @@ export async function renewStanding(o: {
       profile: name,
       args: {},
       lifetimeMs: Math.min(profile.lifetimeMs, lifetimeMs),
-      ...(before === undefined ? {} : before),
+      ...(before === undefined ? {} : { lifecycle: before.lifecycle, userKey: before.userKey }),
     });
     writeSecretFile(o.paths.credential(name), minted.creds);
   }
@@ -164,13 +164,28 @@ const isOfToday = async (
   });
 
 /** Key and lifecycle of the file as it stands; what cannot be read is replaced whole. */
-export async function previous(
+async function previous(
   file: string,
-): Promise<{ readonly lifecycle: Lifecycle; readonly userKey: UserKey } | undefined> {
+): Promise<
+  | { readonly lifecycle: Lifecycle; readonly userKey: UserKey; readonly facts: CredentialFacts }
+  | undefined
+> {
   try {
     const { lifecycle, credentials } = await identityOf(file);
-    return { lifecycle, userKey: await userKeyOf(new TextDecoder().decode(credentials())) };
+    const bytes = credentials();
+    const userKey = await userKeyOf(new TextDecoder().decode(bytes));
+    return { lifecycle, userKey, facts: await credentialFacts(bytes) };
   } catch {
     return undefined;
   }
+}
+
+/** The key in an agent's file, if a renewal may go on with it. */
+export async function keptKey(file: string, trust: Trust): Promise<UserKey | undefined> {
+  const before = await previous(file);
+  if (before === undefined) return undefined;
+  const { issuer, expiresAtMs = Infinity } = before.facts;
+  // Anybody can sign a token that names this agent and a key of their own.
+  const isOurs = issuer === trust.signer('space').getPublicKey();
+  return isOurs && expiresAtMs >= trust.forgottenBeforeMs() ? before.userKey : undefined;
 }

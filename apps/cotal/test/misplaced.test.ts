@@ -12,7 +12,7 @@ import {
 } from '@plane3/space';
 import { afterAll, expect, test } from 'vitest';
 import { identityOf } from '../src/context.ts';
-import { provedState, renewStanding } from '../src/credentials.ts';
+import { keptKey, provedState, renewStanding } from '../src/credentials.ts';
 import { issuedKeys } from '../src/issued-keys.ts';
 
 const root = mkdtempSync(path.join(tmpdir(), 'misplaced-'));
@@ -77,4 +77,18 @@ test("a standing one that an earlier release has signed for an agent's key gets 
   writeSecretFile(paths.credential('operator'), shared.creds);
   await renewStanding({ trust, names, paths, nowMs: Date.now(), only: ['operator'] });
   expect((await identityOf(paths.credential('operator'))).userKey).not.toBe(shared.userKey);
+});
+
+test('a renewal keeps no key that a stranger has signed for', async () => {
+  await inBobsFile({ trust: await new TrustStore(root).create('other') });
+  expect(await keptKey(paths.agentCredential(bob), trust)).toBeUndefined();
+});
+
+test('a renewal keeps an expired key, but none whose revocation is forgotten', async () => {
+  const lifetimeMs = -2 * 86_400_000;
+  const publicKey = await inBobsFile({ lifetimeMs });
+  expect(await keptKey(paths.agentCredential(bob), trust)).toMatchObject({ publicKey });
+  trust.revoke('space', publicKey, Date.now() + lifetimeMs);
+  trust.forgetExpired(Date.now());
+  expect(await keptKey(paths.agentCredential(bob), trust)).toBeUndefined();
 });

@@ -382,6 +382,11 @@ export class Trust {
     this.#revoked.forgetExpired(brokerMs);
   }
 
+  /** Of a credential that ended before then nobody knows any more whether it was revoked. */
+  forgottenBeforeMs(): number {
+    return this.#revoked.expiredBeforeS() * 1_000;
+  }
+
   /** Of all accounts. Unlike {@link revocations} it reads no record, and so throws for no unreadable one. */
   revokedKeys(): string[] {
     return this.#revoked.keys();
