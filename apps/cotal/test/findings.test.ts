@@ -278,6 +278,19 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     { durables: [{ agent: 'bob', detail: 'ack_policy is none, not explicit' }] },
   ],
   ['a key without a row', 'key-unrecorded', { unrecorded: [{ agent: 'bob', lives: false }] }],
+  [
+    'two agents with one key',
+    'key-shared',
+    {
+      issued: ['bob', 'eve'].map((actor) => ({
+        lifecycle: { owner: 'local', actor, uid: actor },
+        isRetired: false,
+        sinceMs: 0,
+        untilMs: Number.MAX_SAFE_INTEGER,
+        keys: [actor, 'UA'],
+      })),
+    },
+  ],
   ['many revoked keys', 'many-revoked', { revokedKeys: 6_001 }],
   ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
   ['a hidden read', 'hidden-read', { hidden: { name: 'chathist_local-eve', broker: 'n1' } }],
@@ -346,7 +359,9 @@ test.each([
 ])('a credential of 30 days with %i h left, retired: %s', (leftH, isRetired, ids) => {
   const lifecycle = { owner: 'local', actor: 'bob', uid: 'u' };
   const untilMs = NOW_MS + leftH * HOUR_MS;
-  const issued = [{ lifecycle, isRetired, sinceMs: untilMs - 720 * HOUR_MS, untilMs }];
+  const issued = [
+    { lifecycle, isRetired, sinceMs: untilMs - 720 * HOUR_MS, untilMs, keys: ['UA'] },
+  ];
   expect(findingsOf({ ...WELL, issued }).map((f) => f.id)).toEqual(ids);
 });
 

@@ -57,6 +57,8 @@ interface Issued {
   /** The last change of its row, which for a living one is its last credential. */
   readonly sinceMs: number;
   readonly untilMs: number;
+  /** Public keys that the broker still takes. */
+  readonly keys: readonly string[];
 }
 
 /** An agent's read of history that has given out more than there is. */

@@ -271,7 +271,12 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
   const issued = agents.value.flatMap(({ lifecycle, row }) => {
     const untilMs = credentialEnd(row, revoked);
     const isRetired = row.retiredAt !== undefined;
-    return untilMs === undefined ? [] : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs }];
+    const keys = row.keys
+      .filter((k) => k.expiresAt > Date.now() && !(k.key in revoked))
+      .map((k) => k.key);
+    return untilMs === undefined
+      ? []
+      : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs, keys }];
   });
   const replays = await replaysOf(mesh.names, links, living);
   return {

@@ -17,6 +17,7 @@ const NAMED_MAX = 20;
 export const keyFindings = (f: Facts): Finding[] => [
   ...manyRevoked(f),
   ...unrecordedKeys(f),
+  ...sharedKeys(f),
   ...retiredLetIn(f),
   ...revokedLetIn(f),
   ...endingCredentials(f),
@@ -33,6 +34,23 @@ function manyRevoked({ revokedKeys }: Facts): Finding[] {
       'each counts until a day after its credential ends; retire agents, and change their rights, less often',
     ),
   ];
+}
+
+/** As an earlier release left them, where it renewed a credential in the wrong file (ADR 117). */
+function sharedKeys({ issued = [] }: Facts): Finding[] {
+  const living = issued.filter((a) => !a.isRetired && a.lifecycle.owner === 'local'); // only those have files
+  const holders = new Map(living.flatMap((a) => a.keys.map((key) => [key, a.lifecycle] as const)));
+  return living
+    .flatMap(({ lifecycle, keys }) => {
+      const other = keys.map((key) => holders.get(key)).find((holder) => holder !== lifecycle);
+      if (other === undefined) return [];
+      return fault(
+        'key-shared',
+        `${principalId(lifecycle)} and ${principalId(other)} have the same key: each can read what the other is sent`,
+        `cotal agent set ${lifecycle.actor} && cotal agent set ${other.actor}`,
+      );
+    })
+    .slice(0, NAMED_MAX);
 }
 
 const retiredLetIn = ({ issued = [], nowMs }: Facts): Finding[] =>
