@@ -1,3 +1,4 @@
+import { ERRORS } from '@plane3/protocol';
 import type { MeshRecord } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { requireAsRead } from '../src/broker-step.ts';
@@ -26,3 +27,7 @@ test.each(['daemon', 'manager'] as const)(
     );
   },
 );
+
+test('the repair of a lone replica first stops the manager that the refused start has left', () => {
+  expect(ERRORS['lone-replica'].help).toContain('cotal down, then cotal up --replicas 3');
+});

@@ -330,7 +330,7 @@ export const ERRORS = {
     'refuse',
     3,
     'on a cluster one replica is not enough: a killed broker gives out again what a leave took back',
-    'give the streams more: cotal up --replicas 3',
+    'give the streams more: cotal down, then cotal up --replicas 3',
   ),
   'stream-mismatch': e(
     'space',
