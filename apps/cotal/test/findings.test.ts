@@ -464,6 +464,11 @@ test.each<[string, string, Partial<StatusPart>]>([
   expect(findingsOf({ ...WELL, ...ofPart(name, p), further })).toHaveLength(1);
 });
 
+test('full members are told of each shard, also where another has as many', () => {
+  const full = ofPart('fan_out', { counters: { members_full: 1 } });
+  expect(findingsOf({ ...WELL, ...full, further: [{ seat: serves, ...full }] })).toHaveLength(2);
+});
+
 test('the shards of one process are of one daemon, though each has its own incarnation', () => {
   const first = { ...WELL, status: undefined, seat: mute };
   const alike = [{ seat: { ...mute, incarnation: 'other' } }];

@@ -9,12 +9,14 @@ const holderOf = (seat: Seat | undefined): string | undefined =>
 /** What is wrong with the shards behind the first, and not said of an earlier one already. */
 export function shardFindings(f: Facts): Finding[] {
   const said = new Set(partFindings(f).map((x) => x.what));
+  // Each shard counts its own: the same number is of other members.
+  const isNew = (x: Finding): boolean => x.id === 'members-full' || !said.has(x.what);
   return f.further.flatMap(({ seat, status }, i) => {
     const shard = i + 1;
     const isWithFirst = holderOf(seat) === holderOf(f.seat);
     if (status === undefined)
       return isWithFirst && seat.kind === f.seat?.kind ? [] : [unserved(shard, seat)];
-    const own = partFindings({ ...f, status }).filter((x) => !said.has(x.what));
+    const own = partFindings({ ...f, status }).filter(isNew);
     for (const { what } of own) said.add(what);
     return own.map((x) => ({
       ...(isWithFirst ? x : elsewhere(x)),
