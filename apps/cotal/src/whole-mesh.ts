@@ -111,6 +111,7 @@ export async function ensureMesh(
     paths: ctx.paths,
     nowMs: Date.now(),
   });
+  const isSigned = signed.length > 0 || trust.isRotating('system');
   await finishRotation(mesh);
   ctx.out.step('waiting until manager and daemon serve');
   // Neither waits for the other: two programs begin in the time of one.
@@ -122,7 +123,7 @@ export async function ensureMesh(
   // If one fails the other is there all the same, and has to be found by whoever stops the rest.
   await Promise.allSettled([...both, durables]);
   const [manager, { daemon, wasEndLost }] = await Promise.all(both);
-  const isChanged = (await durables) || repaired || wasEndLost || signed.length > 0;
+  const isChanged = (await durables) || repaired || wasEndLost || isSigned;
   return { mesh, broker, repaired: isChanged, manager, daemon };
 }
 

@@ -324,7 +324,9 @@ test('the $SYS pair is rotated on the running mesh, and half a pair is named and
   // As a kill before any write leaves it: a second key that counts.
   const isRotating = () => new TrustStore(mesh.root).open('main').isRotating('system');
   new TrustStore(mesh.root).beginRotation('main', 'system');
-  expect((await mesh.run('up')).stderr).toContain('it is finished');
+  const finishing = await mesh.run('up');
+  expect(finishing.stderr).toContain('it is finished');
+  expect(finishing.stdout).not.toContain('nothing to do');
   expect(isRotating()).toBe(false);
   expect(await mesh.ok('liveness', 'nobody')).toMatchObject({ verdict: 'gone' });
 });
