@@ -60,6 +60,10 @@ it.each([
   [{ active: 5e9 }, 'node-3'],
   [{ active: 0, current: false }, 'node-3'],
   [undefined, 'lacks a broker'],
+  [
+    { offline: true, name: 'Server name unknown at this time (peerID: iE6EAnck)' },
+    'a broker of CHAT other than node-2 is away',
+  ],
 ])('a broker that is away is told: %j', async (third, told) => {
   const looks = [stream(() => third), stream(() => third)];
   await expect(requirePeers(looks, time)).rejects.toThrow(told);

@@ -25,6 +25,8 @@ const FOLLOWED_WITHIN_MS = 60 * 60_000;
 /** A list asks every durable, and the brokers are busy. */
 const LIST_EVERY_MS = 1_000;
 const DELETE_TRIES_MAX = 3;
+/** What a broker calls one that it has not heard of since its own start. */
+const NAMELESS = 'Server name unknown';
 
 /**
  * A cluster that gives up the transfer of an earlier restore removes the stream of that name, even one
@@ -67,9 +69,14 @@ function absentOf(info: StreamInfo, heard = heardOf(info)): string[] {
   const { name, num_replicas: replicas } = info.config;
   const peers = info.cluster?.replicas ?? [];
   if (peers.length < replicas - 1) return [`${name} lacks a broker`];
+  const others = [...new Set(heard)].filter((n) => n && !n.startsWith(NAMELESS)).sort();
   return peers
     .filter((p) => !heard.includes(p.name))
-    .map((p) => `broker ${p.name} of ${name} is away`);
+    .map((p) =>
+      p.name.startsWith(NAMELESS)
+        ? `a broker of ${name} other than ${others.join(' and ')} is away`
+        : `broker ${p.name} of ${name} is away`,
+    );
 }
 
 /** The broker that gives a transfer up leaves that stream, and the others go on with an empty one. */
