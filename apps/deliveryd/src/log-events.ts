@@ -85,6 +85,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'timers.passed-over': 'the durable of an endpoint had passed over fires; they were fired again',
   'timers.rearmed': 'a timer that the broker had lost was armed again',
   'timers.overdue': 'timers are due and did not fire',
+  'timers.unheard':
+    'fires wait for an endpoint whose durable has no leader: start the brokers that are down',
   'timers.not-compared': 'armed timers could not be compared with waiting ones',
   'disconnects.unheard':
     'the observer cannot listen for ended connections, and why: a direct attachment runs out instead',

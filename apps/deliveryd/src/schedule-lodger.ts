@@ -9,8 +9,8 @@ import type { StandingLinks } from './standing-links.ts';
 
 /** After a comparison that failed or had too much to do. */
 const SOON_MS = 5_000;
-/** Timers do not fire. */
-const TROUBLES: readonly string[] = ['timers.unavailable', 'timers.overdue'];
+/** Timers do not fire, or are not heard. */
+const TROUBLES: readonly string[] = ['timers.unavailable', 'timers.overdue', 'timers.unheard'];
 /** It backs off for a moment at each renewal of a credential: only what lasts is a warning. */
 const DOWN_AFTER_MS = 5_000;
 
@@ -20,13 +20,15 @@ export function timerLog(
 ): (e: WriterEvent) => void {
   const component = 'schedule-writer';
   let cancel: (() => void) | undefined;
+  let why = '';
   return (e) => {
     log[TROUBLES.includes(e.event) ? 'warn' : 'info']({ component, ...e }, e.event);
-    if (e.event === 'timers.backing-off')
+    if (e.event === 'timers.backing-off') {
+      why = e.why;
       cancel ??= timers.after(DOWN_AFTER_MS, () =>
-        log.warn({ event: 'timers.down', component, why: e.why }, 'no timer is armed'),
+        log.warn({ event: 'timers.down', component, why }, 'no timer is armed'),
       );
-    else if (e.event === 'timers.serving' || e.event === 'timers.stopped') {
+    } else if (e.event === 'timers.serving' || e.event === 'timers.stopped') {
       cancel?.();
       cancel = undefined;
     }

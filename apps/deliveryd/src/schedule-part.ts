@@ -33,6 +33,7 @@ export function schedulePart(s: WriterStatus, startedMs: number): StatusPart {
           }),
     },
     facts: {
+      ...(s.leaderless === undefined ? {} : { trouble: 'no-leader' }),
       ...(seen === undefined ? {} : { as_of: clockTime(seen.asOfMs) }),
       ...(seen?.nextDueMs === undefined ? {} : { next_due: clockTime(seen.nextDueMs) }),
       ...(s.notCompared === undefined ? {} : { not_compared: s.notCompared.slice(0, TEXT_MAX) }),
@@ -46,6 +47,12 @@ function stateOf(s: WriterStatus): string {
 }
 
 function reasonOf(s: WriterStatus): string | undefined {
+  if (s.leaderless !== undefined) {
+    const [first, ...others] = s.leaderless;
+    const effect = s.state === 'serving' ? 'expiries are not heard' : 'no timer is armed';
+    const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+    return `${effect}: the durable ${first}${more} has no leader; start the brokers that are down`;
+  }
   if (s.state === 'backing-off' && s.untilMs !== undefined)
     return `backing off until ${clockTime(s.untilMs)}: ${s.why}`;
   if (s.state !== 'serving') return s.why;

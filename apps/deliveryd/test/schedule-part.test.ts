@@ -62,6 +62,17 @@ describe('the schedule writer in the status', () => {
     });
   });
 
+  it.each([
+    ['opening', ['timerw_main'], 'no timer is armed: the durable timerw_main'],
+    ['serving', ['fire_a', 'fire_b'], 'expiries are not heard: the durable fire_a (and 1 more)'],
+  ] as const)('names a durable without a leader, and the remedy: %s', (state, leaderless, told) => {
+    expect(schedulePart(status({ state, leaderless }), 1)).toMatchObject({
+      state: 'degraded',
+      reason: `${told} has no leader; start the brokers that are down`,
+      facts: { trouble: 'no-leader' },
+    });
+  });
+
   it('says until when it backs off, or what is missing', () => {
     const waiting = { state: 'backing-off', untilMs: 1_000, why: 'pull: connection lost' } as const;
     expect(schedulePart(status(waiting), 1)).toMatchObject({

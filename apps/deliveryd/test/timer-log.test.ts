@@ -17,3 +17,12 @@ test.each([
   vi.advanceTimersByTime(60_000);
   expect(warn).toHaveBeenCalledTimes(warnings);
 });
+
+test('the warning has the latest reason', () => {
+  vi.useFakeTimers();
+  const warn = vi.fn();
+  const tell = timerLog({ info: () => {}, warn }, timeOf(undefined).timers);
+  for (const why of ['one', 'another']) tell({ event: 'timers.backing-off', why, waitMs: 100 });
+  vi.advanceTimersByTime(60_000);
+  expect(warn.mock.calls[0]?.[0]).toMatchObject({ event: 'timers.down', why: 'another' });
+});

@@ -8,7 +8,7 @@ export {
   JetStreamApi,
   type NamedConsumerConfig,
 } from './api.ts';
-export { isAllZeros, isByLeader, NO_LEADER } from './api-answers.ts';
+export { isAllZeros, isByLeader, NO_LEADER, untilLeaderAnswers } from './api-answers.ts';
 export {
   type AtomicBatches,
   BATCH_MESSAGES_MAX,

@@ -85,6 +85,7 @@ export interface Schedules {
   /**
    * The sequence up to which the durable of this instance gives out no fire any more; 0 if it has none.
    * One that stands beyond the end of the stream is set back first, so that it gets the next fire.
+   * Refused with `no-leader` as in {@link OpenRefusal}.
    */
   passedThrough(instanceId: string): Promise<Outcome<number, string>>;
   arm(order: ArmOrder): Promise<Outcome<number, ArmRefusal>>;
@@ -159,6 +160,8 @@ export type OpenRefusal =
   | 'permission-denied'
   | 'credential'
   | 'transport'
+  /** Of the durable that the detail names. An election may help, or only a broker that comes back. */
+  | 'no-leader'
   | 'rejected';
 
 /** One life of the writer's own connections. After `close` nothing of it calls or is called. */
@@ -215,6 +218,13 @@ export type WriterEvent =
   | { readonly event: 'timers.rearmed'; readonly count: number }
   /** A pass fired timers again whose runs wait, though their durables are past the fire (ADR 55). */
   | { readonly event: 'timers.passed-over'; readonly count: number }
+  /** Fires wait behind so many durables without a leader, of which this is one. Once, until none is left. */
+  | {
+      readonly event: 'timers.unheard';
+      readonly why: string;
+      readonly durable: string;
+      readonly count: number;
+    }
   | { readonly event: 'timers.not-compared'; readonly why: string }
   | {
       readonly event: 'timers.refused';

@@ -39,6 +39,7 @@ const OUTAGES_MAX = 16;
 /** A fire that its run has not answered is looked for again in every tenth pass. */
 const UNANSWERED_CHECK_EVERY = 10;
 const NONE: ReadonlyMap<number, number> = new Map();
+const UNHEARD = 'a durable of fires has no leader';
 
 /** Of durables, by instance. Each is asked once a pass: set back twice it would pass over what was fired between. */
 type Positions = Map<string, Promise<Outcome<number, string>>>;
@@ -71,6 +72,13 @@ export class ReconcileMemory {
   why: string | undefined;
   /** In a row, up to the last. */
   passesFailed = 0;
+  /** Durables without a leader for which a fire waits, by the last pass that could tell. */
+  unheard: readonly string[] = [];
+
+  /** Those, unless the last pass has failed for something else. */
+  get leaderless(): readonly string[] {
+    return this.why === UNHEARD ? this.unheard : [];
+  }
 
   /** Between two sessions a stream may have lost its end, and given its sequences again or kept them used. */
   doubt(): void {
@@ -129,7 +137,8 @@ export class Reconciler {
       });
       if (this.#stopping) return;
       const why = this.#why;
-      if (why !== undefined && why !== memory.why) emit({ event: 'timers.not-compared', why });
+      if (why !== undefined && why !== memory.why && why !== UNHEARD)
+        emit({ event: 'timers.not-compared', why });
       memory.why = why;
       memory.passesFailed = why === undefined ? 0 : memory.passesFailed + 1;
       const tookMs = clock.monotonicMs() - beganMs;
@@ -266,7 +275,23 @@ export class Reconciler {
     });
     if (rearmed > 0) emit({ event: 'timers.rearmed', count: rearmed });
     if (passedOver > 0) emit({ event: 'timers.passed-over', count: passedOver });
+    await this.#tellUnheard(positions);
     return c.unanswered;
+  }
+
+  async #tellUnheard(positions: Positions): Promise<void> {
+    const { memory, emit } = this.#d;
+    const all = (await Promise.all(positions.values()))
+      .flatMap((o) => (o.kind === 'refused' && o.reason === 'no-leader' ? [o.detail] : []))
+      .sort();
+    const [durable] = all;
+    if (this.#stopping) return;
+    if (durable !== undefined) {
+      this.#fail(UNHEARD);
+      if (memory.unheard.length === 0)
+        emit({ event: 'timers.unheard', why: UNHEARD, durable, count: all.length });
+    }
+    if (durable !== undefined || this.#why === undefined) memory.unheard = all;
   }
 
   /** A timer that has fired and still waits fires again if that fire will not reach its run any more. */
@@ -280,6 +305,8 @@ export class Reconciler {
     const asked = positions.get(instanceId) ?? session.schedules.passedThrough(instanceId);
     positions.set(instanceId, asked);
     const passed = await asked;
+    if (passed.kind === 'refused' && passed.reason === 'no-leader')
+      return { kind: 'retry', why: UNHEARD, blame: 'request' };
     if (passed.kind !== 'done') {
       // Not an outage: one durable that is silent must not end the pass for all other timers.
       this.#fail(failureOf('durable of fires', passed));

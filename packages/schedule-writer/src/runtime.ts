@@ -75,6 +75,8 @@ export interface WriterStatus {
   readonly notCompared?: string;
   /** Reconciliations in a row that were not, up to the last. */
   readonly passesFailed: number;
+  /** Durables without a leader, if any: while it serves those for which a fire waits, else its own. */
+  readonly leaderless?: readonly string[];
 }
 
 interface Life {
@@ -108,6 +110,8 @@ export class ScheduleWriter {
   #ending: Promise<void> = Promise.resolve();
   #running: Promise<void> = Promise.resolve();
   #lastWhy: string | undefined;
+  /** Its own durable, if the last attempt found that without a leader. */
+  #leaderless: readonly string[] = [];
 
   constructor(ports: ScheduleWriterPorts, settings: ScheduleWriterSettings) {
     this.#ports = ports;
@@ -137,6 +141,8 @@ export class ScheduleWriter {
   async stop(): Promise<void> {
     const wasStopped = this.#state.kind === 'stopped';
     this.#apply({ kind: 'stop' });
+    this.#lastWhy = undefined;
+    this.#leaderless = [];
     await this.#ending;
     // An attempt that was still opening closes what it opened.
     await this.#atMost(this.#stopGraceMs, this.#running);
@@ -147,6 +153,7 @@ export class ScheduleWriter {
     const s = this.#state;
     const wallOf = (monotonicMs: number): number =>
       Math.round(this.#ports.clock.wallMs() + monotonicMs - this.#ports.clock.monotonicMs());
+    const leaderless = s.kind === 'serving' ? this.#memory.leaderless : this.#leaderless;
     return {
       state: stateName(s),
       ...(s.kind === 'waiting' ? { why: s.why, untilMs: wallOf(s.untilMs) } : {}),
@@ -159,6 +166,7 @@ export class ScheduleWriter {
       timers: this.#memory.seen,
       passesFailed: this.#memory.passesFailed,
       ...(this.#memory.why === undefined ? {} : { notCompared: this.#memory.why }),
+      ...(leaderless.length === 0 ? {} : { leaderless }),
     };
   }
 
@@ -193,6 +201,8 @@ export class ScheduleWriter {
       await this.#ending;
       if (epoch !== this.#epoch) return;
       const opened = await this.#open();
+      const hasNoLeader = opened.kind === 'refused' && opened.reason === 'no-leader';
+      if (epoch === this.#epoch) this.#leaderless = hasNoLeader ? [opened.detail] : [];
       if (opened.kind !== 'done') return this.#failed(epoch, failureOf(opened), whyOf(opened));
       if (epoch !== this.#epoch) return await opened.value.close();
       const life = this.#make(opened.value);
@@ -301,9 +311,10 @@ function stateName(s: SupervisorState): WriterStateName {
 }
 
 const failureOf = (o: NotDone<OpenRefusal>): FailureKind =>
-  o.kind === 'unknown' ? 'fault' : 'unavailable';
+  o.kind === 'unknown' || o.reason === 'no-leader' ? 'fault' : 'unavailable';
 function whyOf(o: NotDone<OpenRefusal>): string {
   if (o.kind === 'unknown') return o.cause;
+  if (o.reason === 'no-leader') return `the durable ${o.detail} has no leader`;
   if (o.reason === 'broker-too-old') return `broker too old for schedules (${o.detail})`;
   return o.detail === '' ? o.reason : `${o.reason}: ${o.detail}`;
 }

@@ -4,6 +4,8 @@ import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
 export const NO_MAJORITY =
   'on a cluster a stream answers only while most of its replicas run: start the brokers that are down';
+const FOR_A_LEADER =
+  'a durable that was made while one broker was away may need both others; once it has a leader its timers come by themselves, late';
 /** Parts that are judged by themselves; the faults of lodgers are none of delivery. */
 const OWN_FINDINGS = ['views', 'fan_out', ...LODGERS];
 /** Nothing tells when all that was lost has been done again. */
@@ -78,7 +80,9 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         found.push(fault('part-degraded', `${name}: ${p.reason ?? p.state}`, NEW_DAEMON));
   const writer = parts['schedule_writer'];
   const overdue = count('schedule_writer', 'overdue_now');
-  if (overdue > 0)
+  if (writer?.facts?.['trouble'] === 'no-leader')
+    found.push(warning('timers-no-leader', writer.reason ?? writer.state, null, FOR_A_LEADER));
+  else if (overdue > 0)
     found.push(
       warning(
         'timers-overdue',

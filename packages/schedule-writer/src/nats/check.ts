@@ -9,6 +9,7 @@ import {
   TIMER_AGE_MS_MAX,
 } from '@plane3/protocol';
 import type { OpenRefusal } from '../ports.ts';
+import { ledDurable } from './led-durable.ts';
 
 /** The first broker that fires schedules; older ones take them without effect. */
 const SCHEDULES_VERSION_MIN = '2.12.0';
@@ -97,6 +98,13 @@ export async function ensureDurable(
   let made = await api.consumerCreate(wish.stream, config);
   if (made.kind === 'refused' && made.reason === 'conflict')
     made = await api.consumerUpdate(wish.stream, wish.name, config);
+  // Without a leader that is answered as if all were well, or not at all.
+  if (api.isClustered && made.kind !== 'refused') {
+    const led = await ledDurable(api, wish.stream, wish.name);
+    if (led.kind === 'refused' && led.reason === 'no-leader')
+      return refused(led.reason, led.detail);
+    if (led.kind === 'unknown') return led;
+  }
   if (made.kind !== 'done') return translated(made, `${wish.stream} ${wish.name}`);
   const fault = durableFault(made.value, wish);
   if (fault !== undefined) return refused('stream-mismatch', `durable ${wish.name}: ${fault}`);

@@ -19,6 +19,7 @@ import {
 import type { ArmedSeen, ArmOrder, FiredSeen } from '../model.ts';
 import type { ArmRefusal, Schedules } from '../ports.ts';
 import { at, readArmed, SCHEDULE, TARGET } from './armed-message.ts';
+import { ledDurable } from './led-durable.ts';
 
 /** The armed and fire subjects of a space, in its timer stream. */
 export class NatsSchedules implements Schedules {
@@ -59,8 +60,8 @@ export class NatsSchedules implements Schedules {
     return fire === undefined ? { kind: 'none' } : { kind: 'fired', seq: m.seq, ...fire };
   }
 
-  async passedThrough(instanceId: string): Promise<Outcome<number, ApiRefusal>> {
-    const durable = await this.#api.consumerInfo(this.#stream, fireDurable(instanceId));
+  async passedThrough(instanceId: string): Promise<Outcome<number, ApiRefusal | 'no-leader'>> {
+    const durable = await ledDurable(this.#api, this.#stream, fireDurable(instanceId));
     if (durable.kind === 'refused' && durable.reason === 'not-found') return done(0);
     if (durable.kind !== 'done') return durable;
     const stream = await this.#api.streamInfo(this.#stream);
