@@ -240,9 +240,9 @@ describe('a mesh whose parts die', () => {
     const file = pathsOf(mesh).credential('delivery-vault');
     const userKey = await userKeyOf(readFileSync(file, 'utf8'));
     const trust = new TrustStore(mesh.root).open('main');
-    const names = spaceNames('main');
+    const names = spaceNames('other');
     // As an older release may have made it: fresh, of the same key, with other rights.
-    const old = await mint({ trust, names, profile: 'operator-vault', args: {}, userKey });
+    const old = await mint({ trust, names, profile: 'delivery-vault', args: {}, userKey });
     writeSecretFile(file, old.creds);
     expect(await mesh.ok<Up>('up')).toMatchObject({ daemon: { state: 'serving' } });
     expect((await userKeyOf(readFileSync(file, 'utf8'))).publicKey).toBe(userKey.publicKey);
