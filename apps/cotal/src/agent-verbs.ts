@@ -93,6 +93,7 @@ function warnOfStreamInfo(mesh: MeshContext, { row, lifecycle: { actor } }: Issu
 }
 
 async function warnOfStars(mesh: MeshContext, links: AdminLinks, f: AgentFlags): Promise<void> {
+  // The connection that reads the rows: none is opened for this.
   const { serverVersion } = await links.get('operator-vault');
   const text = unprovedStars(f.read ?? [], serverVersion);
   if (text !== undefined) mesh.out.warn(text);
