@@ -18,12 +18,17 @@ test.each([
   expect(overall(states)).toBe(together);
 });
 
-test('the record of a revocation that cannot be read is named', async () => {
+function emptyRoot() {
   const root = mkdtempSync(path.join(tmpdir(), 'status-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const paths = spacePaths(root, 'main');
   const mesh = { root, space: 'main', paths, record: { mode: 'auth' } } as MeshContext;
   const reason = async () => (await credentialsPart(mesh, Date.now())).reason;
+  return { root, paths, reason };
+}
+
+test('the record of a revocation that cannot be read is named', async () => {
+  const { root, paths, reason } = emptyRoot();
   const withoutKeys = await reason();
   const trust = await new TrustStore(root).create('main');
   trust.revoke('space', newUserKey().publicKey, Date.now());
@@ -34,11 +39,7 @@ test('the record of a revocation that cannot be read is named', async () => {
 });
 
 test('a credential that another key has signed is named, but not that of a rotation under way', async () => {
-  const root = mkdtempSync(path.join(tmpdir(), 'status-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const paths = spacePaths(root, 'main');
-  const mesh = { root, space: 'main', paths, record: { mode: 'auth' } } as MeshContext;
-  const reason = async () => (await credentialsPart(mesh, Date.now())).reason;
+  const { root, paths, reason } = emptyRoot();
   const store = new TrustStore(root);
   const all = { names: spaceNames('main'), paths, nowMs: Date.now() };
   await renewStanding({ ...all, trust: await store.create('main') });
