@@ -3,6 +3,7 @@ import { type CredentialFacts, credentialFacts } from '@plane3/link';
 import type { Lifecycle, SpaceNames } from '@plane3/protocol';
 import type { SpacePaths } from '@plane3/space';
 import {
+  credentialName,
   ensureSecretFolder,
   hasCurrentRights,
   mint,
@@ -69,8 +70,7 @@ export async function credentialState(
     return { ...none, state: 'unreadable' };
   }
   // The principal too: earlier releases renewed a misplaced one for its lifecycle and key.
-  if (facts.name !== `${name} local.${name.replaceAll('-', '_')}`)
-    return { ...none, state: 'misplaced' };
+  if (facts.name !== credentialName(name)) return { ...none, state: 'misplaced' };
   const { expiresAtMs = Infinity, issuer } = facts;
   const dueMs = renewAtMs(facts);
   const state = expiresAtMs <= nowMs ? 'expired' : dueMs <= nowMs ? 'due' : 'fresh';

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { connectedUsers } from '@plane3/deliveryd';
 import { credentialFacts } from '@plane3/link';
-import { isPlane3Error, parseLifecycle, principalId } from '@plane3/protocol';
-import { PROFILES } from '@plane3/space';
+import { isPlane3Error, parseLifecycle } from '@plane3/protocol';
+import { credentialName, PROFILES } from '@plane3/space';
 import type { AdminLinks, IssuedKey } from '@plane3/space/nats';
 import type { agentFiles } from './context.ts';
 
@@ -20,7 +20,7 @@ export async function issuedKeys(
       .then(credentialFacts)
       .catch(() => undefined);
     if (facts === undefined) continue;
-    if (facts.name !== `agent ${principalId(lifecycle)}`)
+    if (facts.name !== credentialName('agent', lifecycle))
       onMisplaced?.(`${file} holds the credential of ${facts.name}`);
     else if (facts.expiresAtMs !== undefined)
       keys.push({ lifecycle, publicKey: facts.userKey, expiresAtMs: facts.expiresAtMs });

@@ -68,6 +68,7 @@ export {
 } from './layout.ts';
 export { type Lifetime, renewAtMs, shareSpent } from './lifetime.ts';
 export {
+  credentialName,
   type Minted,
   type MintRequest,
   mint,

@@ -7,6 +7,7 @@ import {
   isUid,
   type Lifecycle,
   Plane3Error,
+  type Principal,
   principalId,
   privateHeadTag,
   type SpaceNames,
@@ -94,11 +95,16 @@ export interface Minted {
 }
 
 /** `delivery-vault` acts as `local.delivery_vault`. */
-const profileLifecycle = (profile: ProfileName): Lifecycle => ({
+const profilePrincipal = (profile: ProfileName): Principal => ({
   owner: 'local',
   actor: profile.replaceAll('-', '_'),
-  uid: newUid(),
 });
+
+/** The name in a token, such as `agent local.bob`. Unlike its tags it tells the profile, and keeps upper case. */
+export const credentialName = (
+  profile: ProfileName,
+  who: Principal = profilePrincipal(profile),
+): string => `${profile} ${principalId(who)}`;
 
 /**
  * Signs a credential. About 35 ms of pure JavaScript: off every hot path.
@@ -107,7 +113,7 @@ const profileLifecycle = (profile: ProfileName): Lifecycle => ({
  */
 export async function mint<P extends ProfileName>(r: MintRequest<P>): Promise<Minted> {
   const profile = PROFILES[r.profile];
-  const lifecycle = r.lifecycle ?? profileLifecycle(r.profile);
+  const lifecycle = r.lifecycle ?? { ...profilePrincipal(r.profile), uid: newUid() };
   if (!isOwner(lifecycle.owner) || !isActor(lifecycle.actor) || !isUid(lifecycle.uid))
     throw new Plane3Error('settings-invalid', {
       detail: 'not a lifecycle',
@@ -124,7 +130,7 @@ export async function mint<P extends ProfileName>(r: MintRequest<P>): Promise<Mi
   };
   const expiresAtS = Math.floor((Date.now() + (r.lifetimeMs ?? profile.lifetimeMs)) / 1000);
   const jwt = await encodeUser(
-    `${r.profile} ${principalId(lifecycle)}`,
+    credentialName(r.profile, lifecycle),
     user,
     r.trust.accountKey(profile.account),
     {
