@@ -3,7 +3,7 @@
 import { encodeUser, fmtCreds } from '@nats-io/jwt';
 import { createUser } from '@nats-io/nkeys';
 import { Caller } from '../../packages/endpoint/dist/nats/index.js';
-import { JetStreamApi, Publisher } from '../../packages/link/dist/index.js';
+import { headerBlockOf, JetStreamApi, Publisher } from '../../packages/link/dist/index.js';
 import {
   bucketSubject,
   handOverDurable,
@@ -23,13 +23,25 @@ const must = (o) => {
   return o.value;
 };
 
+const TOKEN_LINE = Buffer.from('\r\nCotal-Token: ');
+
+/** The members share two cores with what is measured: to take all headers apart was half of their time. */
+function tokenOf(m) {
+  const block = headerBlockOf(m);
+  const line = block?.indexOf(TOKEN_LINE) ?? -1;
+  if (line < 0) return undefined;
+  const from = line + TOKEN_LINE.length;
+  return block.toString('latin1', from, block.indexOf('\r', from));
+}
+
 export class Crowd {
   /** `tally` counts for a crowd and all its parts. */
   constructor(mesh, link, members, tally = { received: 0 }) {
     Object.assign(this, { mesh, link, members, tally });
     this.ears = [];
     this.firstMs = undefined;
-    this.latencies = [];
+    /** Of each copy from its post on, while somebody has put a list here. */
+    this.latencies = undefined;
   }
 
   /** @param channels patterns that all of them may read */
@@ -72,6 +84,11 @@ export class Crowd {
     return new Crowd(this.mesh, this.link, this.members.slice(0, count), this.tally);
   }
 
+  /** All behind the first `count`. */
+  behind(count) {
+    return new Crowd(this.mesh, this.link, this.members.slice(count), this.tally);
+  }
+
   /** What the last one was answered. */
   async #ask(command, args, atOnce = AT_ONCE) {
     let last;
@@ -98,7 +115,11 @@ export class Crowd {
     for (const { lifecycle } of this.members)
       if (mode === 'dlv') this.#pull(lifecycle);
       else this.#listen(lifecycle);
-    if (mode !== 'direct') return;
+    if (mode === 'direct') await this.attachDeaf();
+  }
+
+  /** Directly, and nothing is confirmed: as agents in the middle of a turn. */
+  async attachDeaf() {
     const { renewMs } = await this.#ask('attach', WINDOW, this.members.length);
     this.renewing = setInterval(
       () => void this.#ask('attach', WINDOW).catch(() => {}),
@@ -115,6 +136,7 @@ export class Crowd {
   #take(m) {
     this.tally.received++;
     this.firstMs ??= performance.now();
+    if (this.latencies === undefined) return;
     const at = /"t":([0-9.]+)/.exec(m.string())?.[1];
     if (at !== undefined) this.latencies.push(performance.now() - Number(at));
   }
@@ -132,8 +154,8 @@ export class Crowd {
       tokens = [];
     };
     this.#hear(`${prefix}.hand.${key}`, (m) => {
-      const token = m.headers?.get('Cotal-Token') ?? '';
-      if (token === '') return;
+      const token = tokenOf(m);
+      if (token === undefined) return;
       this.#take(m);
       if (tokens.push(token) === 1) setImmediate(confirm);
     });

@@ -140,7 +140,7 @@ export class DaemonUnderLoad {
     const spaceMs = spaceMsOf(members);
     const some = (count) => () => this.post([channel], count, { spaceMs });
     await this.measured('confirmed', IDLE_WARM * members, some(IDLE_WARM));
-    crowd.latencies.length = 0;
+    crowd.latencies = [];
     const posts = idlePostsOf(members);
     await this.measured('confirmed', posts * members, some(posts));
     return percentiles(crowd.latencies);

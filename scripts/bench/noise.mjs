@@ -1,7 +1,8 @@
 // What one agent costs the others with all that it may say to the daemon: for each kind of noise the
 // processor time of daemon and broker, and how long a post and a request of another member take meanwhile.
-//   node scripts/bench/noise.mjs [--only TEXT] [--seconds N] [--per-s N] [--mib-per-s N] [--channels N] [--json FILE]
+//   node scripts/bench/noise.mjs [--only PATTERN] [--seconds N] [--per-s N] [--mib-per-s N] [--channels N] [--busy N] [--json FILE]
 // `--channels`: so many more are configured, and the agent may read them.
+// `--busy`: so many more members are attached, each with a whole window that it does not confirm.
 // The agent keeps below both rates, at which the broker has time left: what is slow then is the daemon.
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,6 +27,7 @@ const { values: flags } = parseArgs({
     'per-s': { type: 'string', default: '10000' },
     'mib-per-s': { type: 'string', default: '20' },
     channels: { type: 'string', default: '0' },
+    busy: { type: 'string', default: '0' },
     json: { type: 'string' },
   },
 });
@@ -34,6 +36,8 @@ const PER_MS = Number(flags['per-s']) / 1_000;
 const BYTES_PER_MS = (Number(flags['mib-per-s']) * 2 ** 20) / 1_000;
 const PROBE_EVERY_MS = 50;
 const DEADLINE_MS = 5_000;
+const BUSY = Number(flags.busy);
+const WINDOW = 64;
 
 const json = (value) => Buffer.from(JSON.stringify(value));
 /** Dear to parse for its size. */
@@ -89,32 +93,52 @@ function noises({ prefix, streams, buckets }, me) {
     [`${way}, 15,000 headers`, { subject, body: json(body()), headers: MANY_HEADERS }],
     [`${way}, large`, { subject, body: json(body(objects(60_000))) }],
   ]);
-  return new Map([...varied, withKeys('presence'), withKeys('post')]);
+  const asking = (command, args) => {
+    const [subject, body] = request(command, { args });
+    return { subject, body: json(body()) };
+  };
+  const way = (mode) => ({ mode, window: WINDOW, bytes: 1 << 20 });
+  const [join, leave] = ['join', 'leave'].map((command) => asking(command, { channel: 'more.a' }));
+  const commands = Object.entries({
+    health: asking('health', {}),
+    'ack-gaps': asking('ack-gaps', { upTo: 1 }),
+    join,
+    leave,
+    'join and leave': [join, leave],
+    attach: asking('attach', way('direct')),
+    'attach both ways': [asking('attach', way('direct')), asking('attach', way('dlv'))],
+    'attach and detach': [asking('attach', way('direct')), asking('detach', way('direct'))],
+  });
+  return new Map([...varied, ...commands, withKeys('presence'), withKeys('post')]);
 }
 
-/** How many it has sent. */
-async function makeNoise(link, { subject, body, headers }) {
+/** How many it has sent. Of several messages each in turn. */
+async function makeNoise(link, what) {
+  const turns = [what].flat();
+  const [{ body, headers }] = turns;
   const perMs = Math.min(PER_MS, BYTES_PER_MS / (body.length + (headers?.length ?? 0)));
   const options = headers === undefined ? {} : { headers: { encode: () => headers } };
   const began = performance.now();
   let sent = 0;
   for (let ms = 0; ms < LASTS_MS; ms = performance.now() - began) {
-    for (; sent < ms * perMs; sent++) link.nc.publish(subject(), body, options);
+    for (; sent < ms * perMs; sent++) {
+      const next = turns[sent % turns.length];
+      link.nc.publish(next.subject(), next.body, options);
+    }
     await Promise.all([link.flush(), sleep(5)]);
   }
   return sent;
 }
 
 /** Posts and requests of others, until all of them have arrived. */
-async function probe(load) {
-  const { crowd } = load;
+async function probe(load, crowd) {
   const asked = [];
   const ask = async () => {
     const began = performance.now();
     const o = await crowd.members[0].caller.call('health', {}, { deadlineMs: DEADLINE_MS });
     return o.ok ? performance.now() - began : DEADLINE_MS;
   };
-  crowd.latencies.length = 0;
+  crowd.latencies = [];
   for (let ms = 0; ms < LASTS_MS; ms += PROBE_EVERY_MS) {
     asked.push(ask());
     await Promise.all([load.post(['team'], 1), sleep(PROBE_EVERY_MS)]);
@@ -129,9 +153,10 @@ async function probe(load) {
 }
 
 const runs = [];
-const load = await DaemonUnderLoad.start(1, ['team']);
+const load = await DaemonUnderLoad.start(1 + BUSY, ['team', 'busy']);
 try {
-  const { mesh, crowd } = load;
+  const { mesh } = load;
+  const [crowd, busy] = [load.crowd.first(1), load.crowd.behind(1)];
   const admin = new AdminLinks(mesh.adminOptions());
   const rights = { owner: 'local', actor: 'noisy', read: ['noise', 'more.>'], write: ['noise'] };
   const { lifecycle, minted } = (await new Agents(admin).add(rights)).value;
@@ -145,11 +170,16 @@ try {
   await link.nc.request(subject(), body);
   await crowd.join('team');
   await crowd.attach('direct');
+  if (BUSY > 0) {
+    await busy.join('busy');
+    await load.measured('stored', BUSY * WINDOW, () => load.post(['busy'], WINDOW));
+    await busy.attachDeaf();
+  }
   for (const [noise, what] of all) {
-    if (!noise.includes(flags.only)) continue;
+    if (!new RegExp(flags.only).test(noise)) continue;
     const pids = [mesh.daemonPid(), mesh.brokerPid()];
     const before = pids.map(usage);
-    const [sent, others] = await Promise.all([makeNoise(link, what), probe(load)]);
+    const [sent, others] = await Promise.all([makeNoise(link, what), probe(load, crowd)]);
     const [daemon_us, broker_us] = pids.map((pid, i) =>
       Math.round(((usage(pid)?.cpuMs - before[i]?.cpuMs) * 1_000) / sent),
     );
@@ -162,7 +192,7 @@ try {
     });
     process.stderr.write(`${JSON.stringify(runs.at(-1))}\n`);
   }
-  await crowd.detach();
+  await Promise.all([crowd.detach(), busy.detach()]);
   await link.close();
 } finally {
   await load.stop();
