@@ -70,7 +70,7 @@ export interface StoredCopy {
   /** The frame, shared by all copies of the post. Not to be changed. */
   readonly body: Uint8Array;
   readonly bodyBytes: number;
-  readonly signature?: string;
+  readonly signature?: string | undefined;
   /** When this process learned that it is stored, wall clock ms; never before the broker stored the post. */
   readonly storedAt: number;
 }

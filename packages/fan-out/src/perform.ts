@@ -385,7 +385,7 @@ export class Performer {
   ): void {
     if (this.stored.none) return;
     const kind = entry.generation === MENTION_GENERATION ? 'mention' : 'durable';
-    const copy: StoredCopy = {
+    this.stored.tell({
       entry,
       entryId,
       storeSeq,
@@ -395,8 +395,8 @@ export class Performer {
       body: post.frame,
       bodyBytes: post.frame.length,
       storedAt: Math.max(this.ports.clock.wallMs(), post.storedAtMs),
-    };
-    this.stored.tell(signature === undefined ? copy : { signature, ...copy });
+      signature,
+    });
   }
 }
 

@@ -25,7 +25,7 @@ export type Unremoved = Map<LifecycleKey, Map<number, EntryFacts>>;
 export interface StoredEntry extends EntryFacts {
   readonly body: Uint8Array;
   /** Made when it was stored, perhaps by another key: only the hand-over's `sign` reads it. */
-  readonly signature?: string;
+  readonly signature?: string | undefined;
 }
 
 /**

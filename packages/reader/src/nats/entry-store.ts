@@ -141,8 +141,7 @@ export function entryOf(
   if (channel === undefined || !isChannel(channel)) return undefined;
   if (from === undefined || parsePrincipal(from) === undefined) return undefined;
   const { incarnation, seq, generation } = entry;
-  const signature = m.header(HEADER.keptSignature);
-  const stored: StoredEntry = {
+  return {
     entry: { member, incarnation: sharedText(incarnation), seq, generation },
     entryId: entryId(entry), // the same text, which does not keep the header block
     storeSeq: m.seq,
@@ -152,6 +151,6 @@ export function entryOf(
     body,
     bodyBytes: body.length,
     storedAt: Date.parse(m.time),
+    signature: m.header(HEADER.keptSignature),
   };
-  return signature === undefined ? stored : { signature, ...stored };
 }
