@@ -27,7 +27,7 @@ import { proveFlowControl, proveSendRights, unlessStoreDenied } from './send-rig
 import { loadServeKey, type ServeKey } from './serve-key.ts';
 import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
-import { overallState, statusParts } from './status-parts.ts';
+import { type ConditionFacts, overallState, statusParts } from './status-parts.ts';
 import { type Stores, storesOf } from './stores.ts';
 import { Witness } from './witness.ts';
 
@@ -400,21 +400,18 @@ class DeliveryEngine implements Engine {
   }
 
   #state(): ReturnType<typeof overallState> {
-    return overallState(this.#p.lease.status().ready, this.#parts());
+    return overallState(this.#p.lease.status().ready, this.#condition());
   }
 
-  #parts(): StatusData['parts'] {
-    const { rights, channels, presence, memberships, gaps, watch } = this.#stores;
-    return statusParts({
+  #condition(): ConditionFacts {
+    const { rights, channels, presence, memberships, watch } = this.#stores;
+    return {
       fanOut: this.#fanOut.status(),
       classTrouble: this.#classes.trouble,
-      reader: this.#reader.status(),
+      reader: this.#reader.condition(),
       store: watch,
       streams: this.#p.streams.trouble,
-      lossNotices: gaps.status().notices,
       registry: this.#registry.status(),
-      fencesLost: this.#p.fencesLost,
-      fenceRepairs: this.#handOverFence.repairs,
       endpoint: this.#server?.stats(),
       views: {
         rights: rights.view.facts(),
@@ -422,10 +419,20 @@ class DeliveryEngine implements Engine {
         presence: presence.facts(),
         memberships: memberships.facts(),
       },
+      credentials: this.#p.connections.standing.part(),
+    };
+  }
+
+  #parts(): StatusData['parts'] {
+    return statusParts({
+      ...this.#condition(),
+      reader: this.#reader.status(),
+      lossNotices: this.#stores.gaps.status().notices,
+      fencesLost: this.#p.fencesLost,
+      fenceRepairs: this.#handOverFence.repairs,
       endsLost: this.#endsLost,
       schedules: this.#p.schedules(),
       feed: this.#p.feed(),
-      credentials: this.#p.connections.standing.part(),
       observerTrouble: this.#p.observerTrouble(),
       evictor: this.#p.observer.evictor,
       roster: this.#p.mesh.roster,

@@ -2,7 +2,7 @@ import type { StatusData, StatusPart } from '@plane3/endpoint';
 import type { EndpointStats } from '@plane3/endpoint/nats';
 import type { FanOutStatus } from '@plane3/fan-out';
 import type { ViewFacts } from '@plane3/link';
-import type { ReaderStatus } from '@plane3/reader';
+import type { ReaderCondition, ReaderStatus } from '@plane3/reader';
 import type { RegistryStatus } from '@plane3/registry';
 import { flatCounters } from './counters.ts';
 import type { StoreWatch } from './store-watch.ts';
@@ -11,28 +11,33 @@ import type { StreamsTrouble } from './streams-watch.ts';
 /** The contract of `status` takes no more. */
 const REASON_LENGTH_MAX = 1_024;
 
-export interface StatusFacts {
+/** What decides whether the daemon is well. Any member may ask that, so none of it grows with the space. */
+export interface ConditionFacts {
   readonly fanOut: FanOutStatus;
   /** Why the class of a channel cannot be written down. */
   readonly classTrouble: string | undefined;
-  readonly reader: ReaderStatus;
+  readonly reader: ReaderCondition;
   readonly store: Pick<StoreWatch, 'isMissing' | 'droppingLimit'>;
   readonly streams: StreamsTrouble | undefined;
-  /** Notices of lost posts that are kept for members. */
-  readonly lossNotices: number;
   readonly registry: RegistryStatus;
   /** Requests since the term began; none while nobody is answered yet. */
   readonly endpoint: EndpointStats | undefined;
+  /** What is followed in memory, by name. */
+  readonly views: Readonly<Record<string, ViewFacts>>;
+  readonly credentials: StatusPart;
+}
+
+export interface StatusFacts extends ConditionFacts {
+  readonly reader: ReaderStatus;
+  /** Notices of lost posts that are kept for members. */
+  readonly lossNotices: number;
   /** How often the fence of the hand-over stream was put again over what was planted on it. */
   readonly fenceRepairs: number;
   readonly fencesLost: number;
-  /** What is followed in memory, by name. */
-  readonly views: Readonly<Record<string, ViewFacts>>;
   /** Buckets whose last changes were missed when this term began. */
   readonly endsLost: ReadonlySet<string>;
   readonly schedules: StatusPart;
   readonly feed: StatusPart;
-  readonly credentials: StatusPart;
   /** Delivery does without the observer, so nothing looks degraded for it. */
   readonly observerTrouble: string | undefined;
   readonly evictor: 'present' | 'absent';
@@ -41,11 +46,27 @@ export interface StatusFacts {
   readonly sinceMs: number;
 }
 
+const servesIf = (isWell: boolean): StatusPart['state'] => (isWell ? 'serving' : 'degraded');
+
+/** Of the parts that delivery depends on. */
+const STATE_OF = {
+  fan_out: (f) => servesIf(f.fanOut.phase === 'running' && fanOutTrouble(f) === undefined),
+  reader: (f) => servesIf(f.reader.phase === 'serving' && readerTrouble(f) === undefined),
+  registry: (f) => servesIf(f.registry.state === 'serving'),
+  endpoint: (f) => (f.endpoint === undefined ? 'starting' : 'serving'),
+  views: (f) => servesIf(staleViews(f).length === 0),
+  credentials: (f) => f.credentials.state,
+} satisfies Record<string, (f: ConditionFacts) => StatusPart['state']>;
+
+const staleViews = ({ views }: ConditionFacts): string[] =>
+  Object.keys(views).filter((name) => views[name]?.state !== 'current');
+
 /**
  * How old each view is: when it was last proved to be complete, and when something changed in it.
  * One that is not current lets nobody decide by it.
  */
-function viewsPart({ views, endsLost }: StatusFacts, since: number): StatusPart {
+function viewsPart(f: StatusFacts): StatusPart {
+  const { views, endsLost, sinceMs: since } = f;
   const counters: Record<string, number> = {};
   const facts: Record<string, string> = {};
   for (const [name, v] of Object.entries(views)) {
@@ -58,11 +79,10 @@ function viewsPart({ views, endsLost }: StatusFacts, since: number): StatusPart 
     counters[`${name}.rebuilds`] = v.rebuilds;
     facts[name] = v.reason === undefined ? v.state : `${v.state}: ${v.reason}`;
   }
-  const stale = Object.entries(views).filter(([, v]) => v.state !== 'current');
-  const reason =
-    stale.length > 0 ? `not current: ${stale.map(([n]) => n).join(', ')}` : unreadableIn(views);
+  const stale = staleViews(f);
+  const reason = stale.length > 0 ? `not current: ${stale.join(', ')}` : unreadableIn(views);
   return {
-    state: stale.length === 0 ? 'serving' : 'degraded',
+    state: STATE_OF.views(f),
     since,
     ...(reason === undefined ? {} : { reason }),
     counters,
@@ -84,14 +104,19 @@ function unreadableIn(views: StatusFacts['views']): string | undefined {
   return counts.length === 0 ? undefined : `unreadable rows: ${counts.join(', ')}`;
 }
 
-function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusPart {
+function fanOutTrouble({ fanOut, classTrouble }: ConditionFacts): string | undefined {
   const waits = fanOut.waitsForDirectory
     ? 'posts wait until rights, classes and memberships are proved current'
     : undefined;
   const held = classTrouble?.slice(0, REASON_LENGTH_MAX) ?? waits ?? fanOut.starvedBy;
-  const reason = fanOut.reason?.detail ?? held;
+  return fanOut.reason?.detail ?? held;
+}
+
+function fanOutPart(f: StatusFacts): StatusPart {
+  const { fanOut, lossNotices } = f;
+  const reason = fanOutTrouble(f);
   return {
-    state: fanOut.phase === 'running' && reason === undefined ? 'serving' : 'degraded',
+    state: STATE_OF.fan_out(f),
     since: fanOut.since,
     ...(reason === undefined ? {} : { reason }),
     ...(fanOut.reason === undefined ? {} : { facts: { trouble: fanOut.reason.trouble } }),
@@ -105,7 +130,7 @@ function fanOutPart({ fanOut, classTrouble, lossNotices }: StatusFacts): StatusP
   };
 }
 
-function readerTrouble({ reader, store, streams }: StatusFacts): string | undefined {
+function readerTrouble({ reader, store, streams }: ConditionFacts): string | undefined {
   if (store.isMissing)
     return 'the member store is missing, with all that waited in it: cotal doctor';
   if (store.droppingLimit !== undefined)
@@ -124,15 +149,14 @@ function unfitIn({ unfitDurables: all }: ReaderStatus): string | undefined {
 
 function readerPart(f: StatusFacts): StatusPart {
   const { reader, fenceRepairs, sinceMs: since } = f;
-  const trouble = readerTrouble(f);
-  const reason = trouble ?? unfitIn(reader);
+  const reason = readerTrouble(f) ?? unfitIn(reader);
   const facts = {
     ...(f.streams && { trouble: f.streams.kind }),
     // One slow member is its own affair: it is named, and nothing looks degraded for it.
     ...(reader.oldestUnconfirmed && { oldest_unconfirmed: reader.oldestUnconfirmed.member }),
   };
   return {
-    state: reader.phase === 'serving' && trouble === undefined ? 'serving' : 'degraded',
+    state: STATE_OF.reader(f),
     since,
     ...(reason === undefined ? {} : { reason }),
     counters: flatCounters({
@@ -175,7 +199,7 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
     fan_out: fanOutPart(f),
     reader: readerPart(f),
     registry: {
-      state: registry.state === 'serving' ? 'serving' : 'degraded',
+      state: STATE_OF.registry(f),
       since,
       ...(registry.state === 'serving' ? {} : { reason: REGISTRY_REASONS[registry.state] }),
       counters: flatCounters({
@@ -185,11 +209,11 @@ export function statusParts(f: StatusFacts): StatusData['parts'] {
       }),
     },
     endpoint: {
-      state: f.endpoint === undefined ? 'starting' : 'serving',
+      state: STATE_OF.endpoint(f),
       since,
       counters: endpointCounters(f.endpoint),
     },
-    views: viewsPart(f, since),
+    views: viewsPart(f),
     schedule_writer: f.schedules,
     membership_feed: f.feed,
     credentials: f.credentials,
@@ -222,12 +246,12 @@ export const LODGERS: readonly string[] = ['schedule_writer', 'membership_feed']
 /** The faults of lodgers are shown, and never make delivery look degraded. */
 export function overallState(
   ready: boolean,
-  parts: StatusData['parts'],
+  f: ConditionFacts,
 ): { readonly state: 'starting' | 'serving' | 'degraded'; readonly reason?: string } {
   if (!ready) return { state: 'starting' };
-  const bad = Object.entries(parts).filter(
-    ([name, part]) => !LODGERS.includes(name) && part.state !== 'serving',
-  );
-  if (bad.length === 0) return { state: 'serving' };
-  return { state: 'degraded', reason: bad.map(([n, part]) => `${n} ${part.state}`).join(', ') };
+  const bad = Object.entries(STATE_OF).flatMap(([name, stateOf]) => {
+    const state = stateOf(f);
+    return state === 'serving' ? [] : [`${name} ${state}`];
+  });
+  return bad.length === 0 ? { state: 'serving' } : { state: 'degraded', reason: bad.join(', ') };
 }

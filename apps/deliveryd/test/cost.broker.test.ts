@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { GapLedger } from '@plane3/fan-out';
+import { Reader } from '@plane3/reader';
 import { eventually, type Relay } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { rowsAlone } from './behind.ts';
 import { Crowd } from './crowd.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
@@ -100,6 +102,26 @@ test.each([
     expect(repeats / minutes).toBeLessThan(c.most);
   },
 );
+
+// One agent that asked for `health` 1,000 times a second held up the posts of a large space for 8 s (ADR 118).
+test('nothing that a member asks has the daemon count up all members', async () => {
+  const asker = await world.agent('asker', { read: ['own'] });
+  const counts = [vi.spyOn(Reader.prototype, 'status'), vi.spyOn(GapLedger.prototype, 'status')];
+  onTestFinished(() => {
+    for (const spy of counts) spy.mockRestore();
+  });
+  const way = { mode: 'direct', window: 1, bytes: 1_024 } as const;
+  expect(await world.callAs(asker, 'health', {})).toMatchObject({ state: 'serving' });
+  await world.callAs(asker, 'join', { channel: 'own' });
+  await world.callAs(asker, 'list', {});
+  await world.callAs(asker, 'attach', way);
+  await world.callAs(asker, 'ack-gaps', { upTo: 1 });
+  await world.callAs(asker, 'detach', way);
+  await world.callAs(asker, 'leave', { channel: 'own' });
+  expect(counts.map((spy) => spy.mock.calls.length)).toEqual([0, 0]);
+  await world.ask('status', {});
+  expect(counts.map((spy) => spy.mock.calls.length)).toEqual([1, 1]);
+});
 
 const COUNTED = ['sent', 'calls', 'heard', 'bytes'] as const;
 /**

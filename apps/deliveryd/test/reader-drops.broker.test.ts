@@ -79,6 +79,7 @@ test('S124 an entry that nobody told of is found within two ack waits and counte
     const part = await reader();
     expect(part?.counters?.['watchdog_repairs']).toBe(n);
     expect(part?.state).toBe(n === 1 ? 'serving' : 'degraded');
+    expect((await world.ask('health', {})).state).toBe(part?.state);
   }
   await poster.post('team', 'told again');
   await confirmAll(await taker.take(1));

@@ -88,7 +88,7 @@ export {
   type ReaderSettings,
   settingsOf,
 } from './settings.ts';
-export type { ReaderStatus } from './status.ts';
+export type { ReaderCondition, ReaderStatus } from './status.ts';
 export type { Disposing, EntryList, EntryState, PageMax, PendingCounts } from './walking.ts';
 export { isMeant as isMeantBy } from './walking.ts';
 export { factsOf } from './window.ts';

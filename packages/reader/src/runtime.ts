@@ -11,9 +11,10 @@ import type { ReaderPorts, StoreRefusal } from './ports.ts';
 import type { Verdict } from './release-policy.ts';
 import { findEntry, type Released, release } from './releasing.ts';
 import { type ReaderSettings, settingsOf } from './settings.ts';
-import { type ReaderStatus, statusOf } from './status.ts';
+import { conditionOf, type ReaderCondition, type ReaderStatus, statusOf } from './status.ts';
 import { ReaderTerm } from './term.ts';
 import {
+  countBehind,
   countPending,
   type Disposing,
   disposeOf,
@@ -245,16 +246,7 @@ export class Reader {
    */
   async behind(member: LifecycleKey): Promise<Outcome<number, ReaderRefusal>> {
     const state = this.#serving()?.desks.get(member)?.state;
-    if (state === undefined) return refused('not-started');
-    const inMemory = (): number => state.queue.length + state.issuing;
-    if (state.atEnd) return done(inMemory());
-    const stored = await this.#ports.store.count(member);
-    if (stored.kind !== 'done') return stored;
-    if (state.atEnd) return done(inMemory()); // by now
-    let known = state.held.size - state.issuing;
-    for (const n of state.passedOver.values()) known += n;
-    // It is short of those that have left the store and are held until that is answered.
-    return done(Math.max(inMemory(), stored.value - known));
+    return state === undefined ? refused('not-started') : countBehind(this.#ports.store, state);
   }
 
   /**
@@ -404,9 +396,13 @@ export class Reader {
     return this.#term?.desks.size ?? 0;
   }
 
+  condition(): ReaderCondition {
+    return conditionOf(this.#term, this.#phase);
+  }
+
   status(): ReaderStatus {
     return {
-      phase: this.#phase,
+      ...this.condition(),
       ...statusOf(this.#term, this.#modes, this.#ports.clock.wallMs()),
       counters: structuredClone(this.#counters),
     };

@@ -5,19 +5,21 @@ import { oldestUnconfirmed, type Unconfirmed } from './oldest.ts';
 import type { Withholding } from './release-policy.ts';
 import type { ReaderTerm } from './term.ts';
 
-/** So many repairs of the watchdog in a row are no accident. */
-const REPAIRS_UNHEALTHY = 2;
-
-export interface ReaderStatus {
+/** Whether it is well. It takes no longer to tell with many members than with one. */
+export interface ReaderCondition {
   readonly phase: 'stopped' | 'starting' | 'serving' | 'ended';
-  readonly attached: number;
-  /** Of them, handed over to directly and not by their durables. */
-  readonly direct: number;
-  readonly lingering: number;
   /** The hand-over stream was not there at the last look: nothing is handed over, nothing is lost. */
   readonly handOverMissing: boolean;
   /** Members whose entries only the watchdog has found, twice in a row: something is not told of. */
   readonly untold: number;
+}
+
+/** For this every member that is there is looked at, and every copy that is out. */
+export interface ReaderStatus extends ReaderCondition {
+  readonly attached: number;
+  /** Of them, handed over to directly and not by their durables. */
+  readonly direct: number;
+  readonly lingering: number;
   /** Of each durable that cannot be made right, why: its member's entries wait in the store. */
   readonly unfitDurables: readonly string[];
   /** Copies within reach of members now. */
@@ -32,14 +34,23 @@ export interface ReaderStatus {
   readonly counters: Counters;
 }
 
+export const conditionOf = (
+  term: ReaderTerm | undefined,
+  phase: ReaderCondition['phase'],
+): ReaderCondition => ({
+  phase,
+  handOverMissing: term?.handOverMissing ?? false,
+  untold: term?.untold.size ?? 0,
+});
+
 /** What of it a term knows; without one nobody is there. */
 export function statusOf(
   term: ReaderTerm | undefined,
   modes: ModalHandOver,
   wallMs: number,
-): Omit<ReaderStatus, 'phase' | 'counters'> {
+): Omit<ReaderStatus, keyof ReaderCondition | 'counters'> {
   const states = [...(term?.desks.values() ?? [])].map((desk) => desk.state);
-  const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0, untold: 0 };
+  const count = { attached: 0, direct: 0, lingering: 0, handedOver: 0 };
   for (const state of states) {
     if (state.attachment === 'attached') {
       count.attached++;
@@ -47,10 +58,8 @@ export function statusOf(
     }
     if (state.attachment === 'lingering') count.lingering++;
     count.handedOver += state.byCopy.size;
-    if (state.repairs >= REPAIRS_UNHEALTHY) count.untold++;
   }
   return {
-    handOverMissing: term?.handOverMissing ?? false,
     unfitDurables: term?.keeper.unfit ?? [],
     ...count,
     withheld: withheldOf(states),

@@ -41,6 +41,8 @@ import { confirmUnremoved, keepUnremoved } from './unremoved.ts';
 const SWEEPS_PER_REJUDGE = 10;
 /** Of the members with half a window in hand so many are read on for; each may fill a window's bytes. */
 const LADEN_MAX = 16;
+/** So many repairs of the watchdog in a row are no accident. */
+const REPAIRS_UNHEALTHY = 2;
 const ENDED_AT_START = 'the term ended while it began';
 
 export interface TermOptions {
@@ -81,6 +83,8 @@ export class ReaderTerm implements Term {
   readonly disposals = new OneAtATime<LifecycleKey>();
   /** Generations being disposed of: refused whatever the registry still says. */
   readonly barred = new Map<(e: EntryFacts) => boolean, Disposal>();
+  /** Of the desks, those with so many repairs. */
+  readonly untold = new Set<Desk>();
   readonly #emit: (event: ReaderEvent) => void;
   readonly #turns = new Turns(this, () => this.#reads.goOn());
   readonly #reads: StoreReads;
@@ -223,6 +227,7 @@ export class ReaderTerm implements Term {
     for (const close of this.#closers.splice(0)) close();
     for (const desk of this.desks.values()) for (const look of desk.looks) look();
     this.desks.clear();
+    this.untold.clear();
     this.#turns.clear();
     void this.ports.handOver.close();
   }
@@ -262,6 +267,8 @@ export class ReaderTerm implements Term {
     if (!isLaden(state)) this.#laden.delete(desk);
     else if (this.#laden.size < LADEN_MAX) this.#laden.add(desk);
     state.readsOn = this.#laden.has(desk);
+    if (state.repairs < REPAIRS_UNHEALTHY) this.untold.delete(desk);
+    else if (this.desks.get(desk.member) === desk) this.untold.add(desk);
     for (const d of decisions) this.#carryOut(desk, d);
     if (wakeAtMs(desk.state) !== desk.wakeAtMs) this.#wakeLater(desk);
     if (!this.#ended && isReady(desk.state)) this.#turns.ask(desk, event.kind === 'turn');
@@ -391,6 +398,7 @@ export class ReaderTerm implements Term {
     if (desk.state.held.size > 0 || desk.state.holds > 0) return o;
     if (this.desks.get(desk.member) !== desk) return o; // it is forgotten, and came back since
     this.desks.delete(desk.member);
+    this.untold.delete(desk);
     desk.cancelWake();
     for (const look of desk.looks) look();
     this.modes.setMode(desk.member, 'dlv');

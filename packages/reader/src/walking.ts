@@ -3,8 +3,8 @@ import { add } from './counters.ts';
 import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
-import type { EntryFacts, StoredEntry } from './model.ts';
-import type { StorePage, StoreRefusal } from './ports.ts';
+import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
+import type { EntryStore, StorePage, StoreRefusal } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
 import { factsOf, isFull } from './window.ts';
 
@@ -133,6 +133,22 @@ export async function countPending(
   const oldestAgeMs =
     oldestAt === undefined ? undefined : Math.max(0, term.ports.clock.wallMs() - oldestAt);
   return done({ ...counts, deferred, withheld, disposing, attempts, oldestAgeMs });
+}
+
+/** Entries that wait behind those that are handed over. */
+export async function countBehind(
+  store: EntryStore,
+  state: MemberState,
+): Promise<Outcome<number, StoreRefusal>> {
+  const inMemory = (): number => state.queue.length + state.issuing;
+  if (state.atEnd) return done(inMemory());
+  const stored = await store.count(state.member);
+  if (stored.kind !== 'done') return stored;
+  if (state.atEnd) return done(inMemory()); // by now
+  let known = state.held.size - state.issuing;
+  for (const n of state.passedOver.values()) known += n;
+  // It is short of those that have left the store and are held until that is answered.
+  return done(Math.max(inMemory(), stored.value - known));
 }
 
 export type EntryState =

@@ -855,6 +855,24 @@ test('I21: entries that nobody told of are found by the watchdog, and it is coun
   expect(counters().watchdogRepairs).toBe(1);
 });
 
+test.each([
+  ['is told of an entry', () => w.post(bob)],
+  ['has detached', () => w.reader.detach(bob)],
+  ['is served no more', () => w.reader.stop()],
+])('who had to be repaired twice in a row counts as untold until it %s', async (_, end) => {
+  await w.attach(bob, 20 * ACK_WAIT_MS);
+  await w.time.settle();
+  for (const untold of [0, 1]) {
+    w.put(bob);
+    await w.time.advance(2.5 * ACK_WAIT_MS);
+    await w.confirmAll(bob);
+    expect(w.reader.condition()).toMatchObject({ untold });
+  }
+  void end();
+  await w.time.advance(1_000);
+  expect(w.reader.condition()).toMatchObject({ untold: 0 });
+});
+
 test('stop takes back what is unconfirmed and leaves the entries', async () => {
   await w.attach(bob);
   for (let i = 0; i < 3; i++) w.post(bob);
