@@ -52,6 +52,11 @@ export const MUTANTS = [
   ]),
   ...of('reader', 'ageing.ts', [
     ['copies never get old', 'ageMs >= s.limits.copyAgeMs', 'false'],
+    [
+      'a copy that is made older is passed over',
+      'Math.min(s.oldestSinceMs, sinceMs)',
+      's.oldestSinceMs',
+    ],
     ['silence costs an attempt', ' || h.refusedLate === undefined', ''],
   ]),
   ...of('reader', 'issuing.ts', [

@@ -1,5 +1,5 @@
 import { chargeRefusal } from './attempts.ts';
-import type { Decision, MemberState } from './model.ts';
+import type { Decision, HandedOver, MemberState } from './model.ts';
 import { copyTtlMs } from './settings.ts';
 import { release, takenBack } from './window.ts';
 
@@ -7,29 +7,36 @@ import { release, takenBack } from './window.ts';
 
 /** Not while a retraction is under way: in an outage one more would wait behind it with each sweep. */
 export function recallOld(s: MemberState, nowMs: number, out: Decision[]): void {
-  if (s.holds > 0) return;
+  if (s.holds > 0 || nowMs - s.oldestSinceMs < s.limits.copyAgeMs) return;
   // Within the grace pulled ones stay, and are not asked for again once the stream has let them go.
   const ageMsMax = s.attachment === 'attached' ? Number.POSITIVE_INFINITY : copyTtlMs(s.limits);
   const isOld = (ageMs: number): boolean => ageMs >= s.limits.copyAgeMs && ageMs <= ageMsMax;
   const old: number[] = [];
-  for (const h of s.held.values())
-    if (h.state === 'handed-over' && isOld(nowMs - h.sinceMs)) old.push(h.facts.storeSeq);
+  s.oldestSinceMs = Number.POSITIVE_INFINITY;
+  for (const h of s.held.values()) {
+    if (h.state !== 'handed-over') continue;
+    s.oldestSinceMs = Math.min(s.oldestSinceMs, h.sinceMs);
+    if (isOld(nowMs - h.sinceMs)) old.push(h.facts.storeSeq);
+  }
   if (old.length > 0) out.push({ kind: 'recall', storeSeqs: old, cause: 'expired' });
+}
+
+function backdate(s: MemberState, h: HandedOver, sinceMs: number): void {
+  s.held.set(h.facts.storeSeq, { ...h, sinceMs });
+  s.oldestSinceMs = Math.min(s.oldestSinceMs, sinceMs);
 }
 
 export function aged(s: MemberState, storeSeqs: readonly number[], nowMs: number): void {
   for (const storeSeq of storeSeqs) {
     const h = s.held.get(storeSeq);
-    if (h?.state === 'handed-over')
-      s.held.set(storeSeq, { ...h, sinceMs: Math.min(h.sinceMs, nowMs - s.limits.copyAgeMs) });
+    if (h?.state === 'handed-over') backdate(s, h, Math.min(h.sinceMs, nowMs - s.limits.copyAgeMs));
   }
 }
 
 /** It is as old again as the stream takes it to be, which may have let it go. */
 export function givenBack(s: MemberState, copySeq: number): void {
   const h = s.held.get(s.byCopy.get(copySeq) ?? 0);
-  if (h?.state === 'handed-over' && h.firstMs !== undefined)
-    s.held.set(h.facts.storeSeq, { ...h, sinceMs: h.firstMs });
+  if (h?.state === 'handed-over' && h.firstMs !== undefined) backdate(s, h, h.firstMs);
 }
 
 /** Not charged yet: the member may have the newer copy in hand, and its answer to that one decides. */

@@ -1,10 +1,4 @@
-import {
-  done,
-  type LifecycleKey,
-  type OneAtATime,
-  type Outcome,
-  type SeqSet,
-} from '@plane3/protocol';
+import { done, type LifecycleKey, type OneAtATime, type Outcome, SeqSet } from '@plane3/protocol';
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
@@ -15,6 +9,8 @@ import type { ReaderSettings } from './settings.ts';
 export interface Desk {
   readonly member: LifecycleKey;
   readonly state: MemberState;
+  /** Says at which sweeps its copies are judged anew. */
+  readonly part: number;
   /** Retractions of one member run one after the other; the answer of the last one. */
   recalls: Promise<Outcome<number, never>>;
   /** A retraction did not come through: the sweep asks again. */
@@ -37,6 +33,22 @@ export interface Desk {
   wakeAtMs: number | undefined;
   cancelWake: () => void;
 }
+
+export const newDesk = (state: MemberState, part: number): Desk => ({
+  member: state.member,
+  state,
+  part,
+  recalls: Promise.resolve(done(0)),
+  recallOwed: false,
+  looks: new Set(),
+  leavingCopies: new SeqSet(),
+  spentCopies: new SeqSet(),
+  hasForeign: false,
+  directUntilMs: 0,
+  isRenewedUnsaid: false,
+  wakeAtMs: undefined,
+  cancelWake: () => {},
+});
 
 export type ReaderEvent =
   | { readonly kind: 'fence-lost'; readonly detail: string }

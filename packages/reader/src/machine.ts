@@ -89,6 +89,7 @@ export function initial(
     queueBytes: 0,
     held: new SeqMap(),
     byCopy: new SeqMap(),
+    oldestSinceMs: Number.POSITIVE_INFINITY,
     issuing: 0,
     openEntries: 0,
     openBytes: 0,

@@ -181,6 +181,8 @@ export interface MemberState {
   queueBytes: number;
   readonly held: SeqMap<Held>;
   readonly byCopy: SeqMap<number>;
+  /** No copy that is handed over has an earlier `sinceMs`; perhaps none has this one any more. */
+  oldestSinceMs: number;
   issuing: number;
   openEntries: number;
   openBytes: number;

@@ -1,11 +1,4 @@
-import {
-  done,
-  type LifecycleKey,
-  OneAtATime,
-  type Outcome,
-  SeqSet,
-  unknown,
-} from '@plane3/protocol';
+import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@plane3/protocol';
 import { adoptAll } from './adopting.ts';
 import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
@@ -14,7 +7,7 @@ import { Charges } from './charges.ts';
 import type { AckSeen } from './confirmation.ts';
 import { add, type Counters, count } from './counters.ts';
 import { CrashWatch } from './crashes.ts';
-import { type Desk, LateAcks, type ReaderEvent, type Term } from './desk.ts';
+import { type Desk, LateAcks, newDesk, type ReaderEvent, type Term } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import { DurableKeeper } from './durables.ts';
@@ -37,7 +30,7 @@ import { Strays } from './strays.ts';
 import { Turns } from './turns.ts';
 import { confirmUnremoved, keepUnremoved } from './unremoved.ts';
 
-/** Sweeps between two looks at what is handed over. */
+/** Sweeps between two looks at what a member has in hand. Each takes a part of the members: all wait for it. */
 const SWEEPS_PER_REJUDGE = 10;
 /** Of the members with half a window in hand so many are read on for; each may fill a window's bytes. */
 const LADEN_MAX = 16;
@@ -95,6 +88,7 @@ export class ReaderTerm implements Term {
   isQuiet = false;
   #cancelSweep: () => void = () => {};
   #sweeps = 0;
+  #desksMade = 0;
   #handOverMissing = false;
   #handOverIncarnation: string | undefined;
 
@@ -309,26 +303,14 @@ export class ReaderTerm implements Term {
   #deskOf(member: LifecycleKey): Desk {
     const known = this.desks.get(member);
     if (known !== undefined) return known;
-    const desk: Desk = {
+    const state = initial(
       member,
-      state: initial(
-        member,
-        limitsOf(this.settings, this.desks.size),
-        this.nowMs(),
-        this.late.handOversOf(member),
-        this.charges.forMachine(member),
-      ),
-      recalls: Promise.resolve(done(0)),
-      recallOwed: false,
-      looks: new Set(),
-      leavingCopies: new SeqSet(),
-      spentCopies: new SeqSet(),
-      hasForeign: false,
-      directUntilMs: 0,
-      isRenewedUnsaid: false,
-      wakeAtMs: undefined,
-      cancelWake: () => {},
-    };
+      limitsOf(this.settings, this.desks.size),
+      this.nowMs(),
+      this.late.handOversOf(member),
+      this.charges.forMachine(member),
+    );
+    const desk = newDesk(state, this.#desksMade++ % SWEEPS_PER_REJUDGE);
     this.desks.set(member, desk);
     for (const { facts, cause } of this.leaver.of(member))
       this.tell(desk, { kind: 'leaving', facts, cause });
@@ -423,10 +405,10 @@ export class ReaderTerm implements Term {
     this.#reconciler.sweep();
     this.missing.sweep();
     this.leaver.retry();
-    const all = ++this.#sweeps % SWEEPS_PER_REJUDGE === 0;
+    const part = ++this.#sweeps % SWEEPS_PER_REJUDGE;
     for (const desk of [...this.desks.values()]) {
       this.tell(desk, { kind: 'tick', nowMs });
-      if (all || desk.recallOwed) {
+      if (desk.part === part || desk.recallOwed) {
         desk.recallOwed = false;
         this.tell(desk, { kind: 'rejudge', nowMs, isRoutine: true });
       }

@@ -86,6 +86,7 @@ export function hold(s: MemberState, h: Issuing | HandedOver): void {
     const lost = s.byCopy.get(h.copySeq);
     if (lost !== undefined) takenBack(s, [lost]);
     s.byCopy.set(h.copySeq, h.facts.storeSeq);
+    s.oldestSinceMs = Math.min(s.oldestSinceMs, h.sinceMs);
   }
 }
 
