@@ -2,19 +2,21 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { credentialFacts } from '@plane3/link';
+import { type CredentialFacts, credentialFacts } from '@plane3/link';
 import { type Lifecycle, Plane3Error, parseLifecycle, principalId } from '@plane3/protocol';
 import {
   ensureSecretFolder,
   LEASE_TTL_MS_DEFAULT,
   type MeshRecord,
   readMeshRecord,
+  TrustStore,
   writeMeshRecord,
   writePrivateFile,
   writeSecretFile,
 } from '@plane3/space';
 import { renewed, writeCredential } from './agent-verbs.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
+import { isOfAgent } from './credentials.ts';
 import { quoted } from './hints.ts';
 import { makeFolder } from './mesh-lock.ts';
 import { isHost } from './peer-status.ts';
@@ -106,16 +108,29 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
       detail: `${source} is of space ${file.space}, not ${ctx.space}`,
       help: `name it: ${importOf(source, file.space)}`,
     });
+  const facts = await credentialFacts(new TextEncoder().encode(file.creds));
+  const signers = await knownSigners(ctx);
   const known = readMeshRecord(ctx.root, ctx.space);
   const isOwnMesh = known !== undefined && isHost(ctx, known);
   const isElsewhere = known !== undefined && known.server !== file.server;
   // A mesh that has moved signs with the same key as before; by another one's record nobody else here could act.
-  if (isElsewhere && (isOwnMesh || (await hasOthers(ctx, file))))
+  if (isElsewhere && (isOwnMesh || signers.some((s) => s !== facts.issuer)))
     throw new Plane3Error('already-exists', {
       detail: `${ctx.root} has a space of that name at ${known.server}`,
       help: 'use another folder: add --root DIR',
     });
-  await requireNewest(ctx, file, lifecycle);
+  if (!isOfAgent(facts, lifecycle))
+    throw new Plane3Error('credential-unreadable', {
+      detail: `${source} holds a credential of ${facts.name}, not that of ${file.lifecycle}`,
+      help: `where the mesh was made: agent export ${lifecycle.actor}`,
+    });
+  // Anybody can sign a token that names this agent, and put an authority of their own beside it.
+  if (signers.length > 0 && !signers.includes(facts.issuer))
+    throw new Plane3Error('already-exists', {
+      detail: `${ctx.root} has a space of that name whose keys have not signed ${source}`,
+      help: `use another folder: add --root DIR${isOwnMesh ? '' : `; if you know that the mesh was made anew, remove ${ctx.paths.agentsFolder} first`}`,
+    });
+  await requireNewest(ctx, facts, lifecycle);
   makeFolder(ctx);
   ensureSecretFolder(ctx.paths.credentialsFolder);
   // The newest file knows best where the mesh is, and whom to trust there.
@@ -131,10 +146,9 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
 /** The credential that was written last counts: an old file would put a revoked key before the living one. */
 async function requireNewest(
   ctx: Context,
-  { creds }: AgentFile,
+  { issuer, userKey, issuedAtMs }: CredentialFacts,
   { actor }: Lifecycle,
 ): Promise<void> {
-  const { issuer, userKey, issuedAtMs } = await credentialFacts(new TextEncoder().encode(creds));
   for (const { file } of agentFiles(ctx).filter((a) => a.lifecycle.actor === actor)) {
     const has = await credentialFacts(readFileSync(file)).catch(() => undefined);
     if (has?.issuer === issuer && has.userKey !== userKey && has.issuedAtMs > issuedAtMs)
@@ -145,14 +159,17 @@ async function requireNewest(
   }
 }
 
-/** Whether agents of another mesh act from here. */
-async function hasOthers(ctx: Context, { creds }: AgentFile): Promise<boolean> {
-  const { issuer } = await credentialFacts(new TextEncoder().encode(creds));
-  for (const { file } of agentFiles(ctx)) {
+/** Who signs for agents, by the keys of this root, or else by the credentials in it. Nobody in a new one. */
+async function knownSigners(ctx: Context): Promise<string[]> {
+  if (existsSync(ctx.paths.trustFile))
+    return [new TrustStore(ctx.root).open(ctx.space).signer('space').getPublicKey()];
+  const files = [ctx.paths.credential('delivery'), ...agentFiles(ctx).map((a) => a.file)];
+  const signers: string[] = [];
+  for (const file of files.filter((f) => existsSync(f))) {
     const facts = await credentialFacts(readFileSync(file)).catch(() => undefined);
-    if (facts !== undefined && facts.issuer !== issuer) return true;
+    if (facts !== undefined) signers.push(facts.issuer);
   }
-  return false;
+  return signers;
 }
 
 function recordOf(ctx: Context, { server, tls }: AgentFile): MeshRecord {

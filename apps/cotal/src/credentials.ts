@@ -180,6 +180,10 @@ async function previous(
   }
 }
 
+/** Whether it was made for this life of this agent, whoever has signed it. */
+export const isOfAgent = ({ name, tags }: CredentialFacts, agent: Lifecycle): boolean =>
+  name === credentialName('agent', agent) && tags.includes(`uid:${agent.uid}`);
+
 /** The key in an agent's file, if a renewal may go on with it. */
 export async function keptKey(file: string, trust: Trust): Promise<UserKey | undefined> {
   const before = await previous(file);

@@ -1,0 +1,77 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { lifecycleKey, spaceNames } from '@plane3/protocol';
+import { type MintRequest, mint, newUid, TrustStore, writeSecretFile } from '@plane3/space';
+import { afterAll, expect, test, vi } from 'vitest';
+import { importAgent } from '../src/agent-export.ts';
+import { type Context, openContext } from '../src/context.ts';
+import type { Output } from '../src/output.ts';
+
+const folder = mkdtempSync(path.join(tmpdir(), 'import-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const out = { isAbout: vi.fn(), data: vi.fn() } as unknown as Output;
+const newRoot = () => openContext({ root: mkdtempSync(path.join(folder, 'root-')) }, out);
+const home = newRoot();
+const trust = await new TrustStore(home.root).create('main');
+const stranger = await new TrustStore(newRoot().root).create('main');
+const names = spaceNames('main');
+const bob = { owner: 'local', actor: 'bob', uid: newUid() };
+const eve = { owner: 'local', actor: 'eve', uid: newUid() };
+
+/** Imports a file that says it is of `said`, with a credential that is as it should be but for `o`. */
+async function take(ctx: Context, o: Partial<MintRequest<'agent' | 'delivery'>> = {}, said = bob) {
+  const args = { allowSubscribe: [], allowPublish: [] };
+  const { creds } = await mint({ trust, names, profile: 'agent', args, lifecycle: said, ...o });
+  const mesh = { v: 1, space: 'main', server: 'nats://mesh:4222', tls: { ca: newUid() } };
+  const source = path.join(folder, 'agent.json');
+  writeFileSync(source, JSON.stringify({ ...mesh, lifecycle: lifecycleKey(said), creds }));
+  await importAgent(ctx, source);
+  expect(readFileSync(ctx.paths.agentCredential(said), 'utf8')).toBe(creds);
+}
+
+const contentOf = ({ root }: Context) =>
+  readdirSync(root, { recursive: true, withFileTypes: true })
+    .filter((e) => e.isFile())
+    .map((e) => [e.name, readFileSync(path.join(e.parentPath, e.name), 'utf8')]);
+
+test.each([
+  ["another agent's", 'credential-unreadable', { lifecycle: eve }, bob],
+  ['that of Bob', 'credential-unreadable', { lifecycle: { ...bob, actor: 'Bob' } }, bob],
+  ['that of another life', 'credential-unreadable', { lifecycle: { ...bob, uid: eve.uid } }, bob],
+  ["the daemon's", 'credential-unreadable', { profile: 'delivery' }, bob],
+  ["a stranger's", 'already-exists', { trust: stranger }, bob],
+  ["a stranger's for a new life", 'already-exists', { trust: stranger }, { ...bob, uid: eve.uid }],
+  ["a stranger's for a new agent", 'already-exists', { trust: stranger }, eve],
+] as const)('%s replaces neither credential nor authority', async (_, code, o, said) => {
+  const ctx = newRoot();
+  await take(ctx);
+  const before = contentOf(ctx);
+  await expect(take(ctx, o, said)).rejects.toMatchObject({ code });
+  expect(contentOf(ctx)).toEqual(before);
+});
+
+test('the keys of a root say who is a stranger, whatever lies in its files', async () => {
+  const forged = await mint({ trust: stranger, names, profile: 'operator', args: {} });
+  writeSecretFile(home.paths.agentCredential(bob), forged.creds);
+  await expect(take(home, { trust: stranger })).rejects.toMatchObject({ code: 'already-exists' });
+  await take(home);
+});
+
+test("on a further daemon's machine its credential says so", async () => {
+  const ctx = newRoot();
+  const { creds } = await mint({ trust, names, profile: 'delivery', args: {} });
+  writeSecretFile(ctx.paths.credential('delivery'), creds);
+  await expect(take(ctx, { trust: stranger })).rejects.toMatchObject({ code: 'already-exists' });
+  await take(ctx);
+});
+
+test('a mesh that was made anew is taken once the credentials of the old one are gone', async () => {
+  const ctx = newRoot();
+  await take(ctx);
+  await expect(take(ctx, { trust: stranger })).rejects.toMatchObject({
+    help: expect.stringContaining(ctx.paths.agentsFolder),
+  });
+  rmSync(ctx.paths.agentsFolder, { recursive: true });
+  await take(ctx, { trust: stranger });
+});
