@@ -1,31 +1,53 @@
 import { readFile } from 'node:fs/promises';
 import { connectedUsers } from '@plane3/deliveryd';
-import { credentialFacts } from '@plane3/link';
-import { isPlane3Error, parseLifecycle } from '@plane3/protocol';
+import { type CredentialFacts, credentialFacts } from '@plane3/link';
+import { isPlane3Error, type Lifecycle, parseLifecycle } from '@plane3/protocol';
 import { credentialName, PROFILES } from '@plane3/space';
 import type { AdminLinks, IssuedKey } from '@plane3/space/nats';
 import type { agentFiles } from './context.ts';
+import { isOfAgent } from './credentials.ts';
 
-/**
- * Of the credentials in these files. One that is damaged or gone tells nothing, and stops no revocation.
- * Nor does somebody else's count, which may be the daemon's.
- */
-export async function issuedKeys(
-  files: ReturnType<typeof agentFiles>,
-  onMisplaced?: (what: string) => void,
-): Promise<IssuedKey[]> {
-  const keys: IssuedKey[] = [];
+interface Filed {
+  readonly file: string;
+  /** By the name of the file. */
+  readonly lifecycle: Lifecycle;
+  readonly facts: CredentialFacts;
+}
+
+/** What these files hold. One that is damaged or gone tells nothing, and stops no revocation. */
+export async function readFiled(files: ReturnType<typeof agentFiles>): Promise<Filed[]> {
+  const filed: Filed[] = [];
   for (const { file, lifecycle } of files) {
     const facts = await readFile(file)
       .then(credentialFacts)
       .catch(() => undefined);
-    if (facts === undefined) continue;
+    if (facts !== undefined) filed.push({ file, lifecycle, facts });
+  }
+  return filed;
+}
+
+/** Of these credentials. Somebody else's does not count, which may be the daemon's. */
+export function issuedKeys(
+  filed: readonly Filed[],
+  onMisplaced?: (what: string) => void,
+): IssuedKey[] {
+  const keys: IssuedKey[] = [];
+  for (const { file, lifecycle, facts } of filed) {
     if (facts.name !== credentialName('agent', lifecycle))
       onMisplaced?.(`${file} holds the credential of ${facts.name}`);
     else if (facts.expiresAtMs !== undefined)
       keys.push({ lifecycle, publicKey: facts.userKey, expiresAtMs: facts.expiresAtMs });
   }
   return keys;
+}
+
+/** What a file holds in place of its agent's credential, in words. `signer`: the key that signs for agents. */
+export function heldInstead({ lifecycle, facts }: Filed, signer: string): string | undefined {
+  if (facts.issuer === signer && isOfAgent(facts, lifecycle)) return undefined;
+  if (facts.name !== credentialName('agent', lifecycle)) return `the credential of ${facts.name}`;
+  return facts.issuer === signer
+    ? 'the credential of another life of that agent'
+    : 'a credential that this mesh has not signed';
 }
 
 /**

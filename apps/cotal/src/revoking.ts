@@ -8,7 +8,7 @@ import {
 import { type Trust, TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents, unheardBrokers } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
-import { connectedKeys, issuedKeys } from './issued-keys.ts';
+import { connectedKeys, issuedKeys, readFiled } from './issued-keys.ts';
 import { proved } from './proved.ts';
 import { syncStore } from './unsynced.ts';
 
@@ -28,7 +28,7 @@ export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
     issuedTo: async (who) => {
       const isOwn = (x: { readonly lifecycle: Lifecycle }) => samePrincipal(x.lifecycle, who);
-      const filed = await issuedKeys(agentFiles(mesh).filter(isOwn), (what) =>
+      const filed = issuedKeys(await readFiled(agentFiles(mesh).filter(isOwn)), (what) =>
         mesh.out.warn(`${what}: that is not revoked, and whoever has read the file has it`),
       );
       const connected = await connectedKeys(links, (why) =>

@@ -67,6 +67,7 @@ const WELL: Facts = {
   streams: [],
   durables: [],
   unrecorded: [],
+  wrongFiles: [],
   issued: [],
   revokedKeys: 6_000,
   unrefused: 0,
@@ -365,6 +366,16 @@ test.each([
     { lifecycle, isRetired, sinceMs: untilMs - 720 * HOUR_MS, untilMs, keys: ['UA'] },
   ];
   expect(findingsOf({ ...WELL, issued }).map((f) => f.id)).toEqual(ids);
+});
+
+test.each([
+  [{ owner: 'local', actor: 'bob', uid: 'u' }, 'cotal agent renew bob', 'start what runs'],
+  [undefined, null, 'remove it'],
+])('a wrong file of %o is repaired by %s', (agent, repair, note) => {
+  const wrongFiles = [{ file: 'bob.creds', holds: 'that of eve', agent }];
+  expect(findingsOf({ ...WELL, wrongFiles })).toMatchObject([
+    { id: 'agent-file', level: 'fault', repair, note: expect.stringContaining(note) },
+  ]);
 });
 
 test('agents that have filled their account hide no daemon that is down', () => {

@@ -13,7 +13,7 @@ import {
 import { afterAll, expect, test } from 'vitest';
 import { identityOf } from '../src/context.ts';
 import { keptKey, provedState, renewStanding } from '../src/credentials.ts';
-import { issuedKeys } from '../src/issued-keys.ts';
+import { heldInstead, issuedKeys, readFiled } from '../src/issued-keys.ts';
 
 const root = mkdtempSync(path.join(tmpdir(), 'misplaced-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -66,10 +66,23 @@ test.each([
   const publicKey = await inBobsFile(o);
   const told: string[] = [];
   const files = [{ file: paths.agentCredential(bob), lifecycle: bob }];
-  expect(await issuedKeys(files, (what) => told.push(what))).toMatchObject(
+  expect(issuedKeys(await readFiled(files), (what) => told.push(what))).toMatchObject(
     isOwn ? [{ publicKey }] : [],
   );
   expect(told).toHaveLength(isOwn ? 0 : 1);
+});
+
+const stranger = await new TrustStore(root).create('stranger');
+test.each([
+  [undefined, {}],
+  ['the credential of another life of that agent', { lifecycle: { ...bob, uid: newUid() } }],
+  ['the credential of agent local.Bob', { lifecycle: { ...bob, actor: 'Bob' } }],
+  ['the credential of delivery local.bob', { profile: 'delivery' }],
+  ['a credential that this mesh has not signed', { trust: stranger }],
+] as const)("doctor is told what is wrong in an agent's file: %s", async (holds, o) => {
+  await inBobsFile(o);
+  const filed = await readFiled([{ file: paths.agentCredential(bob), lifecycle: bob }]);
+  expect(filed.map((f) => heldInstead(f, trust.signer('space').getPublicKey()))).toEqual([holds]);
 });
 
 test("a standing one that an earlier release has signed for an agent's key gets its own", async () => {

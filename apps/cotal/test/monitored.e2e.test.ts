@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Finding } from '../src/doctor/finding.ts';
@@ -26,6 +26,20 @@ test('doctor tells of an agent’s credential in its last days, until its repair
   ]);
   await onDay(28, 'agent', 'renew', 'bob');
   expect(await told(28)).toEqual([]);
+});
+
+test('doctor names an agent’s file that holds another credential, until its repair is run', async () => {
+  const { creds } = await mesh.ok<{ creds: string }>('agent', 'renew', 'bob');
+  copyFileSync(spacePaths(mesh.root, 'main').credential('delivery'), creds);
+  const faults = async () =>
+    (await mesh.run('doctor', '--json'))
+      .json<{ findings: Finding[] }>()
+      .findings.filter((f) => f.level === 'fault');
+  expect(await faults()).toMatchObject([
+    { id: 'agent-file', what: expect.stringContaining(creds), repair: 'cotal agent renew bob' },
+  ]);
+  await mesh.ok('agent', 'renew', 'bob');
+  expect(await faults()).toEqual([]);
 });
 
 test('check warns of mentions that were dropped', async () => {

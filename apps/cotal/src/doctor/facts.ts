@@ -61,6 +61,15 @@ interface Issued {
   readonly keys: readonly string[];
 }
 
+/** An agent's file with another credential than its name says. */
+interface WrongFile {
+  readonly file: string;
+  /** In words. */
+  readonly holds: string;
+  /** Whose file it is, if that one lives. */
+  readonly agent: Lifecycle | undefined;
+}
+
 /** An agent's read of history that has given out more than there is. */
 export interface Replay {
   readonly principal: string;
@@ -117,6 +126,7 @@ export interface Facts {
   readonly durables: readonly WrongDurable[] | undefined;
   /** Agents with a valid credential whose key no row names; `lives`: the name has a living row. */
   readonly unrecorded: readonly { readonly agent: string; readonly lives: boolean }[] | undefined;
+  readonly wrongFiles: readonly WrongFile[] | undefined;
   readonly issued: readonly Issued[] | undefined;
   /** Those that count against the bounds. */
   readonly revokedKeys: number;

@@ -32,7 +32,7 @@ import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { failedWriteText } from '../failed-writes.ts';
-import { connectedKeys, issuedKeys } from '../issued-keys.ts';
+import { connectedKeys, heldInstead, issuedKeys, readFiled } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
@@ -105,6 +105,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       absent: asked.streams && (await absentBroker(links, asked.streams)),
       durables: asked.durables,
       unrecorded: asked.unrecorded,
+      wrongFiles: asked.wrongFiles,
       issued: asked.issued,
       revokedKeys: asked.revokedKeys ?? 0,
       hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
@@ -203,6 +204,7 @@ type Asked = Partial<
     | 'streams'
     | 'durables'
     | 'unrecorded'
+    | 'wrongFiles'
     | 'issued'
     | 'revokedKeys'
     | 'replays'
@@ -249,7 +251,7 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
 async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   // Before the rows, which are written first. What those have lost is the newest.
   const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
-  const filed = await issuedKeys(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
+  const filed = await readFiled(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
   // The repairs name an agent of this owner.
   const connected = (await connectedKeys(links)).filter((k) => k.lifecycle.owner === 'local');
   const agents = await new Agents(links).list();
@@ -261,7 +263,14 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     ...agents.value.flatMap((a) => a.row.keys.map((k) => k.key)),
     ...Object.keys(revoked),
   ]);
-  const lost = [...filed, ...connected].filter(
+  const signer = links.trust.signer('space').getPublicKey();
+  const wrongFiles = filed.flatMap((f) => {
+    const holds = heldInstead(f, signer);
+    const agent = living.find((a) => a.lifecycle.uid === f.lifecycle.uid)?.lifecycle;
+    return holds === undefined ? [] : [{ file: f.file, holds, agent }];
+  });
+  const signed = issuedKeys(filed.filter((f) => f.facts.issuer === signer));
+  const lost = [...signed, ...connected].filter(
     (k) => k.expiresAtMs > Date.now() && !known.has(k.publicKey),
   );
   const unrecorded = [...new Set(lost.map((k) => k.lifecycle.actor))].map((actor) => ({
@@ -281,6 +290,7 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
   const replays = await replaysOf(mesh.names, links, living);
   return {
     unrecorded,
+    wrongFiles,
     issued,
     revokedKeys: keptRevocations(revoked, Date.now()),
     replays,

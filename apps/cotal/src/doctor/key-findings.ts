@@ -18,6 +18,7 @@ export const keyFindings = (f: Facts): Finding[] => [
   ...manyRevoked(f),
   ...unrecordedKeys(f),
   ...sharedKeys(f),
+  ...wrongAgentFiles(f),
   ...retiredLetIn(f),
   ...revokedLetIn(f),
   ...endingCredentials(f),
@@ -52,6 +53,18 @@ function sharedKeys({ issued = [] }: Facts): Finding[] {
     })
     .slice(0, NAMED_MAX);
 }
+
+const wrongAgentFiles = ({ wrongFiles = [] }: Facts): Finding[] =>
+  wrongFiles
+    .slice(0, NAMED_MAX)
+    .map(({ file, holds, agent }) =>
+      fault(
+        'agent-file',
+        `${file} holds ${holds}`,
+        agent?.owner === 'local' ? `cotal agent renew ${agent.actor}` : null,
+        `${agent === undefined ? 'remove it: its agent is gone' : 'start what runs as that agent again'}; whoever has read the file has that credential`,
+      ),
+    );
 
 const retiredLetIn = ({ issued = [], nowMs }: Facts): Finding[] =>
   issued
