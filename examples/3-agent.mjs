@@ -1,19 +1,21 @@
 // An agent: joins, posts, reads, and confirms what it has really seen.
 //   cotal up && cotal agent add alice --read team --write team
-//   node examples/3-agent.mjs <server> <credential file> <channel> [text]
+//   node examples/3-agent.mjs <root> <credential file> <channel> [text]
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { openMember } from '@plane3/member';
+import { readMeshRecord, serversOf } from '@plane3/space';
 
-const [server, file, channel, text] = process.argv.slice(2);
+const [root, file, channel, text] = process.argv.slice(2);
+const mesh = readMeshRecord(path.resolve(root), 'main'); // of `cotal up`, or `cotal agent import`
 const [owner, actor, uid] = path.basename(file).split('.'); // as `cotal agent add` names it
 const agent = await openMember({
   space: 'main',
   lifecycle: { owner, actor, uid },
   link: {
     name: 'example',
-    servers: [server],
-    transport: { kind: 'plain' },
+    servers: serversOf(mesh),
+    transport: mesh.transport,
     credentials: () => readFileSync(file), // read at every connect: it is renewed in place
   },
 });

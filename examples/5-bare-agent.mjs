@@ -1,20 +1,21 @@
 // An agent with a socket, a key and JSON: no client library. It shows each line that it sends and
 // gets, so that the same can be written in any language.
-//   node examples/5-bare-agent.mjs <server> <credential file> <channel> [text]
+//   cotal agent export alice
+//   node examples/5-bare-agent.mjs alice.agent.json <channel> [text]
 import { createPrivateKey, randomUUID, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import path from 'node:path';
+import { connect as connectTls } from 'node:tls';
 
-const [server, file, channel, text] = process.argv.slice(2);
-const [owner, actor, uid] = path.basename(file).split('.');
+const [file, channel, text] = process.argv.slice(2);
+const { server, tls, lifecycle, creds } = JSON.parse(readFileSync(file, 'utf8'));
+const [owner, actor, uid] = lifecycle.split('.');
 const me = { id: `${owner}.${actor}`, name: actor };
 const P = 'cotal.main';
 const ANSWER_MS = 5_000;
 
 // A credential file has a token, which the broker trusts, and the seed of the key that it names.
-const creds = readFileSync(file, 'utf8');
 const part = (name) => new RegExp(`BEGIN ${name}-+\\s+(\\S+)`).exec(creds)[1];
 const jwt = part('NATS USER JWT');
 const userKey = JSON.parse(Buffer.from(jwt.split('.')[1], 'base64url')).sub;
@@ -34,8 +35,8 @@ function keyOf(seed) {
   return createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' });
 }
 
-const url = new URL(server);
-const socket = net.connect(Number(url.port), url.hostname);
+const url = new URL(server.split(',')[0]);
+let socket = net.connect(Number(url.port), url.hostname);
 const listeners = new Map();
 let buffer = Buffer.alloc(0);
 let nextSid = 1;
@@ -88,10 +89,21 @@ function read() {
     if (isMessage) listeners.get(words[2])?.({ subject: words[1], headers, body, reply });
   }
 }
-socket.on('data', (chunk) => {
+function onData(chunk) {
   buffer = Buffer.concat([buffer, chunk]);
   read();
-});
+}
+socket.on('data', onData);
+
+/** Goes on within TLS, once the broker has proved who it is. What is left of the clear text counts for nothing. */
+async function secure() {
+  const host = tls.server_name ?? url.hostname;
+  socket.off('data', onData);
+  buffer = Buffer.alloc(0);
+  socket = connectTls({ socket, ca: tls.ca, host, servername: net.isIP(host) ? '' : host });
+  await once(socket, 'secureConnect');
+  socket.on('data', onData);
+}
 
 /** A command of the delivery endpoint; the answer comes on a subject that only this agent may read. */
 async function call(command, args, digests = {}) {
@@ -114,7 +126,10 @@ async function call(command, args, digests = {}) {
   return reply.data;
 }
 
+// The file says whether there is TLS. The greeting does not: anybody can forge it.
+if (tls?.handshake_first) await secure();
 const [{ nonce }] = await once(socket, 'info');
+if (tls && !tls.handshake_first) await secure();
 const sig = sign(null, Buffer.from(nonce), keyOf(part('USER NKEY SEED'))).toString('base64url');
 send(
   `CONNECT ${JSON.stringify({ verbose: false, pedantic: false, headers: true, no_responders: true, jwt, sig, lang: 'none', version: '0', protocol: 1 })}`,

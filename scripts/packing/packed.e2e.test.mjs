@@ -6,7 +6,6 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { readMeshRecord } from '../../packages/space/src/index.ts';
 import { makeDir, runProgram } from '../../packages/testkit/src/index.ts';
 import { blocks } from '../docs/blocks.mjs';
 import { faultsOf, packAll } from './pack.mjs';
@@ -151,18 +150,18 @@ test('a post waits in memory until it is confirmed; a store of one’s own keeps
 
 test('an agent gets what it missed, also from a daemon within a host that has a store of its own', async () => {
   await cotal('up');
-  const { server } = readMeshRecord(project, 'main');
   const add = async (name) =>
     JSON.parse(await cotal('agent', 'add', name, '--read', 'team', '--write', 'team', '--json'))
       .creds;
   const [alice, bob] = [await add('alice'), await add('bob')];
-  const agent = (...args) => example('3-agent', server, ...args);
+  const agent = (...args) => example('3-agent', project, ...args);
   expect(await agent(alice, 'team')).toContain('joined durable');
   await agent(bob, 'team', 'while you were away');
   expect(await agent(alice, 'team')).toContain('local.bob on team: while you were');
 
-  await example('5-bare-agent', server, bob, 'team', 'by hand');
-  expect(await example('5-bare-agent', server, alice, 'team')).toContain('surfaced: by hand');
+  for (const name of ['alice', 'bob']) await cotal('agent', 'export', name);
+  await example('5-bare-agent', 'bob.agent.json', 'team', 'by hand');
+  expect(await example('5-bare-agent', 'alice.agent.json', 'team')).toContain('surfaced: by hand');
 
   const killed = start(fileOf('6-timer'), project, '5');
   await killed.waitFor(/generation: 1/);

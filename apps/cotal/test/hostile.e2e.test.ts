@@ -11,7 +11,7 @@ import {
   historyDurable,
   spaceNames,
 } from '@plane3/protocol';
-import { readMeshRecord, TrustStore } from '@plane3/space';
+import { TrustStore } from '@plane3/space';
 import { eventually, runProgram } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Mesh } from './cli.ts';
@@ -168,9 +168,10 @@ describe('a mesh that loses its streams and durables', () => {
     expect(made).toMatchObject({ kind: 'done' });
 
     const like = ['--read', 'team', '--write', 'team'];
-    const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'carol', ...like);
-    const { server } = readMeshRecord(mesh.root, 'main') as { server: string };
-    const carol = runProgram(BARE_AGENT, [server, creds, 'team']);
+    await mesh.ok('agent', 'add', 'carol', ...like);
+    const file = path.join(mesh.root, 'carol.json');
+    await mesh.ok('agent', 'export', 'carol', '--to', file);
+    const carol = runProgram(BARE_AGENT, [file, 'team']);
     const waits = await carol.waitFor(/MSG\.NEXT\.DLV/, 30_000);
     const inbox = waits.split(' ').at(-2) as string; // whoever cannot see it has to guess it
     const next = `$JS.API.CONSUMER.MSG.NEXT.${names.streams.chat}.${name}`;

@@ -9,6 +9,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { spaceNames } from '@plane3/protocol';
 import {
   type MeshRecord,
@@ -18,7 +19,7 @@ import {
   TrustStore,
   writeMeshRecord,
 } from '@plane3/space';
-import { makeCertificates, startNats, startRelay } from '@plane3/testkit';
+import { makeCertificates, runProgram, startNats, startRelay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
 import { type Listener, listen } from './listener.ts';
@@ -65,6 +66,30 @@ async function deliver(mesh: Mesh, ...flags: string[]): Promise<End> {
   const { code } = await d.exit();
   await ready;
   return { code, text: d.lines.join('\n'), tookMs: performance.now() - fromMs };
+}
+
+async function example(name: string, ...args: string[]) {
+  const file = fileURLToPath(new URL(`../../../examples/${name}.mjs`, import.meta.url));
+  const program = runProgram(file, args);
+  const { code } = await program.exit();
+  return { code, text: program.stdout + program.stderr };
+}
+
+/** Both post on a channel of their own; the bare one says nothing to a broker that it cannot trust. */
+async function expectExamplesToPost(mesh: Mesh): Promise<void> {
+  const rights = ['--read', 'shown', '--write', 'shown'];
+  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'sam', ...rights);
+  const file = `${mesh.root}/sam.json`;
+  await mesh.ok('agent', 'export', 'sam', '--to', file);
+  const ended = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
+  expect(await example('3-agent', mesh.root, creds, 'shown', 'one')).toEqual(ended(0, 'post '));
+  expect(await example('5-bare-agent', file, 'shown', 'two')).toEqual(ended(0, '"seq":'));
+
+  const sam = JSON.parse(readFileSync(file, 'utf8'));
+  writeFileSync(file, JSON.stringify({ ...sam, tls: { ...sam.tls, server_name: 'another' } }));
+  const misled = await example('5-bare-agent', file, 'shown', 'three');
+  expect(misled).toEqual(ended(1, 'ERR_TLS_CERT_ALTNAME_INVALID'));
+  expect(misled.text).not.toContain('→');
 }
 
 describe('a mesh that demands TLS', () => {
@@ -155,6 +180,8 @@ describe('a mesh that demands TLS', () => {
     expect(await there.ok('post', 'team', 'still', '--as', 'gus')).toMatchObject({ seq: 3 });
     rmSync(there.root, { recursive: true });
   });
+
+  it('the examples of agents work with it', () => expectExamplesToPost(mesh));
 
   it('a restore without the certificate leaves no keys behind, and can be done again', async () => {
     const folder = `${mesh.root}/backup`;
@@ -349,4 +376,6 @@ describe('S156: what the record says and what the broker does', () => {
     const meant = /system service import .* import forms a cycle$/; // ADR 104
     expect(log.split('\n').filter((l) => l.includes('[ERR]') && !meant.test(l))).toEqual([]);
   });
+
+  it('the examples of agents work where TLS comes first', () => expectExamplesToPost(mesh));
 });
