@@ -48,8 +48,6 @@ test('from its start to its end the daemon opens no file with a key that signs c
   const paths = spacePaths(mesh.root, 'main');
   const opened = filesOf(`opened.${daemon.pid}`);
   expect(opened).toContain(paths.credential('delivery'));
-  // The bundle finds the one dependency that is not in it (ADR 118).
-  expect(readFileSync(paths.deliveryLog, 'utf8')).toContain('"signsBy":"libsodium"');
   expect(opened.filter((f) => f.startsWith(paths.authFolder) || signs(f))).toEqual([]);
   // The trace does show it of those who mint.
   const traces = readdirSync(mesh.root).filter((name) => name.startsWith('opened.'));

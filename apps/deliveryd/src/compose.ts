@@ -258,10 +258,6 @@ class DeliveryEngine implements Engine {
     return { ...this.#state(), parts: this.#parts() };
   }
 
-  get signsBy(): Engine['signsBy'] {
-    return this.#serveKey?.signsBy;
-  }
-
   stateOf(entry: EntryFacts): ReturnType<Engine['stateOf']> {
     return this.#reader.stateOf(entry);
   }

@@ -4,7 +4,6 @@ import type { Publisher } from '@plane3/link';
 import type { Outcome, Plane3Error, SpaceNames } from '@plane3/protocol';
 import type { EntryFacts, EntryState, Reader, Unremoved } from '@plane3/reader';
 import type { Connections } from './connections.ts';
-import type { FrameSigner } from './frame-signer.ts';
 import type { Time } from './host.ts';
 import type { Logger } from './log.ts';
 import type { Mesh } from './mesh.ts';
@@ -61,8 +60,6 @@ export interface Engine {
     readonly reason?: string;
     readonly parts: Readonly<Record<string, StatusPart>>;
   };
-  /** Known once it has started. */
-  readonly signsBy: FrameSigner['by'] | undefined;
   /** What is the matter with an entry of the store; `undefined`: nobody can tell now. */
   stateOf(entry: EntryFacts): EntryState | undefined;
   readonly disconnected: Reader['disconnected'];

@@ -3,8 +3,7 @@
  * text. One line per state change; what repeats is counted, not repeated.
  */
 export const LOG_EVENTS: Readonly<Record<string, string>> = {
-  'daemon.ready':
-    'it serves as holder of the lease; `signsBy` is `node` where the faster `libsodium` is not to be had',
+  'daemon.ready': 'it serves as holder of the lease',
   'daemon.exit': 'the last line of a process: why it ended, with code and exit code',
   'daemon.fault': 'nobody caught a fault; the daemon stops in order',
   'daemon.starved': 'the process did not run for a while; the broker is not to blame',

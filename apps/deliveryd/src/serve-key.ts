@@ -4,13 +4,13 @@ import {
   generateKeyPairSync,
   hash,
   type KeyObject,
+  sign,
 } from 'node:crypto';
 import type { SoundPost } from '@plane3/fan-out';
 import { Bucket, type Link, type Publisher } from '@plane3/link';
 import { type Outcome, Plane3Error, parseRecord, signedText, unknown } from '@plane3/protocol';
 import type { StoredEntry } from '@plane3/reader';
 import * as z from 'zod';
-import { type FrameSigner, frameSignerOf } from './frame-signer.ts';
 
 /** Key of the state bucket, which lies in the vault: no agent credential reaches it. */
 const SERVE_KEY = 'serve-key';
@@ -36,19 +36,15 @@ const recordSchema = z.looseObject({
 export class ServeKey {
   /** What `describe` tells: `ed25519:` and the 32 bytes of the public half in base64url. */
   readonly publicText: string;
-  readonly #signer: FrameSigner;
+  readonly #privateKey: KeyObject;
   readonly #tag: string;
   #ahead = { left: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(privateKey: KeyObject) {
-    this.#signer = frameSignerOf(privateKey);
+    this.#privateKey = privateKey;
     const { x = '' } = createPublicKey(privateKey).export({ format: 'jwk' });
     this.publicText = `ed25519:${x}`;
     this.#tag = x.slice(0, TAG_LENGTH);
-  }
-
-  get signsBy(): FrameSigner['by'] {
-    return this.#signer.by;
   }
 
   /** Base64 of the signature over channel, sequence and the body's SHA-256. */
@@ -72,7 +68,8 @@ export class ServeKey {
   }
 
   #sign(channel: string, seq: number, body: Uint8Array): string {
-    return this.#signer.sign(signedText(channel, seq, hash('sha256', body)));
+    const text = signedText(channel, seq, hash('sha256', body));
+    return sign(null, Buffer.from(text), this.#privateKey).toString('base64');
   }
 }
 

@@ -299,7 +299,7 @@ export class ShardDaemon {
     if (fence.kind === 'refused') throw whyNot('fence', fence);
     this.#requireUnused(fence);
     let begun: Engine | undefined;
-    const { signsBy } = await startEngine({
+    await startEngine({
       settings,
       log,
       time,
@@ -340,9 +340,8 @@ export class ShardDaemon {
       throw new Plane3Error('lease-lost', { detail: 'before the daemon was ready' });
     this.#served = true;
     this.#unansweredMs = 0;
-    const { incarnation } = this;
     log.info(
-      { event: 'daemon.ready', component: 'daemon', incarnation, ready: true, signsBy },
+      { event: 'daemon.ready', component: 'daemon', incarnation: this.incarnation, ready: true },
       'serves',
     );
   }
