@@ -60,7 +60,7 @@ const licences = (besides: ReadonlySet<string>): Plugin => ({
   },
 });
 
-// A few files with everything in them: half the start time, and nothing that has to be installed. What is
+// A few files with everything in them: half the start time, and nothing left to install. What is
 // imported on demand is a file of its own (ADR 54).
 const common: Options = {
   entry: ['src/main.ts'],
