@@ -128,7 +128,7 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
   if (signers.length > 0 && !signers.includes(facts.issuer))
     throw new Plane3Error('already-exists', {
       detail: `${ctx.root} has a space of that name whose keys have not signed ${source}`,
-      help: `use another folder: add --root DIR${isOwnMesh ? '' : `; if you know that the mesh was made anew, remove ${ctx.paths.agentsFolder} first`}`,
+      help: `use another folder: add --root DIR${isOwnMesh ? '' : `; if you know that the mesh was made anew, remove ${oldCredentials(ctx)} first`}`,
     });
   await requireNewest(ctx, facts, lifecycle);
   makeFolder(ctx);
@@ -171,6 +171,10 @@ async function knownSigners(ctx: Context): Promise<string[]> {
   }
   return signers;
 }
+
+/** What {@link knownSigners} goes by in a root without keys. */
+const oldCredentials = ({ paths }: Context): string =>
+  [paths.agentsFolder, paths.credential('delivery')].filter((f) => existsSync(f)).join(' and ');
 
 function recordOf(ctx: Context, { server, tls }: AgentFile): MeshRecord {
   const caFile = path.join(ctx.paths.credentialsFolder, 'ca.pem');

@@ -43,6 +43,6 @@ async function warnOfNamesakes(mesh: MeshContext, actor: string, name: string): 
   for (const other of knownAgents(mesh).filter((a) => a !== actor))
     if ((await calledIn(mesh, other)).toLowerCase() === name.toLowerCase())
       mesh.out.warn(
-        `local.${other} is called ${name} too: no copy is kept for local.${actor} by a name that several bear`,
+        `local.${other} is called ${name} too: unless it is retired, no copy is kept for local.${actor} by a name that several bear`,
       );
 }

@@ -64,6 +64,11 @@ test("on a further daemon's machine its credential says so", async () => {
   writeSecretFile(ctx.paths.credential('delivery'), creds);
   await expect(take(ctx, { trust: stranger })).rejects.toMatchObject({ code: 'already-exists' });
   await take(ctx);
+  await expect(take(ctx, { trust: stranger })).rejects.toMatchObject({
+    help: expect.stringContaining(
+      `${ctx.paths.agentsFolder} and ${ctx.paths.credential('delivery')}`,
+    ),
+  });
 });
 
 test('a mesh that was made anew is taken once the credentials of the old one are gone', async () => {
