@@ -205,8 +205,9 @@ function recordOf(ctx: Context, { server, tls }: AgentFile): MeshRecord {
 function readAgentFile(source: string): AgentFile {
   try {
     const file = JSON.parse(readFileSync(source, 'utf8')) as AgentFile;
-    const texts = [file.space, file.server, file.lifecycle, file.creds];
-    if (file.v === 1 && texts.every((t) => typeof t === 'string')) return file;
+    const texts = [file.space, file.server, file.lifecycle, file.creds, file.tls?.ca ?? ''];
+    const isWhole = typeof file.tls === 'object' && texts.every((t) => typeof t === 'string');
+    if (file.v === 1 && isWhole && URL.canParse(file.server.split(',')[0] ?? '')) return file;
   } catch (cause) {
     throw new Plane3Error('settings-invalid', { detail: `${source} cannot be read`, cause });
   }

@@ -51,6 +51,20 @@ test.each([
   expect(contentOf(ctx)).toEqual(before);
 });
 
+test.each([{ server: 'nonsense' }, { tls: undefined }, { tls: { ca: 7 } }])(
+  'a file that is damaged so is refused, and replaces nothing: %o',
+  async (damage) => {
+    const ctx = newRoot();
+    await take(ctx);
+    const before = contentOf(ctx);
+    const source = path.join(folder, 'agent.json');
+    const whole = JSON.parse(readFileSync(source, 'utf8'));
+    writeFileSync(source, JSON.stringify({ ...whole, tls: { ca: 'another' }, ...damage }));
+    await expect(importAgent(ctx, source)).rejects.toMatchObject({ code: 'settings-invalid' });
+    expect(contentOf(ctx)).toEqual(before);
+  },
+);
+
 test('the keys of a root say who is a stranger, whatever lies in its files', async () => {
   const forged = await mint({ trust: stranger, names, profile: 'operator', args: {} });
   writeSecretFile(home.paths.agentCredential(bob), forged.creds);
