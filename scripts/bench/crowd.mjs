@@ -25,7 +25,7 @@ const must = (o) => {
 
 const TOKEN_LINE = Buffer.from('\r\nCotal-Token: ');
 
-/** The members share two cores with what is measured: to take all headers apart was half of their time. */
+/** The members share two cores with what is measured, so they take no other header apart. */
 function tokenOf(m) {
   const block = headerBlockOf(m);
   const line = block?.indexOf(TOKEN_LINE) ?? -1;

@@ -18,7 +18,7 @@ export async function mentionsOf(mesh: MeshContext, typed: readonly string[]): P
     }
     const name = await calledIn(mesh, actor);
     if (actor !== word) {
-      if (known.length <= NAMES_READ_MAX) await warnOfNamesakes(mesh, actor, name);
+      if (known.length <= NAMES_READ_MAX) await warnOfNamesakes(mesh, known, actor, name);
       return name;
     }
     if (name.toLowerCase() !== word.toLowerCase())
@@ -39,8 +39,13 @@ async function calledIn(mesh: MeshContext, actor: string): Promise<string> {
   }
 }
 
-async function warnOfNamesakes(mesh: MeshContext, actor: string, name: string): Promise<void> {
-  for (const other of knownAgents(mesh).filter((a) => a !== actor))
+async function warnOfNamesakes(
+  mesh: MeshContext,
+  known: readonly string[],
+  actor: string,
+  name: string,
+): Promise<void> {
+  for (const other of known.filter((a) => a !== actor))
     if ((await calledIn(mesh, other)).toLowerCase() === name.toLowerCase())
       mesh.out.warn(
         `local.${other} is called ${name} too: unless it is retired, no copy is kept for local.${actor} by a name that several bear`,

@@ -76,7 +76,7 @@ export class ReaderTerm implements Term {
   readonly disposals = new OneAtATime<LifecycleKey>();
   /** Generations being disposed of: refused whatever the registry still says. */
   readonly barred = new Map<(e: EntryFacts) => boolean, Disposal>();
-  /** Of the desks, those with so many repairs. */
+  /** Of the desks, those with {@link REPAIRS_UNHEALTHY} repairs in a row, or more. */
   readonly untold = new Set<Desk>();
   readonly #emit: (event: ReaderEvent) => void;
   readonly #turns = new Turns(this, () => this.#reads.goOn());
