@@ -3,6 +3,7 @@
 //   node scripts/bench/noise.mjs [--only PATTERN] [--seconds N] [--per-s N] [--mib-per-s N] [--channels N] [--busy N] [--json FILE]
 // `--channels`: so many more are configured, and the agent may read them.
 // `--busy`: so many more members are attached, each with a whole window that it does not confirm.
+//   The agent has posted to them, small and large, and asks for those receipts too.
 // The agent keeps below both rates, at which the broker has time left: what is slow then is the daemon.
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -38,6 +39,8 @@ const PROBE_EVERY_MS = 50;
 const DEADLINE_MS = 5_000;
 const BUSY = Number(flags.busy);
 const WINDOW = 64;
+/** Bytes of text. In this order they follow the first post of the space. */
+const OWED = { small: 0, large: 100_000 };
 
 const json = (value) => Buffer.from(JSON.stringify(value));
 /** Dear to parse for its size. */
@@ -100,6 +103,12 @@ function noises({ prefix, streams, buckets }, me) {
   const way = (mode) => ({ mode, window: WINDOW, bytes: 1 << 20 });
   const [join, leave] = ['join', 'leave'].map((command) => asking(command, { channel: 'more.a' }));
   const commands = Object.entries({
+    ...Object.fromEntries(
+      Object.keys(BUSY > 0 ? OWED : {}).map((size, n) => [
+        `receipt of ${size} waiting copies`,
+        asking('receipt', { channel: 'busy', seq: 2 + n }),
+      ]),
+    ),
     health: asking('health', {}),
     'ack-gaps': asking('ack-gaps', { upTo: 1 }),
     join,
@@ -158,7 +167,12 @@ try {
   const { mesh } = load;
   const [crowd, busy] = [load.crowd.first(1), load.crowd.behind(1)];
   const admin = new AdminLinks(mesh.adminOptions());
-  const rights = { owner: 'local', actor: 'noisy', read: ['noise', 'more.>'], write: ['noise'] };
+  const rights = {
+    owner: 'local',
+    actor: 'noisy',
+    read: ['noise', 'more.>'],
+    write: ['noise', 'busy'],
+  };
   const { lifecycle, minted } = (await new Agents(admin).add(rights)).value;
   const vault = await admin.get('operator-vault');
   for (let n = 0; n < Number(flags.channels); n++)
@@ -172,6 +186,20 @@ try {
   await crowd.attach('direct');
   if (BUSY > 0) {
     await busy.join('busy');
+    for (const bytes of Object.values(OWED)) {
+      const from = { id: principalId(lifecycle), name: 'noisy' };
+      const parts = [{ kind: 'text', text: 'x'.repeat(bytes) }];
+      const post = json({
+        id: `owed-${bytes}`,
+        ts: 1,
+        space: 'main',
+        from,
+        channel: 'busy',
+        parts,
+      });
+      const to = chatSubject(mesh.names.prefix, lifecycle, 'busy');
+      await load.measured('stored', BUSY, () => link.nc.request(to, post));
+    }
     await load.measured('stored', BUSY * WINDOW, () => load.post(['busy'], WINDOW));
     await busy.attachDeaf();
   }

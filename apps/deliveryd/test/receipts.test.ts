@@ -1,13 +1,41 @@
 import { type HandlerContext, type StepAside, WorkQueue } from '@plane3/endpoint';
-import { done, spaceNames } from '@plane3/protocol';
+import { done, entryId, HEADER, spaceNames } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type ReceiptParts, Receipts } from '../src/receipts/receipts.ts';
 
 const names = spaceNames('main');
 const uid = 'u'.repeat(26);
+const INCARNATION = 'c'.repeat(16);
 
-/** Posts 1, 2, … of these senders, a copy of each, and a member store that answers when it is told. */
-function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.length) {
+/**
+ * Posts 1, 2, … of these senders, and a member store that answers when it is told. A copy was made of each
+ * of the first `copied`. With `waiting` so many, and they still lie there.
+ */
+function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.length, waiting = 0) {
+  const each = Math.max(1, waiting);
+  const entryAt = (storeSeq: number) => ({
+    member: `local.m${storeSeq % each}.${uid}`,
+    incarnation: INCARNATION,
+    seq: Math.ceil(storeSeq / each),
+    generation: 1,
+  });
+  const copyAt = (seq: number) => {
+    const entry = entryAt(seq);
+    const headers: Record<string, string> = {
+      [HEADER.entry]: entryId(entry),
+      [HEADER.channel]: 'team',
+      [HEADER.from]: 'local.somebody',
+    };
+    const subject = `${names.prefix}.dinbox.${entry.member}`;
+    return { ...post('somebody'), subject, seq, header: (name: string) => headers[name] };
+  };
+  let readCopies = 0;
+  const batchOf = async (_: string, __: string, from: number, most: number) => {
+    await asked;
+    const messages = Array.from({ length: waiting && most }, (_, i) => copyAt(from + i));
+    readCopies += messages.length;
+    return done({ messages, complete: waiting === 0 });
+  };
   let answer = (): void => {};
   const asked = new Promise<void>((ok) => {
     answer = ok;
@@ -47,10 +75,8 @@ function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.le
     },
     publisher: {},
     chat: { nextOf },
-    inbox: {
-      batchOf: () => asked.then(() => done({ messages: [], complete: true })),
-      hasSubject: async () => done(false),
-    },
+    inbox: { batchOf, hasSubject: async () => done(false) },
+    reader: { stateOf: () => ({ kind: 'pending' }) },
     fanOut: {
       onCursor: (f: typeof passed) => {
         passed = f;
@@ -58,24 +84,22 @@ function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.le
       onStored: (f: typeof stored) => {
         stored = f;
       },
-      cursor: () => ({ incarnation: 'c' }),
+      cursor: () => ({ incarnation: INCARNATION }),
     },
     serves: () => true,
   };
   const receipts = new Receipts(parts as unknown as ReceiptParts);
-  passed({ incarnation: 'c', seq: 0 });
-  for (const [i] of senders.slice(0, copied).entries()) {
-    const entry = { member: `local.bob.${uid}`, incarnation: 'c', seq: i + 1, generation: 1 };
-    stored({ entry, storeSeq: i + 1 });
-  }
-  passed({ incarnation: 'c', seq: senders.length });
+  passed({ incarnation: INCARNATION, seq: 0 });
+  for (let storeSeq = 1; storeSeq <= copied * each; storeSeq++)
+    stored({ entry: entryAt(storeSeq), storeSeq });
+  passed({ incarnation: INCARNATION, seq: senders.length });
   const ask = (actor: string, seq: number, stepAside: StepAside = (wait) => wait) => {
     const caller = { owner: 'local', actor, uid };
     const signal = AbortSignal.abort(); // shows only after a wait
     const context = { caller, deadlineMs: 10_000, stepAside, signal } as unknown as HandlerContext;
     return receipts.answer(context, { channel: 'team', seq });
   };
-  return { ask, answer, nextOf };
+  return { ask, answer, nextOf, readCopies: () => readCopies };
 }
 
 test('who asks about many posts at once keeps nobody else from an answer', async () => {
@@ -113,6 +137,29 @@ test.each([
     expect(await ask('other', 1)).toMatchObject({ ok: true });
     vi.advanceTimersByTime(1_000);
     expect(await ask('greedy', 2)).toMatchObject({ ok: true });
+  },
+);
+
+test.each([
+  ['large', 1 << 20, 200],
+  ['many', 300, 9_000],
+])(
+  'who has had %s waiting copies read rests for them, and nobody else',
+  async (_, bytes, waiting) => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { ask, answer, readCopies } = receiptsOf(['other', 'greedy'], bytes, 2, waiting);
+    answer();
+    const whole = { ok: true, data: { stored: waiting, pending: waiting, unknown: 0 } };
+    const answers = await Promise.all(Array.from({ length: 8 }, () => ask('greedy', 2)));
+    const told = answers.filter((a) => a.ok);
+    expect(told).toMatchObject(told.map(() => whole));
+    expect(answers.at(0)).toMatchObject(whole);
+    expect(answers.at(-1)).toMatchObject({ code: 'resource-exhausted' });
+    expect(readCopies()).toBe(told.length * waiting);
+    expect(await ask('other', 1)).toMatchObject(whole);
+    vi.advanceTimersByTime(3_000);
+    expect(await ask('greedy', 2)).toMatchObject(whole);
   },
 );
 

@@ -26,6 +26,7 @@ import type { Shard } from '../shard.ts';
 import { whenAllowed } from '../when-allowed.ts';
 import { type BookParts, KEPT_MS, ReceiptBook } from './book.ts';
 import type { PostPlace } from './ledger.ts';
+import { COPY_BYTES_MIN, Rests } from './rests.ts';
 import { remaining, type Tally } from './tally.ts';
 
 /** Copies that one question looks at, for how long, and how many at a time. */
@@ -57,6 +58,8 @@ type Shown = Pick<ReceiptData, 'pending' | 'handedOver' | 'withheld' | 'unknown'
   Omit<Tally, 'runs'>;
 
 interface Look {
+  readonly caller: LifecycleKey;
+  readonly untilMs: number;
   /** Entries that left the store since it began. */
   readonly removed: Set<number>;
 }
@@ -69,6 +72,7 @@ export class Receipts {
   /** Of one caller one after the other, so that its questions leave room for those of others. */
   readonly #turns = new OneAtATime<LifecycleKey>();
   readonly #allowance = new Allowance(POST_BYTES_PER_S);
+  readonly #rests = new Rests();
 
   constructor(parts: ReceiptParts) {
     this.#p = parts;
@@ -134,10 +138,11 @@ export class Receipts {
     };
     const caller = lifecycleKey(c.caller);
     const shown = await c.stepAside(
-      this.#turns.run(caller, () => this.#look(tallyNow, { incarnation, seq }, untilMs)),
+      this.#turns.run(caller, () =>
+        this.#look(tallyNow, { incarnation, seq }, { caller, untilMs, removed: new Set() }),
+      ),
     );
-    if (shown === undefined) return no('resource-exhausted', 'too many ask; try again');
-    return yes({ channel, seq, ...shown, asOf: Date.now() });
+    return shown.ok ? yes({ channel, seq, ...shown.data, asOf: Date.now() }) : shown;
   }
 
   /** Asks for the caller's own subject alone: what the post of another costs would tell of it. */
@@ -160,23 +165,34 @@ export class Receipts {
   async #look(
     tally: () => Readonly<Tally>,
     { incarnation, seq }: PostPlace,
-    untilMs: number,
-  ): Promise<Shown | undefined> {
-    if (remaining(tally()) === 0) return this.#shown(tally(), []);
-    if (performance.now() > untilMs || this.#looks.size >= LOOKS_OPEN_MAX) return undefined;
-    const look: Look = { removed: new Set() };
+    look: Look,
+  ): Promise<HandlerResult<Shown>> {
+    if (remaining(tally()) === 0) return yes(this.#shown(tally(), []));
+    const { caller, untilMs } = look;
+    const restMs = this.#rests.leftMs(caller, performance.now());
+    if (restMs > 0) {
+      // The other half is for reading: what is not read in time would be told as unknown.
+      if (restMs > (untilMs - performance.now()) / 2)
+        return no(
+          'resource-exhausted',
+          `much was read for you; ask again in ${Math.ceil(restMs / 1_000)} s`,
+        );
+      await sleep(restMs, undefined, { ref: false });
+    }
+    if (performance.now() > untilMs || this.#looks.size >= LOOKS_OPEN_MAX)
+      return no('resource-exhausted', 'too many ask; try again');
     this.#looks.add(look);
     const isMeant = ({ entry }: EntryFacts): boolean =>
       entry.seq === seq && entry.incarnation === incarnation && this.#p.serves(entry.member);
     try {
       for (let again = false; ; again = true) {
-        const there = await this.#read(tally().runs, isMeant, untilMs);
+        const there = await this.#read(tally().runs, isMeant, look);
         const shown = this.#shown(
           tally(),
           there.filter((e) => !look.removed.has(e.storeSeq)),
         );
         const isLate = performance.now() + SECOND_LOOK_MS > untilMs;
-        if (again || isLate || shown.unknown === 0 || there.length >= LOOK_MAX) return shown;
+        if (again || isLate || shown.unknown === 0 || there.length >= LOOK_MAX) return yes(shown);
         await sleep(SECOND_LOOK_MS);
       }
     } finally {
@@ -188,7 +204,7 @@ export class Receipts {
   async #read(
     runs: readonly number[],
     isMeant: (e: EntryFacts) => boolean,
-    untilMs: number,
+    { caller, untilMs }: Look,
   ): Promise<EntryFacts[]> {
     const { inbox, names } = this.#p;
     const found: EntryFacts[] = [];
@@ -202,6 +218,11 @@ export class Receipts {
         const place = { stream: names.streams.inbox, subject, seq: from };
         const page = await readPage(inbox, place, { ...PAGE, entries: most });
         if (page.kind !== 'done' || page.value.messages.length === 0) break;
+        const bytes = page.value.messages.reduce(
+          (n, m) => n + Math.max(COPY_BYTES_MIN, m.bytes),
+          0,
+        );
+        this.#rests.charge(caller, bytes, performance.now());
         for (const m of page.value.messages) {
           seen++;
           from = m.seq + 1;
