@@ -378,6 +378,14 @@ test.each([
   ]);
 });
 
+test('of a file that cannot be read nobody is said to have a credential', () => {
+  const agent = { owner: 'local', actor: 'bob', uid: 'u' };
+  const wrongFiles = [{ file: 'bob.creds', holds: undefined, agent }];
+  expect(findingsOf({ ...WELL, wrongFiles })).toMatchObject([
+    { what: 'bob.creds cannot be read as a credential', note: expect.not.stringContaining('who') },
+  ]);
+});
+
 test('agents that have filled their account hide no daemon that is down', () => {
   const full = { name: 'the account of the agents', usedBytes: 99, maxBytes: 100 };
   const ids = (room: StoreRoom) =>

@@ -28,17 +28,20 @@ test('doctor tells of an agent’s credential in its last days, until its repair
   expect(await told(28)).toEqual([]);
 });
 
-test('doctor names an agent’s file that holds another credential, until its repair is run', async () => {
+test('doctor names an agent’s file that holds another credential or none, until its repair is run', async () => {
   const { creds } = await mesh.ok<{ creds: string }>('agent', 'renew', 'bob');
-  copyFileSync(spacePaths(mesh.root, 'main').credential('delivery'), creds);
   const faults = async () =>
     (await mesh.run('doctor', '--json'))
       .json<{ findings: Finding[] }>()
       .findings.filter((f) => f.level === 'fault');
-  expect(await faults()).toMatchObject([
-    { id: 'agent-file', what: expect.stringContaining(creds), repair: 'cotal agent renew bob' },
-  ]);
-  await mesh.ok('agent', 'renew', 'bob');
+  const { credential, meshRecord } = spacePaths(mesh.root, 'main');
+  for (const wrong of [credential('delivery'), meshRecord]) {
+    copyFileSync(wrong, creds);
+    expect(await faults()).toMatchObject([
+      { id: 'agent-file', what: expect.stringContaining(creds), repair: 'cotal agent renew bob' },
+    ]);
+    await mesh.ok('agent', 'renew', 'bob');
+  }
   expect(await faults()).toEqual([]);
 });
 

@@ -61,11 +61,11 @@ interface Issued {
   readonly keys: readonly string[];
 }
 
-/** An agent's file with another credential than its name says. */
+/** An agent's file without the credential that its name says. */
 interface WrongFile {
   readonly file: string;
-  /** In words. */
-  readonly holds: string;
+  /** In words; `undefined`: nothing that can be read as a credential. */
+  readonly holds: string | undefined;
   /** Whose file it is, if that one lives. */
   readonly agent: Lifecycle | undefined;
 }

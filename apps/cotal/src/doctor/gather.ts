@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { isRepairWanted, judgePair, sendingRates } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import {
@@ -251,7 +252,8 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
 async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
   // Before the rows, which are written first. What those have lost is the newest.
   const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
-  const filed = await readFiled(files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX));
+  const newest = files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX);
+  const filed = await readFiled(newest);
   // The repairs name an agent of this owner.
   const connected = (await connectedKeys(links)).filter((k) => k.lifecycle.owner === 'local');
   const agents = await new Agents(links).list();
@@ -264,10 +266,13 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     ...Object.keys(revoked),
   ]);
   const signer = links.trust.signer('space').getPublicKey();
-  const wrongFiles = filed.flatMap((f) => {
-    const holds = heldInstead(f, signer);
-    const agent = living.find((a) => a.lifecycle.uid === f.lifecycle.uid)?.lifecycle;
-    return holds === undefined ? [] : [{ file: f.file, holds, agent }];
+  const wrongFiles = newest.flatMap(({ file, lifecycle }) => {
+    const read = filed.find((f) => f.file === file);
+    const holds = read && heldInstead(read, signer);
+    // A retirement may have removed it since it was listed.
+    const isWrong = read === undefined ? existsSync(file) : holds !== undefined;
+    const agent = living.find((a) => a.lifecycle.uid === lifecycle.uid)?.lifecycle;
+    return isWrong ? [{ file, holds, agent }] : [];
   });
   const signed = issuedKeys(filed.filter((f) => f.facts.issuer === signer));
   const lost = [...signed, ...connected].filter(

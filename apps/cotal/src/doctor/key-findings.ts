@@ -60,9 +60,9 @@ const wrongAgentFiles = ({ wrongFiles = [] }: Facts): Finding[] =>
     .map(({ file, holds, agent }) =>
       fault(
         'agent-file',
-        `${file} holds ${holds}`,
+        `${file} ${holds === undefined ? 'cannot be read as a credential' : `holds ${holds}`}`,
         agent?.owner === 'local' ? `cotal agent renew ${agent.actor}` : null,
-        `${agent === undefined ? 'remove it: its agent is gone' : 'start what runs as that agent again'}; whoever has read the file has that credential`,
+        `${agent === undefined ? 'remove it: its agent is gone' : 'start what runs as that agent again'}${holds === undefined ? '' : '; whoever has read the file has that credential'}`,
       ),
     );
 
