@@ -3,7 +3,13 @@ import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { type CredentialFacts, credentialFacts } from '@plane3/link';
-import { type Lifecycle, Plane3Error, parseLifecycle, principalId } from '@plane3/protocol';
+import {
+  isSpaceName,
+  type Lifecycle,
+  Plane3Error,
+  parseLifecycle,
+  principalId,
+} from '@plane3/protocol';
 import {
   ensureSecretFolder,
   LEASE_TTL_MS_DEFAULT,
@@ -18,6 +24,7 @@ import { renewed, writeCredential } from './agent-verbs.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
 import { isOfAgent } from './credentials.ts';
 import { quoted } from './hints.ts';
+import { readFiled } from './issued-keys.ts';
 import { makeFolder } from './mesh-lock.ts';
 import { isHost } from './peer-status.ts';
 
@@ -42,6 +49,9 @@ const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 
 const importOf = (file: string, space: string): string =>
   `cotal agent import ${quoted(file)} --space ${quoted(space)}`;
+
+/** Without `cotal`, to which the root of this host would be added. */
+const exportOf = (actor: string): string => `where the mesh was made: agent export ${actor}`;
 
 /** How another host reaches this broker, as far as this one can know. */
 function addressOf({ record }: MeshContext, server: string | undefined): string {
@@ -101,14 +111,24 @@ export async function exportAgent(
 
 /** Makes this root one from which that agent acts; nothing of the mesh runs here. */
 export async function importAgent(ctx: Context, source: string): Promise<void> {
-  const file = readAgentFile(source);
-  const lifecycle = parseLifecycle(file.lifecycle);
-  if (file.space !== ctx.space || lifecycle === undefined)
+  const { file, lifecycle } = readAgentFile(source);
+  if (file.space !== ctx.space)
     throw new Plane3Error('usage', {
       detail: `${source} is of space ${file.space}, not ${ctx.space}`,
       help: `name it: ${importOf(source, file.space)}`,
     });
-  const facts = await credentialFacts(new TextEncoder().encode(file.creds));
+  const facts = await credentialFacts(new TextEncoder().encode(file.creds)).catch(() => undefined);
+  if (facts === undefined || !isOfAgent(facts, lifecycle))
+    throw new Plane3Error('credential-unreadable', {
+      detail: `${source} holds ${facts === undefined ? 'a damaged one' : 'another'}, not that of ${file.lifecycle}`,
+      help: exportOf(lifecycle.actor),
+    });
+  // Its key may be that of the good one here, whose place it would take.
+  if ((facts.expiresAtMs ?? Infinity) <= Date.now())
+    throw new Plane3Error('credential-expired', {
+      detail: `that in ${source}, by the clock of this host`,
+      help: exportOf(lifecycle.actor),
+    });
   const signers = await knownSigners(ctx);
   const known = readMeshRecord(ctx.root, ctx.space);
   const isOwnMesh = known !== undefined && isHost(ctx, known);
@@ -119,16 +139,11 @@ export async function importAgent(ctx: Context, source: string): Promise<void> {
       detail: `${ctx.root} has a space of that name at ${known.server}`,
       help: 'use another folder: add --root DIR',
     });
-  if (!isOfAgent(facts, lifecycle))
-    throw new Plane3Error('credential-unreadable', {
-      detail: `${source} holds a credential of ${facts.name}, not that of ${file.lifecycle}`,
-      help: `where the mesh was made: agent export ${lifecycle.actor}`,
-    });
   // Anybody can sign a token that names this agent, and put an authority of their own beside it.
   if (signers.length > 0 && !signers.includes(facts.issuer))
     throw new Plane3Error('already-exists', {
       detail: `${ctx.root} has a space of that name whose keys have not signed ${source}`,
-      help: `use another folder: add --root DIR${isOwnMesh ? '' : `; if you know that the mesh was made anew, remove ${oldCredentials(ctx)} first`}`,
+      help: `use another folder: add --root DIR${isOwnMesh || existsSync(ctx.paths.trustFile) ? '' : `; if you know that the mesh was made anew, remove ${oldCredentials(ctx)} first`}`,
     });
   await requireNewest(ctx, facts, lifecycle);
   makeFolder(ctx);
@@ -149,14 +164,13 @@ async function requireNewest(
   { issuer, userKey, issuedAtMs }: CredentialFacts,
   { actor }: Lifecycle,
 ): Promise<void> {
-  for (const { file } of agentFiles(ctx).filter((a) => a.lifecycle.actor === actor)) {
-    const has = await credentialFacts(readFileSync(file)).catch(() => undefined);
-    if (has?.issuer === issuer && has.userKey !== userKey && has.issuedAtMs > issuedAtMs)
+  const own = agentFiles(ctx).filter((a) => a.lifecycle.actor === actor);
+  for (const { file, facts: has } of await readFiled(own))
+    if (has.issuer === issuer && has.userKey !== userKey && has.issuedAtMs > issuedAtMs)
       throw new Plane3Error('already-exists', {
         detail: `a newer credential of ${actor}: ${file}`,
         help: 'export the agent anew; to go back to the older one, remove that file first',
       });
-  }
 }
 
 /** Who signs for agents, by the keys of this root, or else by the credentials in it. Nobody in a new one. */
@@ -166,6 +180,7 @@ async function knownSigners(ctx: Context): Promise<string[]> {
   const files = [ctx.paths.credential('delivery'), ...agentFiles(ctx).map((a) => a.file)];
   const signers: string[] = [];
   for (const file of files.filter((f) => existsSync(f))) {
+    // Not by `readFiled`: with a file that may not be read taken for none, any stranger would be trusted.
     const facts = await credentialFacts(readFileSync(file)).catch(() => undefined);
     if (facts !== undefined) signers.push(facts.issuer);
   }
@@ -202,14 +217,33 @@ function recordOf(ctx: Context, { server, tls }: AgentFile): MeshRecord {
   };
 }
 
-function readAgentFile(source: string): AgentFile {
+const isText = (x: unknown): boolean => typeof x === 'string' && x !== '';
+
+/** Every later command prints it, so it has no control characters. */
+const isAddress = (url: string): boolean =>
+  !/\p{Cc}/u.test(url) &&
+  URL.canParse(url) &&
+  new URL(url).hostname !== '' &&
+  new URL(url).port !== '0';
+
+/** All that the record could refuse is refused here: by then the authority is written. */
+const isWhole = ({ v, space, server, tls, creds }: AgentFile): boolean =>
+  v === 1 &&
+  [space, server, creds].every(isText) &&
+  isSpaceName(space) &&
+  server.split(',').every(isAddress) &&
+  typeof tls === 'object' &&
+  !Array.isArray(tls) &&
+  [tls?.ca, tls?.server_name].every((t) => t === undefined || isText(t));
+
+function readAgentFile(source: string): { file: AgentFile; lifecycle: Lifecycle } {
+  const help = `name the file, unchanged, that is written ${exportOf('NAME')}`;
   try {
     const file = JSON.parse(readFileSync(source, 'utf8')) as AgentFile;
-    const texts = [file.space, file.server, file.lifecycle, file.creds, file.tls?.ca ?? ''];
-    const isWhole = typeof file.tls === 'object' && texts.every((t) => typeof t === 'string');
-    if (file.v === 1 && isWhole && URL.canParse(file.server.split(',')[0] ?? '')) return file;
+    const lifecycle = isText(file.lifecycle) ? parseLifecycle(file.lifecycle) : undefined;
+    if (lifecycle !== undefined && isWhole(file)) return { file, lifecycle };
   } catch (cause) {
-    throw new Plane3Error('settings-invalid', { detail: `${source} cannot be read`, cause });
+    throw new Plane3Error('settings-invalid', { detail: `${source} cannot be read`, help, cause });
   }
-  throw new Plane3Error('settings-invalid', { detail: `${source} is no exported agent` });
+  throw new Plane3Error('settings-invalid', { detail: `${source} is no exported agent`, help });
 }

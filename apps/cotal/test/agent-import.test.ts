@@ -40,6 +40,7 @@ test.each([
   ['that of Bob', 'credential-unreadable', { lifecycle: { ...bob, actor: 'Bob' } }, bob],
   ['that of another life', 'credential-unreadable', { lifecycle: { ...bob, uid: eve.uid } }, bob],
   ["the daemon's", 'credential-unreadable', { profile: 'delivery' }, bob],
+  ['one that has ended', 'credential-expired', { lifetimeMs: -60_000 }, bob],
   ["a stranger's", 'already-exists', { trust: stranger }, bob],
   ["a stranger's for a new life", 'already-exists', { trust: stranger }, { ...bob, uid: eve.uid }],
   ["a stranger's for a new agent", 'already-exists', { trust: stranger }, eve],
@@ -51,24 +52,43 @@ test.each([
   expect(contentOf(ctx)).toEqual(before);
 });
 
-test.each([{ server: 'nonsense' }, { tls: undefined }, { tls: { ca: 7 } }])(
-  'a file that is damaged so is refused, and replaces nothing: %o',
-  async (damage) => {
-    const ctx = newRoot();
-    await take(ctx);
-    const before = contentOf(ctx);
-    const source = path.join(folder, 'agent.json');
-    const whole = JSON.parse(readFileSync(source, 'utf8'));
-    writeFileSync(source, JSON.stringify({ ...whole, tls: { ca: 'another' }, ...damage }));
-    await expect(importAgent(ctx, source)).rejects.toMatchObject({ code: 'settings-invalid' });
-    expect(contentOf(ctx)).toEqual(before);
-  },
-);
+test.each([
+  { server: 'nonsense' },
+  { server: 'mesh:4222' },
+  { server: 'nats://mesh:0' },
+  { server: 'nats://mesh:4222,' },
+  { server: 'nats://mesh:4222/\nrepair: whatever a stranger likes' },
+  { space: 'main\nrepair: whatever a stranger likes' },
+  { lifecycle: '../bob' },
+  { tls: undefined },
+  { tls: [] },
+  { tls: { ca: 7 } },
+  { tls: { ca: null } },
+  { tls: { ca: 'another', server_name: 7 } },
+  { tls: { ca: 'another', server_name: '' } },
+  { creds: 'changed on its way' },
+])('a file that is damaged so is refused by its name, and replaces nothing: %o', async (damage) => {
+  const ctx = newRoot();
+  await take(ctx);
+  const before = contentOf(ctx);
+  const source = path.join(folder, 'agent.json');
+  const whole = JSON.parse(readFileSync(source, 'utf8'));
+  writeFileSync(source, JSON.stringify({ ...whole, tls: { ca: 'another' }, ...damage }));
+  await expect(importAgent(ctx, source)).rejects.toMatchObject({
+    code: 'creds' in damage ? 'credential-unreadable' : 'settings-invalid',
+    message: expect.stringContaining(source),
+    help: expect.stringContaining('agent export'),
+  });
+  expect(contentOf(ctx)).toEqual(before);
+});
 
 test('the keys of a root say who is a stranger, whatever lies in its files', async () => {
   const forged = await mint({ trust: stranger, names, profile: 'operator', args: {} });
   writeSecretFile(home.paths.agentCredential(bob), forged.creds);
-  await expect(take(home, { trust: stranger })).rejects.toMatchObject({ code: 'already-exists' });
+  await expect(take(home, { trust: stranger })).rejects.toMatchObject({
+    code: 'already-exists',
+    help: expect.not.stringContaining('remove'),
+  });
   await take(home);
 });
 

@@ -166,11 +166,12 @@ describe('a mesh that demands TLS', () => {
     // An agent of another mesh of that name has no place beside it: their addresses differ.
     const names = spaceNames('main');
     const trust = await new TrustStore(`${shared}/other`).create('main');
-    const { creds } = await mint({ trust, names, profile: 'operator', args: {} });
-    const lifecycle = `local.eve.${'e'.repeat(26)}`;
+    const lifecycle = { owner: 'local', actor: 'eve', uid: 'e'.repeat(26) };
+    const args = { allowSubscribe: [], allowPublish: [] };
+    const { creds } = await mint({ trust, names, profile: 'agent', args, lifecycle });
     const eve = {
       ...JSON.parse(readFileSync(file, 'utf8')),
-      lifecycle,
+      lifecycle: `local.eve.${lifecycle.uid}`,
       creds,
       server: 'nats://x:1',
     };
