@@ -40,3 +40,14 @@ test.each([
   const told = [expect.stringContaining(`local.${other.actor} is called ann too`)];
   expect(warn.mock.calls).toEqual(Array(warnings).fill(told));
 });
+
+test('a damaged file holds up no post, and the name in its place is said to be a guess', async () => {
+  const root = mkdtempSync(path.join(tmpdir(), 'mentions-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const paths = spacePaths(root, 'main');
+  writeSecretFile(paths.agentCredential({ owner: 'local', actor: 'w1', uid: newUid() }), 'junk');
+  const warn = vi.fn();
+  const mesh = { paths, record: {}, out: { warn } } as unknown as MeshContext;
+  expect(await mentionsOf(mesh, ['local.w1'])).toEqual(['w1']);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('whoever is called w1')]]);
+});
