@@ -8,6 +8,7 @@ import {
   lifecycleKey,
   Plane3Error,
   principalId,
+  samePrincipal,
 } from '@plane3/protocol';
 import { credentialEnd, ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
@@ -70,7 +71,9 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
           detail: `${added.detail}, with other settings`,
           help: `rights and the size of messages are changed by: cotal agent set ${actor}`,
         });
-      return proved(added);
+      const agent = proved(added);
+      await warnOfNamesake(mesh, links, agent);
+      return agent;
     } finally {
       await lock.release();
     }
@@ -97,6 +100,26 @@ async function warnOfStars(mesh: MeshContext, links: AdminLinks, f: AgentFlags):
   const { serverVersion } = await links.get('operator-vault');
   const text = unprovedStars(f.read ?? [], serverVersion);
   if (text !== undefined) mesh.out.warn(text);
+}
+
+/** Equal names are allowed (the wire contract says what a mention does then). The agent is added: nothing here fails that. */
+async function warnOfNamesake(
+  mesh: MeshContext,
+  links: AdminLinks,
+  { lifecycle, row: { name } }: IssuedAgent,
+): Promise<void> {
+  const all = await new Agents(links).list().catch(() => undefined);
+  if (all?.kind !== 'done') return;
+  const other = all.value.find(
+    (a) =>
+      a.row.name === name &&
+      a.row.retiredAt === undefined &&
+      !samePrincipal(a.lifecycle, lifecycle),
+  );
+  if (other !== undefined)
+    mesh.out.warn(
+      `${principalId(other.lifecycle)} is called ${name} too: on a live channel a mention keeps a copy for neither, until one is retired; it can then be added with another --name`,
+    );
 }
 
 function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgent): void {

@@ -1,10 +1,11 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { Plane3Error } from '@plane3/protocol';
+import { done, Plane3Error, unknown } from '@plane3/protocol';
 import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
+import { Agents } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { listAgents, renewAgent, retireAgent, setAgent } from '../src/agent-verbs.ts';
+import { addAgent, listAgents, renewAgent, retireAgent, setAgent } from '../src/agent-verbs.ts';
 import { evict } from '../src/connection-verbs.ts';
 import * as context from '../src/context.ts';
 import { answering, yes } from './answering.ts';
@@ -75,6 +76,28 @@ test.each([
   revoke();
   await expect(verb(mesh, 'bob', {})).rejects.toMatchObject({ code: 'conflict' });
   expect(isWritten()).toBe(false);
+});
+
+const beside = (actor: string, row: object) =>
+  done([{ lifecycle: { owner: 'local', actor }, row }]);
+test.each([
+  ['a living agent of its name', beside('w1', { name: 'ann' }), 1],
+  ['a retired one', beside('w1', { name: 'ann', retiredAt: 1 }), 0],
+  ['one of another name', beside('ann', { name: 'zoe' }), 0],
+  ['another life of its own', beside('bob', { name: 'ann' }), 0],
+  ['agents that are not told', unknown('timeout'), 0],
+])('add gives the credential, and warns of a namesake; beside %s', async (_, all, warnings) => {
+  const { mesh, trust, isWritten } = await issued(() => undefined);
+  const added = await context.withAdmin<object>(mesh, vi.fn());
+  const links = { trust, get: async () => ({}) };
+  vi.mocked(context.withAdmin).mockImplementation((_, act) => act(links as never));
+  const row = { name: 'ann' };
+  vi.spyOn(Agents.prototype, 'add').mockResolvedValue(done({ ...added, row }) as never);
+  vi.spyOn(Agents.prototype, 'list').mockResolvedValue(all as never);
+  await addAgent(mesh, 'bob', { name: 'Ann' });
+  expect(isWritten()).toBe(true);
+  const told = [expect.stringContaining('local.w1 is called ann too')];
+  expect(vi.mocked(mesh.out.warn).mock.calls).toEqual(Array(warnings).fill(told));
 });
 
 test('set keeps the agent out while the daemon puts purged copies in order, and not for a silent one', async () => {
