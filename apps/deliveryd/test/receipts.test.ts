@@ -27,8 +27,15 @@ function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.le
       [HEADER.from]: 'local.somebody',
     };
     const subject = `${names.prefix}.dinbox.${entry.member}`;
-    return { ...post('somebody'), subject, seq, header: (name: string) => headers[name] };
+    return {
+      ...post('somebody'),
+      body: body,
+      subject,
+      seq,
+      header: (name: string) => headers[name],
+    };
   };
+  const body = new Uint8Array(waiting && bytes);
   let readCopies = 0;
   const batchOf = async (_: string, __: string, from: number, most: number) => {
     await asked;
@@ -141,8 +148,8 @@ test.each([
 );
 
 test.each([
-  ['large', 1 << 20, 200],
-  ['many', 300, 9_000],
+  ['large', 1 << 20, 100],
+  ['many', 300, 7_500],
 ])(
   'who has had %s waiting copies read rests for them, and nobody else',
   async (_, bytes, waiting) => {

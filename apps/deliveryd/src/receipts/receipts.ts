@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HandlerContext, HandlerResult, ReceiptData } from '@plane3/endpoint';
 import type { FanOut } from '@plane3/fan-out';
-import { type JetStreamApi, readPage, type StoredMessage } from '@plane3/link';
+import type { JetStreamApi, StoredMessage } from '@plane3/link';
 import {
   Allowance,
   chatSubject,
@@ -10,7 +10,6 @@ import {
   type LifecycleKey,
   lifecycleKey,
   OneAtATime,
-  parseMemberSubject,
   type SpaceNames,
 } from '@plane3/protocol';
 import {
@@ -20,13 +19,13 @@ import {
   type Reader,
   type StoredEntry,
 } from '@plane3/reader';
-import { entryOf } from '@plane3/reader/nats';
+import { NatsEntryStore } from '@plane3/reader/nats';
 import { ANSWER_SLACK_MS, no, yes } from '../handler-results.ts';
 import type { Shard } from '../shard.ts';
 import { whenAllowed } from '../when-allowed.ts';
 import { type BookParts, KEPT_MS, ReceiptBook } from './book.ts';
 import type { PostPlace } from './ledger.ts';
-import { COPY_BYTES_MIN, Rests } from './rests.ts';
+import { Rests } from './rests.ts';
 import { remaining, type Tally } from './tally.ts';
 
 /** Copies that one question looks at, for how long, and how many at a time. */
@@ -68,6 +67,7 @@ interface Look {
 export class Receipts {
   readonly #p: ReceiptParts;
   readonly #book: ReceiptBook;
+  readonly #store: NatsEntryStore;
   readonly #looks = new Set<Look>();
   /** Of one caller one after the other, so that its questions leave room for those of others. */
   readonly #turns = new OneAtATime<LifecycleKey>();
@@ -77,6 +77,7 @@ export class Receipts {
   constructor(parts: ReceiptParts) {
     this.#p = parts;
     this.#book = new ReceiptBook({ ...parts, bucket: parts.names.buckets.state });
+    this.#store = new NatsEntryStore({ api: parts.inbox, names: parts.names });
     parts.fanOut.onCursor((cursor) => this.#book.passed(cursor));
     parts.fanOut.onStored(({ entry, storeSeq }) => this.#book.ledger.stored(entry, storeSeq));
   }
@@ -206,31 +207,21 @@ export class Receipts {
     isMeant: (e: EntryFacts) => boolean,
     { caller, untilMs }: Look,
   ): Promise<EntryFacts[]> {
-    const { inbox, names } = this.#p;
     const found: EntryFacts[] = [];
     let seen = 0;
     for (let i = 0; i < runs.length; i += 2) {
       const to = runs[i + 1] ?? 0;
       for (let from = runs[i] ?? 0; from <= to && seen < LOOK_MAX; ) {
         if (performance.now() > untilMs) return found;
-        const subject = `${names.prefix}.dinbox.*.*.*`;
         const most = Math.min(PAGE.entries, to - from + 1);
-        const place = { stream: names.streams.inbox, subject, seq: from };
-        const page = await readPage(inbox, place, { ...PAGE, entries: most });
-        if (page.kind !== 'done' || page.value.messages.length === 0) break;
-        const bytes = page.value.messages.reduce(
-          (n, m) => n + Math.max(COPY_BYTES_MIN, m.bytes),
-          0,
-        );
-        this.#rests.charge(caller, bytes, performance.now());
-        for (const m of page.value.messages) {
-          seen++;
-          from = m.seq + 1;
-          const member = parseMemberSubject(names.prefix, 'dinbox', m.subject);
-          const entry = member && m.seq <= to ? entryOf(m, lifecycleKey(member)) : undefined;
-          if (entry === undefined || !isMeant(entry)) continue;
-          found.push(factsOf(entry));
-        }
+        const page = await this.#store.readShared(from, { ...PAGE, entries: most });
+        if (page.kind !== 'done') break;
+        const read = [...page.value.members.values()].flatMap((m) => m.entries);
+        this.#rests.charge(caller, read, performance.now());
+        seen += read.length;
+        found.push(...read.filter((e) => e.storeSeq <= to && isMeant(e)).map(factsOf));
+        if (page.value.complete) break;
+        from = page.value.nextSeq;
       }
     }
     return found;

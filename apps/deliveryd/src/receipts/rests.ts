@@ -1,9 +1,11 @@
-/** Of copies that are read for the receipts of one caller: about a sixth of a core, broker and daemon together. */
-const BYTES_PER_MS = (64 << 20) / 1_000;
+import type { EntryFacts } from '@plane3/reader';
+
+/** Of copies that are read for the receipts of one caller. */
+const BYTES_PER_MS = (16 << 20) / 1_000;
 /** The smallest copy costs as much as so many bytes of a large one. */
-export const COPY_BYTES_MIN = 4 << 10;
+const COPY_BYTES_MIN = 4 << 10;
 /** Who has not asked for a while may have read at once what is its part of this time. */
-const AHEAD_MS = 1_000;
+const AHEAD_MS = 4_000;
 
 /**
  * How long each caller rests for the copies that were read for it (ADR 119). Pure. An `Allowance` forgives
@@ -13,7 +15,8 @@ export class Rests {
   /** Of those whose reading is not paid for yet, and no others. */
   readonly #paidAtMs = new Map<string, number>();
 
-  charge(caller: string, bytes: number, nowMs: number): void {
+  charge(caller: string, read: readonly EntryFacts[], nowMs: number): void {
+    const bytes = read.reduce((n, e) => n + Math.max(COPY_BYTES_MIN, e.bodyBytes), 0);
     for (const [other, atMs] of this.#paidAtMs) if (atMs <= nowMs) this.#paidAtMs.delete(other);
     this.#paidAtMs.set(caller, (this.#paidAtMs.get(caller) ?? nowMs) + bytes / BYTES_PER_MS);
   }
