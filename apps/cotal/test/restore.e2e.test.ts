@@ -1,0 +1,217 @@
+// Restores that are refused or cut off, and backups that were tampered with.
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { JetStreamApi } from '@plane3/link';
+import { bucketStream, bucketSubject, historyDurable } from '@plane3/protocol';
+import { readBackupSet, spacePaths, TrustStore, writeBackupSet } from '@plane3/space';
+import { expect, it, onTestFinished } from 'vitest';
+import { proved } from '../src/proved.ts';
+import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
+import { peer } from './peer.ts';
+
+it.each(['chat', 'inbox'])('a backup whose %s fits no disk changes nothing', async (role) => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('backup', folder);
+  await post(SMALL.bytes);
+  await mesh.ok('down');
+  const set = readBackupSet(folder);
+  for (const s of set.streams) if (s.role === role) s.head.state['bytes'] = 2 ** 52;
+  writeBackupSet(folder, set);
+  const refusal = { code: 1, stderr: expect.stringContaining('make room on the disk') };
+  expect(await mesh.run('restore', folder, '--older', '--dry-run')).toMatchObject(refusal);
+  for (const m of [mesh, other])
+    expect(await m.run('restore', folder, '--older')).toMatchObject(refusal);
+  expect(new TrustStore(other.root).state('main')).toBe('absent');
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+});
+
+it('a backup with a copy that nats-server 2.14.0 gave up changes nothing', async () => {
+  const { mesh, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('backup', folder);
+  await post(SMALL.bytes);
+  await mesh.ok('down');
+  writeFileSync(path.join(folder, 'errors.txt'), 'input/output error');
+  const set = readBackupSet(folder);
+  for (const s of set.streams.filter((s) => s.role === 'inbox')) {
+    const tar = execFileSync('tar', ['-cf', '-', s.file, 'errors.txt'], { cwd: folder });
+    const copy = Buffer.concat([Buffer.alloc(8, 1), tar]); // one plain chunk of S2
+    copy.writeUIntLE(copy.length - 4, 1, 3);
+    writeFileSync(path.join(folder, s.file), copy);
+    s.sha256 = createHash('sha256').update(copy).digest('hex');
+  }
+  writeBackupSet(folder, set);
+  expect((await mesh.run('restore', folder, '--older')).stderr).toContain('input/output error');
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+});
+
+it('a restore counts what the broker reserves in an account as taken, and what it replaces as free', async () => {
+  const { mesh, folder } = await meshes();
+  await (await posterOf(mesh))(LARGE.bytes, 40, ['unread']); // 10 MiB
+  await mesh.ok('backup', folder);
+  await mesh.ok('down');
+  const { trustFile } = spacePaths(mesh.root, 'main');
+  const restoreWithin = (diskBytesMax: number) => {
+    const trust = JSON.parse(readFileSync(trustFile, 'utf8'));
+    writeFileSync(trustFile, JSON.stringify({ ...trust, quota: { diskBytesMax } }));
+    return mesh.run('restore', folder, '--older');
+  };
+  expect((await restoreWithin(17 << 20)).stderr).toContain('the account of the agents lacks 2 MiB');
+  expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
+  expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
+});
+
+it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {
+  const { mesh, other, folder } = await meshes();
+  await mesh.ok('backup', folder);
+  await mesh.ok('down');
+  const set = readBackupSet(folder);
+  for (const s of set.streams) s.head.config['retention'] = 'unheard-of';
+  writeBackupSet(folder, set);
+  for (const m of [mesh, other]) {
+    expect((await m.run('restore', folder, '--older')).code).toBe(3);
+    expect((await m.run('up')).stderr).toContain('finish it: cotal restore');
+  }
+  expect((await other.run('doctor')).stdout).toContain('[restore-cut-off]');
+  await other.ok('up', '--accept-recreated');
+  await other.ok('up');
+});
+
+it('what an unfinished restore has made takes no message and goes into no backup', async () => {
+  const { mesh, folder } = await meshes();
+  const post = await posterOf(mesh);
+  const { link } = await peer(mesh, 'alice');
+  onTestFinished(() => link.close());
+  const from = { id: 'local.alice', name: 'alice' };
+  const parts = [{ kind: 'text', text: 'for dee' }];
+  const body = JSON.stringify({ id: 'd', ts: 1, space: 'main', from, to: 'local.dee', parts });
+  const direct = () =>
+    link.nc.request(`${prefix}.inst.local.dee.local.alice`, body, { timeout: 30_000 });
+  await post(SMALL.bytes);
+  await mesh.ok('backup', folder);
+  // Its direct messages begin beyond the end of the backup.
+  await direct();
+  await mesh.ok('agent', 'add', 'dee', '--read', 'a');
+  await mesh.ok('down', '--keep-broker');
+  const [set, spoiled] = [readBackupSet(folder), readBackupSet(folder)];
+  for (const s of spoiled.streams) if (s.role === 'chat') s.head.state.last_seq++;
+  writeBackupSet(folder, spoiled);
+  expect((await mesh.run('restore', folder, '--older')).stderr).toContain('not 1 up to 2');
+  await expect(post(SMALL.bytes)).rejects.toThrow('no responders');
+  await expect(direct()).rejects.toThrow('no responders');
+  expect((await mesh.run('backup', `${folder}-2`)).stderr).toContain('finish it: cotal restore');
+
+  writeBackupSet(folder, set);
+  await mesh.ok('restore', folder);
+  await post(SMALL.bytes);
+  expect((await direct()).json()).toMatchObject({ seq: 1 });
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 2 });
+  expect((await mesh.run('inbox', '--as', 'dee')).stdout).toContain('for dee');
+
+  // Cut off when the channel stream takes posts again, and called again as it was.
+  await mesh.ok('down', '--keep-broker');
+  const late = readBackupSet(folder);
+  for (const s of late.streams) if (s.role === 'dm') s.head.config['subjects'] = ['no..subject'];
+  writeBackupSet(folder, late);
+  expect((await mesh.run('restore', folder, '--older')).code).toBe(3);
+  await post(SMALL.bytes, 2);
+  writeBackupSet(folder, set);
+  const back = await mesh.ok<{ streams: { name: string }[] }>('restore', folder, '--older');
+  expect(back.streams.find((s) => s.name === streams.chat)).toMatchObject({ messages: 3 });
+  expect((await direct()).json()).toMatchObject({ seq: 1 });
+});
+
+/** As an earlier version took a backup. */
+const WITH_CONSUMERS = `
+const { stringify } = JSON;
+JSON.stringify = (v, ...rest) => stringify(v?.no_consumers ? { ...v, no_consumers: false } : v, ...rest);`;
+
+it('going back revives no read of history that was ended since, and mixes with no later backup', async () => {
+  const { mesh, folder } = await meshes();
+  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret');
+  const name = historyDurable({ owner: 'local', actor: 'bob', uid });
+  const asBob = async <T>(act: (api: JetStreamApi) => Promise<T>): Promise<T> => {
+    const { link } = await peer(mesh, 'bob');
+    return act(new JetStreamApi(link)).finally(() => link.close());
+  };
+  const read = { durable_name: name, filter_subject: `${prefix}.chat.*.*.secret` };
+  proved(await asBob((api) => api.consumerCreate(streams.chat, read)));
+  expect(await mesh.startAfter(WITH_CONSUMERS, 'backup', folder).exit()).toMatchObject({ code: 0 });
+  await mesh.ok('agent', 'set', 'bob', '--read', 'a,b', '--write', 'a,b');
+  await mesh.ok('post', 'a', 'of one history', '--as', 'bob');
+  await mesh.ok('backup', `${folder}2`);
+  await mesh.ok('down', '--keep-broker');
+  await mesh.ok('restore', folder, '--older');
+  expect(await asBob((api) => api.consumerInfo(streams.chat, name))).toMatchObject({
+    reason: 'not-found',
+  });
+
+  await mesh.ok('up');
+  await mesh.ok('post', 'b', 'of the other', '--as', 'bob');
+  await mesh.ok('down');
+  expect((await mesh.run('restore', `${folder}2`)).stderr).toContain('gone different ways');
+  expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
+});
+
+it('neither a consumer that the broker cannot write or make again, nor a lowered limit or a seal spoils a backup', async () => {
+  const { mesh, other, folder } = await meshes();
+  const { uid } = await mesh.ok<{ uid: string }>(
+    'agent',
+    'add',
+    'eve',
+    '--read',
+    'a',
+    '--write',
+    'a',
+  );
+  await mesh.ok('post', 'a', 'larger than the limit', '--as', 'eve');
+  const { link } = await peer(mesh, 'eve');
+  onTestFinished(() => link.close());
+  const start = {
+    deliver_policy: 'by_start_time',
+    opt_start_time: '2020-12-31T23:59:59+24:00',
+  } as const;
+  const { channels } = names.buckets;
+  for (const [stream, name, filter_subject] of [
+    [streams.chat, historyDurable({ owner: 'local', actor: 'eve', uid }), `${prefix}.chat.*.*.a`],
+    [bucketStream(channels), 'any', bucketSubject(channels, '>')],
+  ] as const) {
+    const config = { name, filter_subject, mem_storage: true, inactive_threshold: 1e15, ...start };
+    const made = await new JetStreamApi(link).consumerCreate(stream, config);
+    expect(made, 'the trick works').toMatchObject({ kind: 'unknown' });
+  }
+  // In memory it needs no folder of that name; a restore makes one.
+  const long = {
+    name: 'n'.repeat(256),
+    filter_subject: bucketSubject(channels, '>'),
+    mem_storage: true,
+    inactive_threshold: 1e15,
+  };
+  await new JetStreamApi(link).consumerCreate(bucketStream(channels), long);
+  await mesh.ok('backup', folder);
+  const set = readBackupSet(folder);
+  for (const s of set.streams) if (s.role === 'chat') s.head.config['max_msg_size'] = 10;
+  const sealed = { sealed: true, deny_delete: true, deny_purge: true };
+  for (const s of set.streams) if (s.role === 'inbox') Object.assign(s.head.config, sealed);
+  writeBackupSet(folder, set);
+  await mesh.ok('down');
+  await other.ok('restore', folder);
+  await other.ok('up');
+});
+
+it('a restore needs no $SYS key: a broker may refuse that of the backup', async () => {
+  const { mesh, folder } = await meshes();
+  const { trustFile } = spacePaths(mesh.root, 'main');
+  await mesh.ok('backup', folder);
+  const before = readFileSync(trustFile);
+  await mesh.ok('creds', 'rotate-sys');
+  await mesh.ok('down', '--keep-broker');
+  writeFileSync(trustFile, before);
+  await mesh.ok('restore', folder, '--older');
+});
