@@ -11,7 +11,7 @@ import { entryOf, isOwn, postHeaders } from './copy.ts';
 import { judge } from './judge.ts';
 import type { Loss } from './losses.ts';
 import type { Answer, SoundPost } from './model.ts';
-import type { CopyStore, CopyToStore, PostSource } from './ports.ts';
+import type { CopyStore, CopyToStore, PostSource, ScannedCopy } from './ports.ts';
 import { ATTEMPTS_MAX } from './proving.ts';
 
 /** What a member missed between its join cursor and the moment at which fan-out took it up. */
@@ -58,7 +58,7 @@ export interface CatchUpContext {
   readonly source: PostSource;
   readonly store: CopyStore;
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
-  /** Why to end: the member was settled, fan-out stopped. Asked before each page and each write. */
+  /** Why to end: the member was settled, fan-out stopped. Asked before each page, each write, and each copy that is scanned. */
   readonly ended: () => 'settled' | 'stopped' | undefined;
   /** Whether the member's part of the store has room for one more copy of this size. */
   readonly hasRoom: (bytes: number) => boolean;
@@ -128,13 +128,18 @@ async function presentCopies(
 ): Promise<Result<Map<number, number | undefined>>> {
   const seqs = new Map<number, number | undefined>();
   let firstStoreSeq: number | undefined;
+  const takesSlot = ({ incarnation, generation, seq }: ScannedCopy): boolean =>
+    incarnation === context.incarnation &&
+    (generation === request.generation || generation === MENTION_GENERATION) &&
+    request.from < seq &&
+    seq <= request.to;
   const scanned = await context.store.scan({ member: request.member }, (copy) => {
-    if (copy.incarnation !== context.incarnation) return;
-    if (copy.generation !== request.generation && copy.generation !== MENTION_GENERATION) return;
-    if (copy.seq <= request.from || copy.seq > request.to) return;
+    if (context.ended() !== undefined) return false;
+    if (!takesSlot(copy)) return true;
     seqs.set(copy.seq, copy.generation === request.generation ? copy.storeSeq : undefined);
     if (copy.generation === request.generation)
       firstStoreSeq = Math.min(firstStoreSeq ?? copy.storeSeq, copy.storeSeq);
+    return true;
   });
   if (scanned.kind !== 'done') return scanned;
   if (firstStoreSeq !== undefined) context.onFound(firstStoreSeq);

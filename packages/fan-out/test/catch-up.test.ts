@@ -200,6 +200,21 @@ describe('catch-up', () => {
     expect(w.copies().length).toBe(copies);
   });
 
+  test('also in the middle of its backlog: its place would be taken long after its join', async () => {
+    const { w, f } = await history(100);
+    await f.catchUp(request(0, 100));
+    const { store } = w;
+    const scan = store.scan.bind(store);
+    let scanned = 0;
+    store.scan = (what, onCopy) =>
+      scan(what, (copy) => {
+        if (++scanned === 3) void f.settle(key('bob'));
+        return onCopy(copy);
+      });
+    expect(await f.catchUp(request(99, 100))).toMatchObject({ kind: 'refused', reason: 'settled' });
+    expect(scanned).toBe(3);
+  });
+
   test('a lost fence ends it and fan-out', async () => {
     const { w, f } = await history(12);
     w.inbox.raiseFence();

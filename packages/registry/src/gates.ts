@@ -1,6 +1,6 @@
 import type { Gate, Task } from './model.ts';
 
-export const gate = (max: number, memberMax = max): Gate => ({
+export const gate = (max: number, memberMax: number): Gate => ({
   max,
   memberMax,
   inside: new Map(),

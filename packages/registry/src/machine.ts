@@ -21,6 +21,8 @@ import { advance, backOff, fail, leaveWork } from './work.ts';
 
 /** Each reads all that is stored for its member: with all places one would hold up the others' leaves. */
 const CLOSES_OF_MEMBER_MAX = 8;
+/** So does each of these, in one queue with those of all others (ADR 119). */
+const CATCH_UPS_OF_MEMBER_MAX = 2;
 /** A join behind a leave keeps its place until that is through, long after it was answered. */
 const JOINS_OF_MEMBER_MAX = 32;
 
@@ -45,7 +47,7 @@ export function initial(writer: string, settings: Settings): State {
     open: new Map(),
     gates: {
       join: gate(settings.joinsMax, JOINS_OF_MEMBER_MAX),
-      'catch-up': gate(settings.catchUpsMax),
+      'catch-up': gate(settings.catchUpsMax, CATCH_UPS_OF_MEMBER_MAX),
       close: gate(settings.closesMax, CLOSES_OF_MEMBER_MAX),
     },
     compaction: { armed: false, marks: [], running: new Set() },
