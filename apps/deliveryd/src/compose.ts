@@ -158,7 +158,7 @@ class DeliveryEngine implements Engine {
       names,
       fanOut: this.#fanOut,
       reader: this.#reader,
-      serves: shard.serves,
+      shard,
       mayWrite: () => p.lease.trusted(),
     });
     this.#letters = new DeadLetterBook({

@@ -11,7 +11,13 @@ const INCARNATION = 'c'.repeat(16);
  * Posts 1, 2, … of these senders, and a member store that answers when it is told. A copy was made of each
  * of the first `copied`. With `waiting` so many, and they still lie there.
  */
-function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.length, waiting = 0) {
+function receiptsOf(
+  senders: readonly string[],
+  bytes = 300,
+  copied = senders.length,
+  waiting = 0,
+  shards = 1,
+) {
   const each = Math.max(1, waiting);
   const entryAt = (storeSeq: number) => ({
     member: `local.m${storeSeq % each}.${uid}`,
@@ -93,20 +99,21 @@ function receiptsOf(senders: readonly string[], bytes = 300, copied = senders.le
       },
       cursor: () => ({ incarnation: INCARNATION }),
     },
-    serves: () => true,
+    shard: { serves: () => true, count: shards },
   };
   const receipts = new Receipts(parts as unknown as ReceiptParts);
   passed({ incarnation: INCARNATION, seq: 0 });
   for (let storeSeq = 1; storeSeq <= copied * each; storeSeq++)
     stored({ entry: entryAt(storeSeq), storeSeq });
   passed({ incarnation: INCARNATION, seq: senders.length });
+  const stopping = new AbortController();
   const ask = (actor: string, seq: number, stepAside: StepAside = (wait) => wait) => {
     const caller = { owner: 'local', actor, uid };
-    const signal = AbortSignal.abort(); // shows only after a wait
+    const signal = waiting > 0 ? stopping.signal : AbortSignal.abort(); // shows only after a wait
     const context = { caller, deadlineMs: 10_000, stepAside, signal } as unknown as HandlerContext;
     return receipts.answer(context, { channel: 'team', seq });
   };
-  return { ask, answer, nextOf, readCopies: () => readCopies };
+  return { ask, answer, nextOf, stopping, readCopies: () => readCopies };
 }
 
 test('who asks about many posts at once keeps nobody else from an answer', async () => {
@@ -148,14 +155,15 @@ test.each([
 );
 
 test.each([
-  ['large', 1 << 20, 100],
-  ['many', 300, 7_500],
+  ['large', 1 << 20, 100, 1],
+  ['many', 300, 7_500, 1],
+  ['at one of ten shards', 1 << 20, 10, 10],
 ])(
-  'who has had %s waiting copies read rests for them, and nobody else',
-  async (_, bytes, waiting) => {
+  'who has had waiting copies read, %s, rests for them, and nobody else',
+  async (_, bytes, waiting, shards) => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
-    const { ask, answer, readCopies } = receiptsOf(['other', 'greedy'], bytes, 2, waiting);
+    const { ask, answer, readCopies } = receiptsOf(['other', 'greedy'], bytes, 2, waiting, shards);
     answer();
     const whole = { ok: true, data: { stored: waiting, pending: waiting, unknown: 0 } };
     const answers = await Promise.all(Array.from({ length: 8 }, () => ask('greedy', 2)));
@@ -169,6 +177,17 @@ test.each([
     expect(await ask('greedy', 2)).toMatchObject(whole);
   },
 );
+
+test('who rests is answered when the daemon stops', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { ask, answer, stopping } = receiptsOf(['greedy'], 1 << 20, 1, 80);
+  answer();
+  await ask('greedy', 1);
+  const resting = ask('greedy', 1);
+  stopping.abort();
+  expect(await resting).toMatchObject({ code: 'unavailable' });
+});
 
 test('the post of another costs nothing, however large: a wait would tell of it', async () => {
   const { ask } = receiptsOf(['other'], 64 << 20);

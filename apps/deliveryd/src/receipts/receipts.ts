@@ -50,7 +50,7 @@ export interface ReceiptParts extends Omit<BookParts, 'bucket'> {
   readonly fanOut: FanOut;
   readonly reader: Reader;
   /** Each shard counts the copies of its own members; whoever asks adds them up. */
-  readonly serves: Shard['serves'];
+  readonly shard: Pick<Shard, 'serves' | 'count'>;
 }
 
 type Shown = Pick<ReceiptData, 'pending' | 'handedOver' | 'withheld' | 'unknown' | 'oldestAgeMs'> &
@@ -59,6 +59,7 @@ type Shown = Pick<ReceiptData, 'pending' | 'handedOver' | 'withheld' | 'unknown'
 interface Look {
   readonly caller: LifecycleKey;
   readonly untilMs: number;
+  readonly signal: AbortSignal;
   /** Entries that left the store since it began. */
   readonly removed: Set<number>;
 }
@@ -72,11 +73,12 @@ export class Receipts {
   /** Of one caller one after the other, so that its questions leave room for those of others. */
   readonly #turns = new OneAtATime<LifecycleKey>();
   readonly #allowance = new Allowance(POST_BYTES_PER_S);
-  readonly #rests = new Rests();
+  readonly #rests: Rests;
 
   constructor(parts: ReceiptParts) {
     this.#p = parts;
     this.#book = new ReceiptBook({ ...parts, bucket: parts.names.buckets.state });
+    this.#rests = new Rests(parts.shard.count);
     this.#store = new NatsEntryStore({ api: parts.inbox, names: parts.names });
     parts.fanOut.onCursor((cursor) => this.#book.passed(cursor));
     parts.fanOut.onStored(({ entry, storeSeq }) => this.#book.ledger.stored(entry, storeSeq));
@@ -140,7 +142,11 @@ export class Receipts {
     const caller = lifecycleKey(c.caller);
     const shown = await c.stepAside(
       this.#turns.run(caller, () =>
-        this.#look(tallyNow, { incarnation, seq }, { caller, untilMs, removed: new Set() }),
+        this.#look(
+          tallyNow,
+          { incarnation, seq },
+          { caller, untilMs, signal: c.signal, removed: new Set() },
+        ),
       ),
     );
     return shown.ok ? yes({ channel, seq, ...shown.data, asOf: Date.now() }) : shown;
@@ -169,7 +175,7 @@ export class Receipts {
     look: Look,
   ): Promise<HandlerResult<Shown>> {
     if (remaining(tally()) === 0) return yes(this.#shown(tally(), []));
-    const { caller, untilMs } = look;
+    const { caller, untilMs, signal } = look;
     const restMs = this.#rests.leftMs(caller, performance.now());
     if (restMs > 0) {
       // The other half is for reading: what is not read in time would be told as unknown.
@@ -178,13 +184,14 @@ export class Receipts {
           'resource-exhausted',
           `much was read for you; ask again in ${Math.ceil(restMs / 1_000)} s`,
         );
-      await sleep(restMs, undefined, { ref: false });
+      await sleep(restMs, undefined, { signal }).catch(() => {});
+      if (signal.aborted) return no('unavailable', 'the daemon stops');
     }
     if (performance.now() > untilMs || this.#looks.size >= LOOKS_OPEN_MAX)
       return no('resource-exhausted', 'too many ask; try again');
     this.#looks.add(look);
     const isMeant = ({ entry }: EntryFacts): boolean =>
-      entry.seq === seq && entry.incarnation === incarnation && this.#p.serves(entry.member);
+      entry.seq === seq && entry.incarnation === incarnation && this.#p.shard.serves(entry.member);
     try {
       for (let again = false; ; again = true) {
         const there = await this.#read(tally().runs, isMeant, look);
