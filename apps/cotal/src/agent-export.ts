@@ -21,11 +21,13 @@ import {
   writeSecretFile,
 } from '@plane3/space';
 import { renewed, writeCredential } from './agent-verbs.ts';
+import { certificatesIn } from './certificate.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
 import { isOfAgent } from './credentials.ts';
 import { quoted } from './hints.ts';
 import { readFiled } from './issued-keys.ts';
 import { makeFolder } from './mesh-lock.ts';
+import { isThere } from './names-in.ts';
 import { isHost } from './peer-status.ts';
 
 /** All that one agent needs on another host, in one file. */
@@ -175,11 +177,11 @@ async function requireNewest(
 
 /** Who signs for agents, by the keys of this root, or else by the credentials in it. Nobody in a new one. */
 async function knownSigners(ctx: Context): Promise<string[]> {
-  if (existsSync(ctx.paths.trustFile))
+  if (isThere(ctx.paths.trustFile))
     return [new TrustStore(ctx.root).open(ctx.space).signer('space').getPublicKey()];
   const files = [ctx.paths.credential('delivery'), ...agentFiles(ctx).map((a) => a.file)];
   const signers: string[] = [];
-  for (const file of files.filter((f) => existsSync(f))) {
+  for (const file of files.filter(isThere)) {
     // Not by `readFiled`: with a file that may not be read taken for none, any stranger would be trusted.
     const facts = await credentialFacts(readFileSync(file)).catch(() => undefined);
     if (facts !== undefined) signers.push(facts.issuer);
@@ -234,7 +236,8 @@ const isWhole = ({ v, space, server, tls, creds }: AgentFile): boolean =>
   server.split(',').every(isAddress) &&
   typeof tls === 'object' &&
   !Array.isArray(tls) &&
-  [tls?.ca, tls?.server_name].every((t) => t === undefined || isText(t));
+  [tls?.ca, tls?.server_name].every((t) => t === undefined || isText(t)) &&
+  (tls?.ca === undefined || certificatesIn(tls.ca).length > 0);
 
 function readAgentFile(source: string): { file: AgentFile; lifecycle: Lifecycle } {
   const help = `name the file, unchanged, that is written ${exportOf('NAME')}`;

@@ -109,14 +109,22 @@ function checkDates(file: string, certs: readonly X509Certificate[]): void {
   }
 }
 
+/** Throws where one is damaged. */
+export const certificatesIn = (pem: string): X509Certificate[] =>
+  Array.from(
+    pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
+    (block) => new X509Certificate(block),
+  );
+
 function readCertificates(file: string): X509Certificate[] {
-  const blocks = read(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  if (blocks === null) return refuse(file, 'there is no certificate in it');
+  const pem = read(file);
+  let certs: X509Certificate[];
   try {
-    return blocks.map((pem) => new X509Certificate(pem));
+    certs = certificatesIn(pem);
   } catch {
     return refuse(file, 'it cannot be read as a certificate');
   }
+  return certs.length > 0 ? certs : refuse(file, 'there is no certificate in it');
 }
 
 function readKey(file: string): ReturnType<typeof createPrivateKey> {

@@ -1,6 +1,15 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { lifecycleKey, spaceNames } from '@plane3/protocol';
 import { type MintRequest, mint, newUid, TrustStore, writeSecretFile } from '@plane3/space';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -18,12 +27,15 @@ const stranger = await new TrustStore(newRoot().root).create('main');
 const names = spaceNames('main');
 const bob = { owner: 'local', actor: 'bob', uid: newUid() };
 const eve = { owner: 'local', actor: 'eve', uid: newUid() };
+let taken = 0;
+const anotherCa = () => rootCertificates[taken++ % rootCertificates.length] ?? '';
+const CA = anotherCa();
 
 /** Imports a file that says it is of `said`, with a credential that is as it should be but for `o`. */
 async function take(ctx: Context, o: Partial<MintRequest<'agent' | 'delivery'>> = {}, said = bob) {
   const args = { allowSubscribe: [], allowPublish: [] };
   const { creds } = await mint({ trust, names, profile: 'agent', args, lifecycle: said, ...o });
-  const mesh = { v: 1, space: 'main', server: 'nats://mesh:4222', tls: { ca: newUid() } };
+  const mesh = { v: 1, space: 'main', server: 'nats://mesh:4222', tls: { ca: anotherCa() } };
   const source = path.join(folder, 'agent.json');
   writeFileSync(source, JSON.stringify({ ...mesh, lifecycle: lifecycleKey(said), creds }));
   await importAgent(ctx, source);
@@ -64,21 +76,37 @@ test.each([
   { tls: [] },
   { tls: { ca: 7 } },
   { tls: { ca: null } },
-  { tls: { ca: 'another', server_name: 7 } },
-  { tls: { ca: 'another', server_name: '' } },
+  { tls: { ca: CA, server_name: 7 } },
+  { tls: { ca: CA, server_name: '' } },
+  { tls: { ca: CA.slice(0, 200) } },
+  { tls: { ca: CA.slice(0, 200) + CA.slice(265) } },
   { creds: 'changed on its way' },
-])('a file that is damaged so is refused by its name, and replaces nothing: %o', async (damage) => {
+])('a file that is damaged is refused by its name, and replaces nothing: %#', async (damage) => {
   const ctx = newRoot();
   await take(ctx);
   const before = contentOf(ctx);
   const source = path.join(folder, 'agent.json');
   const whole = JSON.parse(readFileSync(source, 'utf8'));
-  writeFileSync(source, JSON.stringify({ ...whole, tls: { ca: 'another' }, ...damage }));
+  writeFileSync(source, JSON.stringify({ ...whole, tls: { ca: CA }, ...damage }));
   await expect(importAgent(ctx, source)).rejects.toMatchObject({
     code: 'creds' in damage ? 'credential-unreadable' : 'settings-invalid',
     message: expect.stringContaining(source),
     help: expect.stringContaining('agent export'),
   });
+  expect(contentOf(ctx)).toEqual(before);
+});
+
+// A loop of links is out of everybody's reach, also of root's.
+test.each([
+  ['the folder of agents', ({ paths }: Context) => paths.agentsFolder],
+  ["an agent's file", ({ paths }: Context) => paths.agentCredential(bob)],
+])('a root that cannot look at %s is no new one, and trusts no stranger', async (_, placeIn) => {
+  const ctx = newRoot();
+  await take(ctx);
+  renameSync(placeIn(ctx), path.join(ctx.root, 'aside'));
+  symlinkSync(placeIn(ctx), placeIn(ctx));
+  const before = contentOf(ctx);
+  await expect(take(ctx, { trust: stranger }, eve)).rejects.toThrow();
   expect(contentOf(ctx)).toEqual(before);
 });
 

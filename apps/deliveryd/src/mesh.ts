@@ -52,6 +52,12 @@ export const fileCredential =
     try {
       return readFileSync(file);
     } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === 'EACCES')
+        throw new Plane3Error('credential-unreadable', {
+          detail: `this user may not read ${file}`,
+          help: 'act as its owner, or correct the permissions of that file and its folders',
+          cause,
+        });
       throw new Plane3Error('credential-missing', { detail: file, cause });
     }
   };
