@@ -17,7 +17,7 @@ import { sameRow } from './row.ts';
 import { apply, loaded, recreated, rowChanged } from './row-changes.ts';
 import { RowIndex } from './row-index.ts';
 import { ask, type Out, progressed } from './task.ts';
-import { advance, backOff, fail, leaveWork } from './work.ts';
+import { advance, backOff, fail, leaveCatchUps, leaveWork } from './work.ts';
 
 /** Each reads all that is stored for its member: with all places one would hold up the others' leaves. */
 const CLOSES_OF_MEMBER_MAX = 8;
@@ -106,7 +106,7 @@ export function step(s: State, event: Event): Step {
 function answered(s: State, event: Extract<Event, KeyEvent>, out: Out): void {
   const t = s.tasks.get(event.key);
   if (t === undefined || s.phase !== 'loaded') return;
-  if (event.kind === 'catch-up-answered') copied(t, event);
+  if (event.kind === 'catch-up-answered') copied(s, t, event, out);
   if (t.token !== event.token) return;
   t.waiting = undefined;
   switch (event.kind) {
@@ -330,11 +330,18 @@ function decidedRead(s: State, t: Task, decided: Decided | undefined, out: Out):
 }
 
 /** True of the generation, whether or not anybody waits for it now. */
-function copied(t: Task, e: Extract<Event, { kind: 'catch-up-answered' }>): void {
+function copied(
+  s: State,
+  t: Task,
+  e: Extract<Event, { kind: 'catch-up-answered' }>,
+  out: Out,
+): void {
   if (t.copying?.token !== e.token) return;
   const { generation } = t.copying;
   t.copying = undefined;
   if (e.outcome.kind === 'done') t.caughtUp = { generation, lost: e.outcome.value.lost };
+  // Else its place is given up as the task goes on, or is that of its next catch-up.
+  if (t.token !== e.token && t.waiting !== 'decided') leaveCatchUps(s, t, out);
 }
 
 function caughtUp(s: State, t: Task, o: Outcome<{ readonly lost?: SeqRange }>, out: Out): void {

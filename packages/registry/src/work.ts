@@ -375,6 +375,7 @@ export function takeNext(s: State, t: Task, out: Out): void {
   if (t.write === undefined) t.compacting = undefined;
   const asked: Asked | undefined = t.queue.shift();
   if (asked === undefined && !isOpenEnded(s, t)) {
+    t.copying = undefined; // its answer finds no task
     leaveGates(s, t, out);
     s.tasks.delete(t.key);
     return;
@@ -399,10 +400,14 @@ export function takeNext(s: State, t: Task, out: Out): void {
   advance(s, t, out);
 }
 
-/** A piece of heavy work is done; the task goes on. */
+/** A piece of heavy work is done; the task goes on. A catch-up that nobody waits for any more still runs. */
 export function leaveWork(s: State, t: Task, out: Out): void {
-  leaveGate(s, s.gates['catch-up'], t, out);
+  if (t.copying === undefined) leaveCatchUps(s, t, out);
   leaveGate(s, s.gates.close, t, out);
+}
+
+export function leaveCatchUps(s: State, t: Task, out: Out): void {
+  leaveGate(s, s.gates['catch-up'], t, out);
 }
 
 function leaveGates(s: State, t: Task, out: Out): void {

@@ -191,6 +191,29 @@ describe('bounds', () => {
     for (const a of asked) ok(await a);
   });
 
+  it('a catch-up keeps its place until it has ended, whatever is asked of its channel meanwhile', async () => {
+    const space = new Space();
+    const catching = new Held<CatchUpRange, { lost?: SeqRange }>();
+    const p = await started(space, {
+      ports: { catchUp: { copy: (r) => catching.call(r) } },
+      settings: { catchUpsMax: 1 },
+    });
+    const first = p.registry.join(team);
+    await expect.poll(() => catching.waiting.length).toBe(1);
+    p.timers.run(BOUND_MS);
+    await first;
+    const second = p.registry.join({ lifecycle: bob, channel: 'team' });
+    expect(codeOf(await p.registry.leave({ ...team, generation: 999_999 }))).toBe(
+      'conflict not-executed',
+    );
+    ok(await p.registry.leave({ lifecycle: bob, channel: 'other' })); // takes longer than a join to begin
+    expect(catching.waiting).toHaveLength(1);
+    catching.waiting[0]?.go(done({}));
+    await expect.poll(() => catching.waiting.length).toBe(2);
+    catching.waiting[1]?.go(done({}));
+    ok(await second);
+  });
+
   it('at most so many joins are worked on at a time; the first are answered first', async () => {
     const rights = new Held<LifecycleKey, RightAnswer>();
     const p = await started(new Space(), {

@@ -80,7 +80,7 @@ function run(w: World, c: Command): void {
       return;
     }
     case 'leave':
-      w.ask('leave', member, channel);
+      w.ask('leave', member, channel, c.a >> 3 === 7 ? { generation: 999_999 } : {});
       return;
     case 'retire':
       w.ask('retire', member, channel);

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { copyId, type WorldView } from './world-parts.ts';
 
+/** The gate bounds the catch-ups that run, also those that nobody waits for any more. */
+export function checkPlaces({ tasks, gates }: WorldView['state']): void {
+  for (const { key, copying } of tasks.values())
+    assert.ok(copying === undefined || gates['catch-up'].inside.has(key), `${key} has no place`);
+}
+
 /** Nothing is under way any more: the stores must say the same as the streams. */
 export function checkSettled(w: WorldView): void {
   assert.equal(w.state.tasks.size, 0, 'something is left half done');

@@ -15,7 +15,7 @@ import {
   type WriteRefusal,
 } from '@plane3/registry';
 
-import { checkSettled } from './world-checks.ts';
+import { checkPlaces, checkSettled } from './world-checks.ts';
 import {
   type AnyAnswer,
   type Copy,
@@ -99,6 +99,7 @@ export class World {
   send(event: Event): void {
     const { state, decisions } = step(this.state, event);
     this.state = state;
+    checkPlaces(state);
     for (const d of decisions) {
       if (d.kind === 'answer') this.answered(d.request, d.answer);
       else if (d.kind === 'report') this.reports.push(d.report);
@@ -116,7 +117,7 @@ export class World {
     kind: 'join' | 'leave' | 'retire',
     member: LifecycleKey,
     channel: string,
-    o: { joinCursor?: number } = {},
+    o: { joinCursor?: number; generation?: number } = {},
   ): number {
     const lifecycle = parseLifecycle(member);
     assert.ok(lifecycle !== undefined);
