@@ -47,7 +47,8 @@ const WELL: Facts = {
   broker: { kind: 'serves', address: 'nats://127.0.0.1:4222', version: '2.14.0', external: false },
   refused: undefined,
   unread: undefined,
-  loudest: { principal: 'local.alice', messagesPerS: 999 },
+  loudest: { principal: 'local.alice', count: 999 },
+  mostSubscribed: { principal: 'local.alice', count: 999 },
   replays: [{ principal: 'local.follower', postsPerS: 99 }],
   seat: serves,
   leaseTtlMs: 30_000,
@@ -526,7 +527,7 @@ test('under a service a daemon is made anew by whoever follows the mesh', () => 
 });
 
 test('a flood is told before the repairs that it would turn into an outage', () => {
-  const loudest = { principal: 'local.mallory', messagesPerS: 1_000 };
+  const loudest = { principal: 'local.mallory', count: 1_000 };
   const stale = ofPart('views', { facts: { presence: 'stale: silent' } });
   expect(findingsOf({ ...WELL, ...stale, loudest }).map((f) => f.id)).toEqual([
     'flood',

@@ -46,11 +46,16 @@ test('doctor names an agent that floods the broker, and one retirement is the en
   const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'Mallory', '--read', 'team');
   const link = await linkOf(creds);
   await mesh.ok('down', '--keep-broker'); // so something is amiss, whatever this broker does with a flood
-  const flooding = flood(link, creds);
   const floods = () => found('flood');
+  const many = Array.from({ length: 1_000 }, () => link.nc.subscribe(`${link.inboxPrefix}.again`));
+  await link.flush();
+  expect(await floods()).toEqual([expect.stringMatching(/local.Mallory has 1\d{3} subscriptions/)]);
+  for (const one of many) one.unsubscribe();
+
+  const flooding = flood(link, creds);
   await expect
     .poll(floods, { timeout: 90_000 })
-    .toEqual([expect.stringContaining('local.Mallory')]);
+    .toEqual([expect.stringContaining('local.Mallory sends')]);
 
   expect((await mesh.run('agent', 'retire', 'Mallory')).stderr).toContain('[not-serving]');
   await flooding;

@@ -1,4 +1,4 @@
-export { connectedUsers, sendingRates } from '@plane3/observer-check/nats';
+export { connectedUsers, sendingRates, subscriptionCounts } from '@plane3/observer-check/nats';
 export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
 export { fingerprintOf, storeProof } from './fingerprint.ts';

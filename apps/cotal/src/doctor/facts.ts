@@ -61,6 +61,12 @@ interface Issued {
   readonly keys: readonly string[];
 }
 
+/** The agent that has most of something. */
+export interface Suspect {
+  readonly principal: string;
+  readonly count: number;
+}
+
 /** An agent's file without the credential that its name says. */
 interface WrongFile {
   readonly file: string;
@@ -94,8 +100,9 @@ export interface Facts {
   readonly failedWrite: string | undefined;
   /** Why streams and durables are unknown. */
   readonly unread: string | undefined;
-  /** The agent that sends most; looked for only where answers are missing, since it takes a while. */
-  readonly loudest: { readonly principal: string; readonly messagesPerS: number } | undefined;
+  /** By messages a second. Both are looked for only where answers are missing, since it takes a while. */
+  readonly loudest?: Suspect | undefined;
+  readonly mostSubscribed?: Suspect | undefined;
   readonly replays: readonly Replay[] | undefined;
   readonly seat: Seat | undefined;
   readonly leaseTtlMs: number;

@@ -18,6 +18,8 @@ const NEARLY_FULL_SHARE = 0.9;
 const EXPIRY_SLACK_MS = 5_000;
 /** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
 const FLOOD_MESSAGES_PER_S = 1_000;
+/** Each can multiply what the daemon sends to that agent, while all else of the daemon's waits (ADR 119). */
+const FLOOD_SUBSCRIPTIONS = 1_000;
 /** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
 const REPLAYED_POSTS_PER_S = 100;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
@@ -80,17 +82,20 @@ const followsFromRestore = ({ id, repair }: Finding): boolean =>
   id === 'store-lost' || repair?.startsWith('cotal up') === true;
 
 /** No repair: only a person knows whether that agent is meant to send so much. */
-function floodFindings({ loudest }: Facts): Finding[] {
-  if (loudest === undefined || loudest.messagesPerS < FLOOD_MESSAGES_PER_S) return [];
-  const { principal, messagesPerS } = loudest;
-  return [
+function floodFindings({ loudest, mostSubscribed }: Facts): Finding[] {
+  const flood = (principal: string, does: string): Finding =>
     fault(
       'flood',
-      `${principal} sends ${Math.round(messagesPerS)} messages a second, which may be the cause of the rest`,
+      `${principal} ${does}, which may be the cause of the rest`,
       null,
       `stop no daemon meanwhile, the next one may not start; to keep that agent out: cotal evict ${principal} --revoke`,
-    ),
-  ];
+    );
+  const found: Finding[] = [];
+  if (loudest !== undefined && loudest.count >= FLOOD_MESSAGES_PER_S)
+    found.push(flood(loudest.principal, `sends ${Math.round(loudest.count)} messages a second`));
+  if (mostSubscribed !== undefined && mostSubscribed.count >= FLOOD_SUBSCRIPTIONS)
+    found.push(flood(mostSubscribed.principal, `has ${mostSubscribed.count} subscriptions`));
+  return found;
 }
 
 /** No repair either: it may follow a very busy channel that way. */

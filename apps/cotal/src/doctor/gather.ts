@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { isRepairWanted, judgePair, sendingRates } from '@plane3/deliveryd';
+import { isRepairWanted, judgePair, sendingRates, subscriptionCounts } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import {
   directDurable,
@@ -42,7 +42,7 @@ import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
 import { damagedIn, unreadIn } from './broker-log.ts';
-import type { BrokerFacts, Facts, WrongDurable } from './facts.ts';
+import type { BrokerFacts, Facts, Suspect, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 import { replaysOf } from './replays.ts';
 
@@ -84,7 +84,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       failedWrite: isDown ? undefined : await failedWriteText(links),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
-      loudest: isDown || getsAnswers(asked, answer?.data) ? undefined : await loudestAgent(links),
+      ...(isDown || getsAnswers(asked, answer?.data) ? {} : await suspects(links)),
       replays: asked.replays,
       seat: answer?.seat,
       leaseTtlMs: mesh.record.leaseTtlMs,
@@ -160,16 +160,26 @@ async function absentBroker(
   });
 }
 
-async function loudestAgent(links: AdminLinks): Promise<Facts['loudest']> {
+async function suspects(links: AdminLinks): Promise<Pick<Facts, 'loudest' | 'mostSubscribed'>> {
+  return {
+    loudest: await agentWithMost(links, sendingRates),
+    mostSubscribed: await agentWithMost(links, subscriptionCounts),
+  };
+}
+
+async function agentWithMost(
+  links: AdminLinks,
+  ask: typeof sendingRates,
+): Promise<Suspect | undefined> {
   try {
     const link = await links.get('membership-observer');
-    const rates = await sendingRates({ link, account: links.trust.accountKey('space') });
-    if (rates.kind !== 'done') return undefined;
-    const agents = [...rates.value].flatMap(([name, messagesPerS]) => {
+    const counts = await ask({ link, account: links.trust.accountKey('space') });
+    if (counts.kind !== 'done') return undefined;
+    const agents = [...counts.value].flatMap(([name, count]) => {
       const [profile, principal = ''] = name.split(' ');
-      return profile === 'agent' ? [{ principal, messagesPerS }] : [];
+      return profile === 'agent' ? [{ principal, count }] : [];
     });
-    return agents.sort((a, b) => b.messagesPerS - a.messagesPerS)[0];
+    return agents.sort((a, b) => b.count - a.count)[0];
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
     return undefined; // the other findings stand without it

@@ -15,7 +15,7 @@ interface ConnectionsQuery {
   readonly offset: number;
   readonly limit: number;
   /** Default: by their numbers. */
-  readonly sort?: 'msgs_from';
+  readonly sort?: 'msgs_from' | 'subs';
   /** Only those that subscribe it. */
   readonly filter_subject?: string;
 }

@@ -8,5 +8,5 @@ export {
   type NatsConnectionListingOptions,
   NatsSubscriptionListing,
 } from './listing.ts';
-export { sendingRates } from './senders.ts';
+export { sendingRates, subscriptionCounts } from './senders.ts';
 export { connectedUsers } from './users.ts';
