@@ -1,8 +1,14 @@
 import { readdirSync, statSync } from 'node:fs';
 
 /** What cannot be looked at is not missing: that throws, where `existsSync` says no. */
-export const isThere = (file: string): boolean =>
-  statSync(file, { throwIfNoEntry: false }) !== undefined;
+export function isThere(file: string): boolean {
+  try {
+    return statSync(file, { throwIfNoEntry: false }) !== undefined;
+  } catch (e) {
+    if ((e as NodeJS.ErrnoException).code === 'ENOTDIR') return false; // nothing lies below a file
+    throw e;
+  }
+}
 
 /** None where the folder is not there, also if another command has removed it just now. */
 export function namesIn(folder: string): string[] {
