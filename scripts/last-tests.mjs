@@ -1,6 +1,6 @@
 // Tests of packing, pages, restores and the care of processes and credentials. They run last, and give way where a landing's time is up (ADR 103).
 
-/** In the order in which they begin: the longest first, so that no worker idles at the end. */
+/** In the order in which they begin without a turn: the longest first, so that no worker idles at the end. */
 export const LAST_FILES = [
   'scripts/packing/packed.e2e.test.mjs',
   'apps/cotal/test/supervision.e2e.test.ts',

@@ -68,7 +68,10 @@ export function membershipsOfShard(store: MembershipStore, shard: Shard): Member
   });
 }
 
-export const entriesOfShard = (store: EntryStore, { count, serves }: Shard): EntryStore =>
+/** Ours can read the entries of all members in one page, which the port does not ask for. */
+export type Entries = Required<Pick<EntryStore, 'readShared'>> & EntryStore;
+
+export const entriesOfShard = (store: Entries, { count, serves }: Shard): Entries =>
   count === 1
     ? store
     : withMethods(store, { members: () => narrowed(store.members(), ofMine(serves)) });

@@ -1,5 +1,7 @@
 import { type HandlerContext, type StepAside, WorkQueue } from '@plane3/endpoint';
+import type { JetStreamApi } from '@plane3/link';
 import { done, entryId, HEADER, spaceNames } from '@plane3/protocol';
+import { NatsEntryStore } from '@plane3/reader/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type ReceiptParts, Receipts } from '../src/receipts/receipts.ts';
 
@@ -35,7 +37,7 @@ function receiptsOf(
     const subject = `${names.prefix}.dinbox.${entry.member}`;
     return {
       ...post('somebody'),
-      body: body,
+      body,
       subject,
       seq,
       header: (name: string) => headers[name],
@@ -76,6 +78,7 @@ function receiptsOf(
   let passed: (at: object) => void = () => {};
   let stored: (copy: object) => void = () => {};
   const ignored = (): void => {};
+  const inbox = { batchOf, hasSubject: async () => done(false) };
   const parts = {
     names,
     link: {
@@ -88,7 +91,7 @@ function receiptsOf(
     },
     publisher: {},
     chat: { nextOf },
-    inbox: { batchOf, hasSubject: async () => done(false) },
+    entries: new NatsEntryStore({ api: inbox as unknown as JetStreamApi, names }),
     reader: { stateOf: () => ({ kind: 'pending' }) },
     fanOut: {
       onCursor: (f: typeof passed) => {

@@ -19,9 +19,9 @@ import {
   type Reader,
   type StoredEntry,
 } from '@plane3/reader';
-import { NatsEntryStore } from '@plane3/reader/nats';
 import { ANSWER_SLACK_MS, no, yes } from '../handler-results.ts';
 import type { Shard } from '../shard.ts';
+import type { Entries } from '../shard-ports.ts';
 import { whenAllowed } from '../when-allowed.ts';
 import { type BookParts, KEPT_MS, ReceiptBook } from './book.ts';
 import type { PostPlace } from './ledger.ts';
@@ -45,8 +45,7 @@ export interface ReceiptParts extends Omit<BookParts, 'bucket'> {
   readonly names: SpaceNames;
   /** Of the space account. */
   readonly chat: JetStreamApi;
-  /** Of the vault account. */
-  readonly inbox: JetStreamApi;
+  readonly entries: Pick<Entries, 'readShared'>;
   readonly fanOut: FanOut;
   readonly reader: Reader;
   /** Each shard counts the copies of its own members; whoever asks adds them up. */
@@ -68,7 +67,6 @@ interface Look {
 export class Receipts {
   readonly #p: ReceiptParts;
   readonly #book: ReceiptBook;
-  readonly #store: NatsEntryStore;
   readonly #looks = new Set<Look>();
   /** Of one caller one after the other, so that its questions leave room for those of others. */
   readonly #turns = new OneAtATime<LifecycleKey>();
@@ -79,7 +77,6 @@ export class Receipts {
     this.#p = parts;
     this.#book = new ReceiptBook({ ...parts, bucket: parts.names.buckets.state });
     this.#rests = new Rests(parts.shard.count);
-    this.#store = new NatsEntryStore({ api: parts.inbox, names: parts.names });
     parts.fanOut.onCursor((cursor) => this.#book.passed(cursor));
     parts.fanOut.onStored(({ entry, storeSeq }) => this.#book.ledger.stored(entry, storeSeq));
   }
@@ -221,7 +218,7 @@ export class Receipts {
       for (let from = runs[i] ?? 0; from <= to && seen < LOOK_MAX; ) {
         if (performance.now() > untilMs) return found;
         const most = Math.min(PAGE.entries, to - from + 1);
-        const page = await this.#store.readShared(from, { ...PAGE, entries: most });
+        const page = await this.#p.entries.readShared(from, { ...PAGE, entries: most });
         if (page.kind !== 'done') break;
         const read = [...page.value.members.values()].flatMap((m) => m.entries);
         this.#rests.charge(caller, read, performance.now());
