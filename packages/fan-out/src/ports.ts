@@ -66,7 +66,7 @@ export interface ChannelPage {
 }
 
 export interface Suspects {
-  /** Sorted, each once. Never too few while `complete`; a channel may have lost nothing. */
+  /** Sorted, each once. Never too few while `complete`, but for posts removed by hand behind a kept one; a channel may have lost nothing. */
   readonly channels: readonly string[];
   /**
    * Whether the limit of posts per sender and channel accounts for the whole range. False: they

@@ -12,7 +12,7 @@ import {
   MemoryInbox,
   MemoryPostSource,
 } from '@plane3/fan-out/memory';
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { PREFIX } from './world.ts';
 
 describe('the channel stream in memory', () => {
@@ -32,6 +32,17 @@ describe('the channel stream in memory', () => {
       }),
     );
   }
+
+  // Else the end of a purge passes for one sender's loss, and the wrong channel is told.
+  test('begins where a broker’s would, however often and far it is evicted', () => {
+    const chat = new MemoryChat(PREFIX);
+    for (let i = 0; i < 5; i++) chat.publish(`${PREFIX}.chat.local.alice.team`, new Uint8Array());
+    const firstSeqs = [3, 1, 9, 0].map((seq) => {
+      chat.evictThrough(seq);
+      return chat.firstSeq;
+    });
+    expect(firstSeqs).toEqual([4, 4, 6, 6]);
+  });
 });
 
 describe('the member store in memory', () => {

@@ -48,7 +48,7 @@ export class MemoryChat {
 
   evictThrough(seq: number): void {
     this.posts = this.posts.filter((p) => p.seq > seq);
-    this.firstSeq = seq + 1;
+    this.firstSeq = this.posts[0]?.seq ?? this.lastSeq + 1;
     this.reader?.feed();
   }
 
