@@ -1,6 +1,12 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { OpenWindow, within } from '@plane3/link';
-import { done, type LifecycleKey, type Outcome, parseLifecycle } from '@plane3/protocol';
+import {
+  done,
+  type LifecycleKey,
+  type Outcome,
+  parseLifecycle,
+  samePrincipal,
+} from '@plane3/protocol';
 import type { EntryStore, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
 import type { NatsMembershipStore } from '@plane3/registry/nats';
@@ -14,8 +20,8 @@ import type { StateMarkers } from './state-markers.ts';
 /** A failed clean-up of a retired member is tried again after this. */
 const RETRY_MS = 1_000;
 /**
- * Changes applied together: ten thousand rows may change at once, and each asks the broker what lies
- * within reach of its member.
+ * Changes applied together, and as many clean-ups: ten thousand rows may change at once, and each asks
+ * the broker what lies within reach of its member.
  */
 const OPEN_MAX = 64;
 /**
@@ -46,15 +52,41 @@ export interface SettlerParts {
   readonly log: Logger;
 }
 
+/** The row that bears a revision. */
+interface Written {
+  readonly member: LifecycleKey;
+  readonly isRetired: boolean;
+}
+
+/** Whether that write may be the retirement of this member: all lifecycles of an agent are retired together. */
+function isOf(written: Written | undefined, member: LifecycleKey): boolean {
+  if (written === undefined) return true;
+  const [a, b] = [written.member, member].map(parseLifecycle);
+  return written.isRetired && a !== undefined && b !== undefined && samePrincipal(a, b);
+}
+
+/** Work under way per member; the next of that member waits for it. */
+class WorkByMember {
+  readonly open = new Map<LifecycleKey, Promise<void>>();
+
+  async add(member: LifecycleKey, act: () => Promise<void>): Promise<void> {
+    const work = (this.open.get(member) ?? Promise.resolve()).then(act);
+    this.open.set(member, work);
+    await work;
+    if (this.open.get(member) === work) this.open.delete(member);
+  }
+}
+
 /**
  * Applies each change of a rights row to what is handed over already, and cleans up after
  * retirements. `settled` is what an operator waits for before it says that a right is gone.
  */
 export class RightsSettler {
   readonly #p: SettlerParts;
-  /** Work under way per member; the next change of that member waits for it. */
-  readonly #open = new Map<LifecycleKey, Promise<void>>();
-  readonly #window = new OpenWindow(OPEN_MAX);
+  readonly #withholdings = new WorkByMember();
+  readonly #withholdingWindow = new OpenWindow(OPEN_MAX);
+  readonly #cleanUps = new WorkByMember();
+  readonly #cleanUpWindow = new OpenWindow(OPEN_MAX);
   readonly #secondLooks = new Map<LifecycleKey, NodeJS.Timeout>();
   readonly #offs: (() => void)[] = [];
   /** How often the connection came back. */
@@ -122,24 +154,33 @@ export class RightsSettler {
     for (const timer of this.#secondLooks.values()) clearTimeout(timer);
   }
 
-  /** The view reached the revision and everything that changes up to it caused is done. */
+  /**
+   * The view reached the revision and every change up to it is in force. Where it is a retirement,
+   * that agent is cleaned up too. Others may not be: that can take long, and no right depends on it.
+   */
   async settled(revision: number, timeoutMs: number): Promise<boolean> {
     const untilMs = performance.now() + timeoutMs;
     if (!(await this.#p.rights.view.waitFor(revision, timeoutMs))) return false;
-    const work = Promise.all([...this.#open.values()]).then(() => true);
-    const settled = await within(Math.max(0, untilMs - performance.now()), work);
-    if (settled !== true) return false;
-    await within(
-      Math.min(PURGED_LOOK_MS_MAX, untilMs - performance.now()),
-      this.#afterPurge(revision),
-    );
+    const written = this.#writtenAt(revision);
+    const work = Promise.all([
+      ...this.#withholdings.open.values(),
+      ...[...this.#cleanUps.open].flatMap(([m, cleanUp]) => (isOf(written, m) ? [cleanUp] : [])),
+    ]);
+    if ((await within(Math.max(0, untilMs - performance.now()), work)) === undefined) return false;
+    // Whoever wrote that row has purged all copies of its member by now, also those that it may still read.
+    if (written !== undefined)
+      await within(
+        Math.min(PURGED_LOOK_MS_MAX, untilMs - performance.now()),
+        this.#p.reader.copiesPurged(written.member),
+      );
     return !this.#stopped;
   }
 
-  /** Whoever wrote that row has purged all copies of its member by now, also those that it may still read. */
-  async #afterPurge(revision: number): Promise<void> {
+  #writtenAt(revision: number): Written | undefined {
     for (const [member, row] of this.#p.rights.view.entries())
-      if (row.revision === revision) return this.#p.reader.copiesPurged(member);
+      if (row.revision === revision)
+        return { member, isRetired: row.value.retiredAt !== undefined };
+    return undefined;
   }
 
   #changed(member: LifecycleKey): void {
@@ -157,18 +198,20 @@ export class RightsSettler {
   }
 
   #settle(member: LifecycleKey): Promise<void> {
-    const before = this.#open.get(member) ?? Promise.resolve();
-    const work = before.then(() => this.#apply(member));
-    this.#open.set(member, work);
-    return work.then(() => {
-      if (this.#open.get(member) === work) this.#open.delete(member);
-    });
+    const { reader, rights } = this.#p;
+    const withheld = this.#withholdings.add(member, () =>
+      this.#withholdingWindow.run(async () => {
+        if (!this.#stopped) await reader.rightsChanged(member);
+      }),
+    );
+    if (rights.rowOf(member)?.retiredAt === undefined) return withheld;
+    return this.#cleanUps.add(member, () => withheld.then(() => this.#cleanUp(member)));
   }
 
-  /** Repeats until it is done: until then nothing says that the change is in force. */
-  async #apply(member: LifecycleKey): Promise<void> {
+  /** Repeats until it is done: until then that retirement is not called settled. */
+  async #cleanUp(member: LifecycleKey): Promise<void> {
     while (!this.#stopped) {
-      const why = await this.#window.run(() => this.#once(member));
+      const why = await this.#cleanUpWindow.run(() => this.#cleanUpOnce(member));
       if (why === undefined) return;
       this.#p.log.warn(
         { event: 'rights.unsettled', component: 'rights', member, why },
@@ -178,8 +221,7 @@ export class RightsSettler {
     }
   }
 
-  async #once(member: LifecycleKey): Promise<string | undefined> {
-    await this.#p.reader.rightsChanged(member);
+  async #cleanUpOnce(member: LifecycleKey): Promise<string | undefined> {
     const row = this.#p.rights.rowOf(member);
     const lifecycle = parseLifecycle(member);
     if (row?.retiredAt === undefined || lifecycle === undefined) return undefined;

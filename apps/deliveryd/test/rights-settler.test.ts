@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { done, type LifecycleKey, unknown } from '@plane3/protocol';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
@@ -94,13 +94,13 @@ test('what waits for a member that is retired goes before its memberships end, a
   const parts = {
     rights: {
       view: {
-        entries: () => [[mia, { value: { retiredAt: 1 } }]],
+        entries: () => [[mia, { revision: 1, value: { retiredAt: 1 } }]],
         waitFor: async () => true,
         onChange: () => () => {},
       },
       rowOf: () => ({ retiredAt: 1 }),
     },
-    reader: { rightsChanged: async () => {} },
+    reader: { rightsChanged: async () => {}, copiesPurged: async () => {} },
     letters: {
       members: nobody,
       dispose: async () => {
@@ -139,6 +139,111 @@ test('what waits for a member that is retired goes before its memberships end, a
   expect(await settler.settled(1, 10_000)).toBe(true);
   expect(read).toBe(2_001);
   expect(told).toMatchObject([{ event: 'member.disposed', disposed: 2_001 }]);
+});
+
+describe('while retirements are cleaned up that take long, or never end', () => {
+  const life = (actor: string, uid = 'u'): LifecycleKey => `local.${actor}.${uid.repeat(26)}`;
+
+  async function clogged() {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const rows = new Map<LifecycleKey, { revision: number; value: { retiredAt?: number } }>();
+    const never = new Promise<never>(() => {});
+    const stuck = { withholding: new Set<LifecycleKey>(), disposal: new Set<LifecycleKey>() };
+    let changed: (member: LifecycleKey) => void = () => {};
+    let revision = 0;
+    const parts = {
+      rights: {
+        view: {
+          entries: () => rows,
+          waitFor: async () => true,
+          onChange: (f: typeof changed) => {
+            changed = f;
+            return () => {};
+          },
+        },
+        rowOf: (member: LifecycleKey) => rows.get(member)?.value,
+      },
+      reader: {
+        rightsChanged: async (member: LifecycleKey) => stuck.withholding.has(member) && never,
+        copiesPurged: async () => {},
+      },
+      letters: {
+        members: nobody,
+        dispose: async ({ member }: { member: LifecycleKey }) =>
+          stuck.disposal.has(member) ? never : done(0),
+      },
+      registry: { retire: async () => ({ ok: true, data: { disposed: 0 } }) },
+      fanOut: { forget: () => {}, settle: async () => done(undefined) },
+      gaps: leaves,
+      holds: leaves,
+      entries: { members: nobody },
+      markers,
+      leaves,
+      onRestored,
+      memberships,
+      serves: () => true,
+    };
+    const settler = new RightsSettler(parts as unknown as SettlerParts);
+    await settler.start(0);
+    const write = (member: LifecycleKey, value = {}): number => {
+      rows.set(member, { revision: ++revision, value });
+      changed(member);
+      return revision;
+    };
+    const retire = (member: LifecycleKey): number => write(member, { retiredAt: 1 });
+    const retireSlowly = (member: LifecycleKey): number => {
+      stuck.disposal.add(member);
+      return retire(member);
+    };
+    const isSettled = async (at: number): Promise<boolean> => {
+      const answer = settler.settled(at, 5_000);
+      await vi.advanceTimersByTimeAsync(5_000);
+      return answer;
+    };
+    return { stuck, write, retire, retireSlowly, isSettled };
+  }
+
+  test('a change of rights is settled, however many they are', async () => {
+    const c = await clogged();
+    for (let i = 0; i < 200; i++) c.retireSlowly(life(`m${i}`));
+    expect(await c.isSettled(c.write(life('bob')))).toBe(true);
+  });
+
+  test('another agent’s retirement is settled', async () => {
+    const c = await clogged();
+    c.retireSlowly(life('mia'));
+    expect(await c.isSettled(c.retire(life('bob')))).toBe(true);
+  });
+
+  test('that retirement is not, nor one of another lifecycle of the same agent', async () => {
+    const c = await clogged();
+    expect(await c.isSettled(c.retireSlowly(life('mia')))).toBe(false);
+    expect(await c.isSettled(c.retire(life('mia', 'v')))).toBe(false);
+  });
+
+  test('the rights of whoever has its name next are', async () => {
+    const c = await clogged();
+    c.retireSlowly(life('mia'));
+    expect(await c.isSettled(c.write(life('mia', 'v')))).toBe(true);
+  });
+
+  test('a revision is not whose row was written again: it may have been that retirement', async () => {
+    const c = await clogged();
+    const first = c.retireSlowly(life('mia'));
+    c.retire(life('mia'));
+    expect(await c.isSettled(first)).toBe(false);
+  });
+
+  test.each(['write', 'retire'] as const)(
+    'nothing is while anybody’s copies are not taken back (%s)',
+    async (change) => {
+      const c = await clogged();
+      c.stuck.withholding.add(life('mia'));
+      c[change](life('mia'));
+      expect(await c.isSettled(c.write(life('bob')))).toBe(false);
+    },
+  );
 });
 
 /** A settler that has cleaned up after a retired member, in simulated time. */

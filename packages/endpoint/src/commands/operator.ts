@@ -172,7 +172,10 @@ export const OPERATOR = {
     args: object({ channel }, { after: name }),
     data: object({ channel, members: many(channelMember), asOf: instant }, { next: name }),
   },
-  /** Answered once every change up to `revision` is applied; `applied`: how far the view is. */
+  /**
+   * Answered once every change up to `revision` is in force, and where that one retires an agent, what
+   * the agent had is gone; `applied`: how far the view is.
+   */
   settled: {
     args: object({ bucket: name, revision: count }),
     data: object({ bucket: name, revision: count, applied: count }),
