@@ -25,7 +25,6 @@ import { certificatesIn } from './certificate.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
 import { isOfAgent } from './credentials.ts';
 import { quoted } from './hints.ts';
-import { readFiled } from './issued-keys.ts';
 import { makeFolder } from './mesh-lock.ts';
 import { isThere } from './names-in.ts';
 import { isHost } from './peer-status.ts';
@@ -76,6 +75,11 @@ export async function exportAgent(
     throw new Plane3Error('already-exists', {
       detail: target,
       help: 'remove it, or name another file: --to FILE',
+    });
+  if (o.server?.split(',').every(isAddress) === false)
+    throw new Plane3Error('usage', {
+      detail: `no host can reach ${JSON.stringify(o.server)}`,
+      help: 'name the broker as the other host reaches it: --server nats://HOST:PORT',
     });
   const issued = await renewed(mesh, actor);
   // Its key may be new, and its end is: the root has to know both where the rights forget them (ADR 67).
@@ -167,7 +171,7 @@ async function requireNewest(
   { actor }: Lifecycle,
 ): Promise<void> {
   const own = agentFiles(ctx).filter((a) => a.lifecycle.actor === actor);
-  for (const { file, facts: has } of await readFiled(own))
+  for (const [file, has] of await factsIn(own.map((a) => a.file)))
     if (has.issuer === issuer && has.userKey !== userKey && has.issuedAtMs > issuedAtMs)
       throw new Plane3Error('already-exists', {
         detail: `a newer credential of ${actor}: ${file}`,
@@ -180,13 +184,20 @@ async function knownSigners(ctx: Context): Promise<string[]> {
   if (isThere(ctx.paths.trustFile))
     return [new TrustStore(ctx.root).open(ctx.space).signer('space').getPublicKey()];
   const files = [ctx.paths.credential('delivery'), ...agentFiles(ctx).map((a) => a.file)];
-  const signers: string[] = [];
+  return [...(await factsIn(files)).values()].map((facts) => facts.issuer);
+}
+
+/**
+ * By file; one that is damaged or gone tells nothing. One that may not be read throws, unlike in
+ * `readFiled`: taken for none, it would let a stranger's credential in, or an older one.
+ */
+async function factsIn(files: readonly string[]): Promise<Map<string, CredentialFacts>> {
+  const found = new Map<string, CredentialFacts>();
   for (const file of files.filter(isThere)) {
-    // Not by `readFiled`: with a file that may not be read taken for none, any stranger would be trusted.
     const facts = await credentialFacts(readFileSync(file)).catch(() => undefined);
-    if (facts !== undefined) signers.push(facts.issuer);
+    if (facts !== undefined) found.set(file, facts);
   }
-  return signers;
+  return found;
 }
 
 /** What {@link knownSigners} goes by in a root without keys. */

@@ -64,19 +64,16 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     await warnOfStars(mesh, links, f);
     // Of two at once each would find none and make its own.
     const lock = await takeStartLock(`${mesh.paths.meshRecord}.agent.${actor}.lock`);
-    try {
-      const added = await agentsOf(mesh, links).add(request);
-      if (added.kind === 'refused' && added.reason === 'already-exists')
-        throw new Plane3Error('already-exists', {
-          detail: `${added.detail}, with other settings`,
-          help: `rights and the size of messages are changed by: cotal agent set ${actor}`,
-        });
-      const agent = proved(added);
-      await warnOfNamesake(mesh, links, agent);
-      return agent;
-    } finally {
-      await lock.release();
-    }
+    const add = async () => agentsOf(mesh, links).add(request);
+    const added = await add().finally(() => lock.release());
+    if (added.kind === 'refused' && added.reason === 'already-exists')
+      throw new Plane3Error('already-exists', {
+        detail: `${added.detail}, with other settings`,
+        help: `rights and the size of messages are changed by: cotal agent set ${actor}`,
+      });
+    const agent = proved(added);
+    await warnOfNamesake(mesh, links, agent);
+    return agent;
   });
   syncStore(mesh);
   report(mesh, issued);

@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, statSync } from 'node:fs';
 
 /** What cannot be looked at is not missing: that throws, where `existsSync` says no. */
 export function isThere(file: string): boolean {
@@ -9,6 +9,10 @@ export function isThere(file: string): boolean {
     throw e;
   }
 }
+
+/** Also a link that leads nowhere. */
+export const isListed = (file: string): boolean =>
+  lstatSync(file, { throwIfNoEntry: false }) !== undefined;
 
 /** None where the folder is not there, also if another command has removed it just now. */
 export function namesIn(folder: string): string[] {

@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
-  lstatSync,
   mkdirSync,
   realpathSync,
   rmSync,
@@ -20,6 +19,7 @@ import type { Context } from './context.ts';
 import { followedDaemon } from './daemon-step.ts';
 import { lastWords } from './last-words.ts';
 import { requireKeys } from './made-before.ts';
+import { isListed } from './names-in.ts';
 import { printable } from './output.ts';
 import { isTemporary, type UnitFacts, unitText, wantedBy } from './service-unit.ts';
 import { ownerOf } from './spawn.ts';
@@ -62,16 +62,14 @@ const unitFile = (ctx: Context, scope: Scope): string =>
 const enabledLink = (ctx: Context, scope: Scope): string =>
   path.join(unitFolder(scope), `${wantedBy(scope)}.wants`, unitName(ctx));
 
-const isThere = (file: string): boolean => lstatSync(file, { throwIfNoEntry: false }) !== undefined;
-
 const scopeOf = (ctx: Context): Scope | undefined =>
-  (['system', 'user'] as const).find((scope) => isThere(unitFile(ctx, scope)));
+  (['system', 'user'] as const).find((scope) => isListed(unitFile(ctx, scope)));
 
 /** Why this unit would not come up by itself after a reboot; it may be enabled all the same. */
 function hindrances(ctx: Context, scope: Scope): string[] {
   const { username } = os.userInfo();
   const why: string[] = [];
-  if (!isThere(enabledLink(ctx, scope))) why.push('the unit is not enabled');
+  if (!isListed(enabledLink(ctx, scope))) why.push('the unit is not enabled');
   if (!existsSync('/run/systemd/system')) why.push('systemd does not run on this machine');
   if (scope === 'user' && !existsSync(path.join(LINGER_FOLDER, username)))
     why.push(
@@ -107,7 +105,7 @@ export async function supervision(ctx: Context): Promise<Supervision> {
 /** Writes and enables the unit. Ends like a part that is missing if it would not start at boot. */
 export async function serviceInstall(ctx: Context, scope: Scope): Promise<number> {
   const other = scope === 'system' ? 'user' : 'system';
-  if (isThere(unitFile(ctx, other)))
+  if (isListed(unitFile(ctx, other)))
     throw new Plane3Error('already-exists', {
       detail: `this mesh has a unit for the ${other} already: ${unitFile(ctx, other)}`,
       help: 'remove it first: cotal service uninstall',

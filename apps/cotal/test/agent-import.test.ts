@@ -13,8 +13,8 @@ import { rootCertificates } from 'node:tls';
 import { lifecycleKey, spaceNames } from '@plane3/protocol';
 import { type MintRequest, mint, newUid, TrustStore, writeSecretFile } from '@plane3/space';
 import { afterAll, expect, test, vi } from 'vitest';
-import { importAgent } from '../src/agent-export.ts';
-import { type Context, openContext } from '../src/context.ts';
+import { exportAgent, importAgent } from '../src/agent-export.ts';
+import { type Context, type MeshContext, openContext } from '../src/context.ts';
 import type { Output } from '../src/output.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'import-'));
@@ -109,6 +109,27 @@ test.each([
   await expect(take(ctx, { trust: stranger }, eve)).rejects.toThrow();
   expect(contentOf(ctx)).toEqual(before);
 });
+
+test('a credential that cannot be looked at may be the newer one, and stays', async () => {
+  const ctx = newRoot();
+  const own = await new TrustStore(ctx.root).create('main');
+  await take(ctx, { trust: own });
+  const file = ctx.paths.agentCredential({ ...bob, uid: eve.uid });
+  symlinkSync(file, file);
+  const before = contentOf(ctx);
+  await expect(take(ctx, { trust: own })).rejects.toMatchObject({ code: 'ELOOP' });
+  expect(contentOf(ctx)).toEqual(before);
+});
+
+test.each(['nats://mesh:0', 'nats://mesh:4222,nats://other:0', 'nats://mesh:4222/\n'])(
+  'an address that no import takes is not exported, and nothing is issued: %j',
+  async (server) => {
+    const to = path.join(folder, 'unwritten.json');
+    await expect(
+      exportAgent(newRoot() as MeshContext, 'bob', { to, server }),
+    ).rejects.toMatchObject({ code: 'usage' });
+  },
+);
 
 test('the keys of a root say who is a stranger, whatever lies in its files', async () => {
   const forged = await mint({ trust: stranger, names, profile: 'operator', args: {} });

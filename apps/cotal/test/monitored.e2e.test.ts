@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Finding } from '../src/doctor/finding.ts';
@@ -35,8 +35,13 @@ test('doctor names an agent’s file that holds another credential or none, unti
       .json<{ findings: Finding[] }>()
       .findings.filter((f) => f.level === 'fault');
   const { credential, meshRecord } = spacePaths(mesh.root, 'main');
-  for (const wrong of [credential('delivery'), meshRecord]) {
-    copyFileSync(wrong, creds);
+  for (const spoil of [
+    () => copyFileSync(credential('delivery'), creds),
+    () => copyFileSync(meshRecord, creds),
+    () => symlinkSync(`${creds}.nowhere`, creds),
+  ]) {
+    rmSync(creds);
+    spoil();
     expect(await faults()).toMatchObject([
       { id: 'agent-file', what: expect.stringContaining(creds), repair: 'cotal agent renew bob' },
     ]);

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { isRepairWanted, judgePair, sendingRates, subscriptionCounts } from '@plane3/deliveryd';
 import { accountStorage, JetStreamApi } from '@plane3/link';
 import {
@@ -35,6 +34,7 @@ import { daemonProcess } from '../daemon-step.ts';
 import { failedWriteText } from '../failed-writes.ts';
 import { connectedKeys, heldInstead, issuedKeys, readFiled } from '../issued-keys.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
+import { isListed } from '../names-in.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
@@ -280,7 +280,7 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
     const read = filed.find((f) => f.file === file);
     const holds = read && heldInstead(read, signer);
     // A retirement may have removed it since it was listed.
-    const isWrong = read === undefined ? existsSync(file) : holds !== undefined;
+    const isWrong = read === undefined ? isListed(file) : holds !== undefined;
     const agent = living.find((a) => a.lifecycle.uid === lifecycle.uid)?.lifecycle;
     return isWrong ? [{ file, holds, agent }] : [];
   });
