@@ -66,7 +66,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'reader.durables-silent':
     'a cluster: some durables did not say where they stand, and are not waited for any longer',
   'reader.retraction-late': 'copies could not be taken back in time; it goes on trying',
-  'rights.unsettled': 'a retirement is in force, and what its agent had is not all removed yet; tried again',
+  'rights.unsettled':
+    'a retirement is in force, and what its agent had is not all removed yet; tried again',
   'member.disposed': 'entries of a retired member were removed',
   'member.held': 'an operator holds back what is stored for a member',
   'member.resumed': 'an operator ended that',

@@ -1,12 +1,6 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { OpenWindow, within } from '@plane3/link';
-import {
-  done,
-  type LifecycleKey,
-  type Outcome,
-  parseLifecycle,
-  samePrincipal,
-} from '@plane3/protocol';
+import { done, type LifecycleKey, type Outcome, parseLifecycle } from '@plane3/protocol';
 import type { EntryStore, Reader } from '@plane3/reader';
 import type { Registry } from '@plane3/registry';
 import type { NatsMembershipStore } from '@plane3/registry/nats';
@@ -50,19 +44,6 @@ export interface SettlerParts {
   /** Of the connection to the member store; answers how to stop listening. */
   readonly onRestored: (listener: () => void) => () => void;
   readonly log: Logger;
-}
-
-/** The row that bears a revision. */
-interface Written {
-  readonly member: LifecycleKey;
-  readonly isRetired: boolean;
-}
-
-/** Whether that write may be the retirement of this member: all lifecycles of an agent are retired together. */
-function isOf(written: Written | undefined, member: LifecycleKey): boolean {
-  if (written === undefined) return true;
-  const [a, b] = [written.member, member].map(parseLifecycle);
-  return written.isRetired && a !== undefined && b !== undefined && samePrincipal(a, b);
 }
 
 /** Work under way per member; the next of that member waits for it. */
@@ -155,31 +136,32 @@ export class RightsSettler {
   }
 
   /**
-   * The view reached the revision and every change up to it is in force. Where it is a retirement,
-   * that agent is cleaned up too. Others may not be: that can take long, and no right depends on it.
+   * The view reached the revision and every change up to it is in force. Where it may be a retirement,
+   * all the retired are cleaned up too: their rows are given an end then. A change of rights does not
+   * wait for that, which can take long.
    */
   async settled(revision: number, timeoutMs: number): Promise<boolean> {
     const untilMs = performance.now() + timeoutMs;
     if (!(await this.#p.rights.view.waitFor(revision, timeoutMs))) return false;
-    const written = this.#writtenAt(revision);
+    const living = this.#livingAt(revision);
     const work = Promise.all([
       ...this.#withholdings.open.values(),
-      ...[...this.#cleanUps.open].flatMap(([m, cleanUp]) => (isOf(written, m) ? [cleanUp] : [])),
+      ...(living === undefined ? this.#cleanUps.open.values() : []),
     ]);
     if ((await within(Math.max(0, untilMs - performance.now()), work)) === undefined) return false;
     // Whoever wrote that row has purged all copies of its member by now, also those that it may still read.
-    if (written !== undefined)
+    if (living !== undefined)
       await within(
         Math.min(PURGED_LOOK_MS_MAX, untilMs - performance.now()),
-        this.#p.reader.copiesPurged(written.member),
+        this.#p.reader.copiesPurged(living),
       );
     return !this.#stopped;
   }
 
-  #writtenAt(revision: number): Written | undefined {
+  /** Whose row has that revision, unless it is retired. */
+  #livingAt(revision: number): LifecycleKey | undefined {
     for (const [member, row] of this.#p.rights.view.entries())
-      if (row.revision === revision)
-        return { member, isRetired: row.value.retiredAt !== undefined };
+      if (row.revision === revision && row.value.retiredAt === undefined) return member;
     return undefined;
   }
 

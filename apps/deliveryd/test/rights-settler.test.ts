@@ -100,7 +100,7 @@ test('what waits for a member that is retired goes before its memberships end, a
       },
       rowOf: () => ({ retiredAt: 1 }),
     },
-    reader: { rightsChanged: async () => {}, copiesPurged: async () => {} },
+    reader: { rightsChanged: async () => {} },
     letters: {
       members: nobody,
       dispose: async () => {
@@ -210,16 +210,11 @@ describe('while retirements are cleaned up that take long, or never end', () => 
     expect(await c.isSettled(c.write(life('bob')))).toBe(true);
   });
 
-  test('another agent’s retirement is settled', async () => {
-    const c = await clogged();
-    c.retireSlowly(life('mia'));
-    expect(await c.isSettled(c.retire(life('bob')))).toBe(true);
-  });
-
-  test('that retirement is not, nor one of another lifecycle of the same agent', async () => {
+  // Whoever hears that gives the rows of all the retired an end, and without its row nobody is cleaned up.
+  test('no retirement is, of whomever', async () => {
     const c = await clogged();
     expect(await c.isSettled(c.retireSlowly(life('mia')))).toBe(false);
-    expect(await c.isSettled(c.retire(life('mia', 'v')))).toBe(false);
+    expect(await c.isSettled(c.retire(life('bob')))).toBe(false);
   });
 
   test('the rights of whoever has its name next are', async () => {

@@ -174,7 +174,7 @@ export const OPERATOR = {
   },
   /**
    * Answered once every change up to `revision` is in force, and where that one retires an agent, what
-   * the agent had is gone; `applied`: how far the view is.
+   * all the retired had is gone; `applied`: how far the view is.
    */
   settled: {
     args: object({ bucket: name, revision: count }),

@@ -10,7 +10,7 @@ const ROWS_MAX = 1_000;
 const TOGETHER_MS = 86_400_000;
 
 /**
- * Has the broker remove the rows of retired agents 30 to 31 days after that. Only those up to a revision
+ * Has the broker remove the rows of retired agents 30 to 31 days after that. Only those up to a retirement
  * that the daemon has settled: it cleans up after them, and without the row nobody would know of whom.
  * Until it saw such a row it may have made the hand-over durable anew, which it cannot remove: that goes now.
  * Answers how many; where there are more the next call goes on.
