@@ -15,7 +15,16 @@ import {
 import { pathsBelow } from '@plane3/testkit';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
-import { CHANNELS, LARGE, meshes, names, posterOf, SMALL, streams } from './backups.ts';
+import {
+  CHANNELS,
+  KEPT_OF_SENDER,
+  LARGE,
+  meshes,
+  names,
+  posterOf,
+  SMALL,
+  streams,
+} from './backups.ts';
 import type { Mesh } from './cli.ts';
 
 /** The broker gives a copy up after five seconds without an answer. */
@@ -163,6 +172,24 @@ it('what was confirmed before a backup does not come again, though the block of 
   await other.ok('post', 'a', 'last', '--as', 'alice');
   await expect.poll(() => other.ok('pending', 'bob')).toMatchObject({ pending: 161 });
   expect(await other.ok('pending', 'bob', '--entries')).toHaveLength(161);
+});
+
+// Its sender comes back below the limit, as if it had lost none, and another one at the limit explains the hole.
+it('posts that were pushed out during a backup, before they were copied, are told to their member', async () => {
+  const { mesh, other, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await post(LARGE.bytes, LARGE.posts, ['unread']);
+  await mesh.ok('drain');
+  await expect.poll(async () => (await mesh.run('pending')).stderr).toContain('nobody holds');
+  await post(SMALL.bytes, KEPT_OF_SENDER, ['a']);
+  await post(SMALL.bytes, KEPT_OF_SENDER, ['other']);
+  await backupAround(mesh, folder, 'space.chat.copy', () => post(SMALL.bytes, 5, ['a']));
+  await mesh.ok('down');
+  await other.ok('restore', folder);
+  await other.ok('up');
+  await expect
+    .poll(async () => (await other.run('explain', 'bob', 'a', `${LARGE.posts + 1}`)).stdout)
+    .toContain('evicted');
 });
 
 it.each([

@@ -9,8 +9,9 @@ export const names = spaceNames('main');
 export const { prefix, streams } = names;
 /** 20 MB that cannot be packed: the broker sends 8 before it waits for the first answer. */
 export const LARGE = { posts: 100, bytes: 200_000 };
-/** It keeps up to 1,000 of one sender on a channel. */
+/** Fewer than it keeps of one sender on a channel. */
 export const SMALL = { postsMax: 880, bytes: 100, everyMs: 3 };
+export const KEPT_OF_SENDER = 1_000;
 export const CHANNELS = ['a', 'b', 'c'];
 
 /** One that runs, and an empty root for its backup. */

@@ -1,7 +1,7 @@
-import type { JetStreamApi } from '@plane3/link';
+import { inexactMark, type JetStreamApi } from '@plane3/link';
 import { done, unknown } from '@plane3/protocol';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { SubjectLists } from '../src/nats/evictions.ts';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { evictedThroughOf, SubjectLists, suspectsOf } from '../src/nats/evictions.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
@@ -31,7 +31,7 @@ test.each(['lost', 'long'] as const)(
   async (list) => {
     const { broker, lastOfFive } = scene(list);
     expect(await lastOfFive('bad')).toEqual(
-      done({ oldest: undefined, firstSeq: 1, onlyLimit: false }),
+      done({ oldest: undefined, firstSeq: 1, onlyLimit: false, inexactThrough: 0 }),
     );
     expect(broker.listed).toBe(3);
     vi.advanceTimersByTime(600_000);
@@ -51,4 +51,39 @@ test('an outage is not held against a list', async () => {
   expect(await lastOfFive('good')).toMatchObject({ kind: 'unknown' });
   broker.isAway = false;
   expect(await lastOfFive('good')).toMatchObject(EXACT);
+});
+
+describe('a hole at 5 to 7, beside a sender at its limit whose oldest post is 8', () => {
+  const FULL = 'p.chat.local.carol.other';
+  const hole = { fromSeq: 5, toSeq: 7 };
+  async function listed(metadata: object, subjects: object, isReadable = true) {
+    const api = {
+      streamInfo: async () =>
+        done({ state: { first_seq: 1, subjects }, config: { max_msgs_per_subject: 3, metadata } }),
+      nextOf: async () => done(isReadable ? { subject: FULL, seq: 8 } : undefined),
+    };
+    const at = await new SubjectLists(api as unknown as JetStreamApi, 'CHAT', 1_000).atLimit('>');
+    if (at.kind !== 'done') throw new Error('no list');
+    return at.value;
+  }
+
+  test.each([
+    [0, true, 0],
+    [4, true, 0],
+    [5, false, 5],
+    [9, false, 7],
+  ])(
+    'in a stream that is inexact through %i: charged to that sender alone %s, another channel’s catch-up may have lost through %i',
+    async (seq, complete, through) => {
+      const metadata = seq === 0 ? {} : inexactMark(seq);
+      const all = await listed(metadata, { [FULL]: 3 });
+      expect(suspectsOf('p', all, hole)).toEqual({ channels: ['other'], complete });
+      expect(evictedThroughOf(await listed(metadata, {}), hole)).toBe(through);
+    },
+  );
+
+  test('where the broker does not give that post, anybody may have lost all of it', async () => {
+    const at = await listed({}, { [FULL]: 3 }, false);
+    expect([suspectsOf('p', at, hole).complete, evictedThroughOf(at, hole)]).toEqual([false, 7]);
+  });
 });

@@ -48,6 +48,7 @@ export {
   incarnationOf,
   newLifeMark,
 } from './incarnation.ts';
+export { inexactMark, inexactThrough } from './inexact.ts';
 export { type Lane, OpenWindow, type StoredSink } from './lane.ts';
 export { lastStoredBy } from './last-stored-by.ts';
 export { hasFirstLeader, Leaps, type LeapsPorts } from './leaps.ts';

@@ -1,4 +1,10 @@
-import { incarnationMark, JetStreamApi, type Link, type StreamInfo } from '@plane3/link';
+import {
+  incarnationMark,
+  inexactMark,
+  JetStreamApi,
+  type Link,
+  type StreamInfo,
+} from '@plane3/link';
 import { Plane3Error, spaceNames } from '@plane3/protocol';
 import {
   CLOSED_ROLES,
@@ -78,5 +84,15 @@ export async function putBack(
 
 /** Once all streams are back. */
 export async function markFinished(api: JetStreamApi, s: StreamCopy): Promise<void> {
-  if (isMarked(s)) proved(await api.call(`STREAM.UPDATE.${s.name}`, configAs(s, s.incarnation)));
+  if (!isMarked(s)) return;
+  const config = configAs(s, s.incarnation);
+  const metadata = { ...config.metadata, ...(s.role === 'chat' && (await markIfMoved(api, s))) };
+  proved(await api.call(`STREAM.UPDATE.${s.name}`, { ...config, metadata }));
+}
+
+/** A stream that stood still while it was copied comes back as it was. This one has taken nothing since. */
+async function markIfMoved(api: JetStreamApi, { name, head }: StreamCopy) {
+  const { last_seq, messages } = proved(await api.streamInfo(name)).state;
+  const stoodStill = last_seq === head.state.last_seq && messages === head.state.messages;
+  return stoodStill ? {} : inexactMark(last_seq);
 }

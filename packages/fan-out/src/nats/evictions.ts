@@ -1,4 +1,4 @@
-import type { ApiRefusal, JetStreamApi, StreamInfo } from '@plane3/link';
+import { type ApiRefusal, inexactThrough, type JetStreamApi, type StreamInfo } from '@plane3/link';
 import { done, type Outcome, parseChat } from '@plane3/protocol';
 import type { Suspects } from '../ports.ts';
 
@@ -19,11 +19,13 @@ interface Oldest {
 }
 
 export interface AtLimit {
-  /** Subjects that hold as many messages as the stream keeps; `undefined`: too many of them. */
+  /** Subjects that hold as many messages as the stream keeps; `undefined`: too many of them, or not known. */
   readonly oldest: readonly Oldest[] | undefined;
   readonly firstSeq: number;
   /** Whether nothing but the limit of a subject makes the stream drop messages by itself. */
   readonly onlyLimit: boolean;
+  /** Up to here a subject below its limit may have lost messages too; 0: nowhere. */
+  readonly inexactThrough: number;
 }
 
 type Result<T> = Outcome<T, ApiRefusal>;
@@ -72,7 +74,8 @@ const bytesOfList = ({ state }: StreamInfo): number =>
 /** Where the stream has a hole, anybody may have lost something. */
 function withoutList({ state }: StreamInfo): AtLimit {
   const isWhole = state.messages === state.last_seq - state.first_seq + 1;
-  return { oldest: isWhole ? [] : undefined, firstSeq: state.first_seq, onlyLimit: false };
+  const oldest = isWhole ? [] : undefined;
+  return { oldest, firstSeq: state.first_seq, onlyLimit: false, inexactThrough: 0 };
 }
 
 async function byList(
@@ -85,15 +88,20 @@ async function byList(
   const onlyLimit =
     limit > 0 && !others && config.allow_rollup_hdrs !== true && config.allow_msg_ttl !== true;
   const at = Object.entries(state.subjects ?? {}).filter(([, n]) => limit > 0 && n >= limit);
-  const facts = { firstSeq: state.first_seq, onlyLimit };
+  const facts = {
+    firstSeq: state.first_seq,
+    onlyLimit,
+    inexactThrough: inexactThrough({ config }),
+  };
   if (at.length > SUBJECTS_AT_LIMIT_MAX) return done({ ...facts, oldest: undefined });
   const oldest: Oldest[] = [];
   for (let i = 0; i < at.length; i += READS_OPEN_MAX) {
     const some = at.slice(i, i + READS_OPEN_MAX).map(([subject]) => api.nextOf(stream, subject, 1));
     for (const o of await Promise.all(some)) {
       if (o.kind !== 'done') return o;
-      // Gone meanwhile by a purge: it is at its limit no more.
-      if (o.value !== undefined) oldest.push({ subject: o.value.subject, seq: o.value.seq });
+      // Purged meanwhile, or the disk has failed the read: it may have lost any.
+      if (o.value === undefined) return done({ ...facts, oldest: undefined });
+      oldest.push({ subject: o.value.subject, seq: o.value.seq });
     }
   }
   return done({ ...facts, oldest });
@@ -117,6 +125,16 @@ export function suspectsOf(
     if (channel !== undefined) channels.add(channel); // what is on no channel is owed to nobody
   }
   // With nothing kept before the range it may as well be the end of a purge.
-  const complete = at.onlyLimit && explained >= range.toSeq && at.firstSeq < range.fromSeq;
-  return { channels: [...channels].sort(), complete };
+  const isByLimit = at.onlyLimit && Math.max(at.firstSeq, at.inexactThrough) < range.fromSeq;
+  return { channels: [...channels].sort(), complete: isByLimit && explained >= range.toSeq };
+}
+
+/** Up to where posts of [fromSeq, toSeq] on these subjects are gone, or may be; 0: none is. */
+export function evictedThroughOf(
+  { oldest, firstSeq, inexactThrough }: AtLimit,
+  range: { readonly fromSeq: number; readonly toSeq: number },
+): number {
+  if (oldest === undefined) return range.toSeq;
+  const through = Math.max(firstSeq - 1, inexactThrough, ...oldest.map(({ seq }) => seq - 1));
+  return through < range.fromSeq ? 0 : Math.min(through, range.toSeq);
 }

@@ -27,7 +27,7 @@ import type {
   Suspects,
 } from '../ports.ts';
 import { toRead } from './answers.ts';
-import { SubjectLists, suspectsOf } from './evictions.ts';
+import { evictedThroughOf, SubjectLists, suspectsOf } from './evictions.ts';
 import { NatsPostRun } from './post-run.ts';
 import { PULL_BYTES, PullInbox } from './pull.ts';
 
@@ -168,9 +168,9 @@ export class NatsPostSource implements PostSource {
       if (unread.value !== 'none') return unknown(`the leader may have lost post ${range.toSeq}`);
     }
     // Asked after the posts were read: what was evicted meanwhile shows, too.
-    const evicted = await this.evictedThrough(filter, range);
-    if (evicted.kind !== 'done') return evicted;
-    return done({ ...page.value, evictedThrough: evicted.value });
+    const at = await this.lists.ofChannel.atLimit(filter);
+    if (at.kind !== 'done') return toRead(at);
+    return done({ ...page.value, evictedThrough: evictedThroughOf(at.value, range) });
   }
 
   private async readFiltered(
@@ -245,20 +245,6 @@ export class NatsPostSource implements PostSource {
     stop();
     inbox.value.close();
     return out;
-  }
-
-  /** The stream drops the oldest post of a sender and channel when its own limit is reached. */
-  private async evictedThrough(
-    filter: string,
-    range: { readonly fromSeq: number; readonly toSeq: number },
-  ): Promise<Outcome<number, ReadRefusal>> {
-    const o = await this.lists.ofChannel.atLimit(filter);
-    if (o.kind !== 'done') return toRead(o);
-    const { oldest, firstSeq } = o.value;
-    if (oldest === undefined) return done(range.toSeq);
-    let through = firstSeq > range.fromSeq ? firstSeq - 1 : 0;
-    for (const { seq } of oldest) if (seq > range.fromSeq) through = Math.max(through, seq - 1);
-    return done(Math.min(through, range.toSeq));
   }
 
   async suspects(fromSeq: number, toSeq: number): Promise<Outcome<Suspects, ReadRefusal>> {
