@@ -6,6 +6,14 @@ import { NatsPostSource } from '../src/nats/post-source.ts';
 const names = spaceNames('main');
 const SUBJECT = `${names.prefix}.chat.local.alice.team`;
 
+const STORED = {
+  subject: SUBJECT,
+  time: new Date(1_000).toISOString(),
+  body: new Uint8Array(1),
+  bytes: 1,
+  headerNames: () => [],
+};
+
 /** The consumer counts on a broker that has the first `has` of the posts, and the leader has `last`. */
 function sourceOf(has: number, last: number): NatsPostSource {
   let consumer = '';
@@ -38,7 +46,7 @@ function sourceOf(has: number, last: number): NatsPostSource {
     },
     consumerDelete: async () => done(true),
     nextOf: async (_: string, __: string, seq: number) =>
-      done(seq <= last ? { seq, subject: SUBJECT } : undefined),
+      done(seq <= last ? { ...STORED, seq } : undefined),
     hasUnread: JetStreamApi.prototype.hasUnread,
     streamInfo: async () => done({ state: { first_seq: 1 }, config: { max_msgs_per_subject: 9 } }),
   } as unknown as JetStreamApi;
@@ -50,7 +58,8 @@ const range = { channel: 'team', fromSeq: 1, toSeq: 3, postsMax: 256 };
 test.each([0, 2])(
   'the end of a broker that lags behind is not taken for the end of the channel: it has %i of 3 posts',
   async (has) => {
-    expect(await sourceOf(has, 3).read(range)).toMatchObject({ kind: 'unknown' });
+    const posts = [1, 2, 3].map((seq) => ({ seq, subject: SUBJECT, storedAtMs: 1_000 }));
+    expect(await sourceOf(has, 3).read(range)).toMatchObject(done({ posts, nextSeq: undefined }));
   },
 );
 

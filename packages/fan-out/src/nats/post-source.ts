@@ -5,8 +5,6 @@ import {
   incarnationOf,
   type JetStreamApi,
   type Link,
-  provedNextOf,
-  unreadUpTo,
 } from '@plane3/link';
 import {
   chatFilter,
@@ -28,6 +26,7 @@ import type {
 } from '../ports.ts';
 import { toRead } from './answers.ts';
 import { evictedThroughOf, SubjectLists, suspectsOf } from './evictions.ts';
+import { leaderPage, type Page, type PageRange } from './leader-page.ts';
 import { NatsPostRun } from './post-run.ts';
 import { PULL_BYTES, PullInbox } from './pull.ts';
 
@@ -37,6 +36,8 @@ const ACK_WAIT_MS = 3_600_000;
 /** Above every limit of posts in hand. */
 const UNACKED_MAX = 65_536;
 const READ_WAIT_MS = 5_000;
+/** How the broker ends a pull that was not to wait. */
+const NONE_LEFT = [404, 408];
 /** A catch-up consumer that nobody deletes goes by itself. */
 const READ_INACTIVE_MS = 30_000;
 /** So does one with a name of its own, after a daemon that was killed. */
@@ -148,35 +149,32 @@ export class NatsPostSource implements PostSource {
     });
   }
 
-  async read(range: {
-    readonly channel: string;
-    readonly fromSeq: number;
-    readonly toSeq: number;
-    readonly postsMax: number;
-  }): Promise<Outcome<ChannelPage, ReadRefusal>> {
+  async read(range: PageRange): Promise<Outcome<ChannelPage, ReadRefusal>> {
     const filter = chatFilter(this.prefix, range.channel);
-    const page = await this.readFiltered(filter, range);
+    const pulled = await this.readFiltered(filter, range);
+    const page = pulled.kind === 'done' ? await this.withRest(pulled.value, range) : pulled;
     if (page.kind !== 'done') return page;
-    const last = page.value.posts.at(-1)?.seq ?? range.fromSeq - 1;
-    if (page.value.nextSeq === undefined && last < range.toSeq) {
-      const unread = await unreadUpTo(this.api, this.stream, range.toSeq, async () => {
-        const next = await provedNextOf(this.api, this.stream, filter, last + 1);
-        return next.kind === 'done' ? done((next.value?.seq ?? Infinity) <= range.toSeq) : next;
-      });
-      if (unread.kind !== 'done') return toRead(unread);
-      if (unread.value === 'some') return unknown(`a replica lags: it ends at ${last}`);
-      if (unread.value !== 'none') return unknown(`the leader may have lost post ${range.toSeq}`);
-    }
     // Asked after the posts were read: what was evicted meanwhile shows, too.
     const at = await this.lists.ofChannel.atLimit(filter);
     if (at.kind !== 'done') return toRead(at);
     return done({ ...page.value, evictedThrough: evictedThroughOf(at.value, range) });
   }
 
+  /** No consumer is believed that the channel ends before the range does. */
+  private async withRest(page: Page, range: PageRange): Promise<Outcome<Page, ReadRefusal>> {
+    const fromSeq = (page.posts.at(-1)?.seq ?? range.fromSeq - 1) + 1;
+    if (page.nextSeq !== undefined || fromSeq > range.toSeq) return done(page);
+    const { api, stream, prefix } = this;
+    const postsMax = range.postsMax - page.posts.length;
+    const rest = await leaderPage({ api, stream, prefix }, { ...range, fromSeq, postsMax });
+    if (rest.kind !== 'done') return toRead(rest);
+    return done({ ...rest.value, posts: [...page.posts, ...rest.value.posts] });
+  }
+
   private async readFiltered(
     filter: string,
-    range: { readonly fromSeq: number; readonly toSeq: number; readonly postsMax: number },
-  ): Promise<Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>> {
+    range: PageRange,
+  ): Promise<Outcome<Page, ReadRefusal>> {
     const name = `catchup_${crypto.randomUUID().replaceAll('-', '')}`;
     const made = await this.api.consumerCreate(this.stream, {
       name,
@@ -200,13 +198,10 @@ export class NatsPostSource implements PostSource {
     }
   }
 
-  private async pullPage(
-    name: string,
-    range: { readonly toSeq: number; readonly postsMax: number },
-  ): Promise<Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>> {
+  private async pullPage(name: string, range: PageRange): Promise<Outcome<Page, ReadRefusal>> {
     const posts: Post[] = [];
-    let finish: (o: Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>) => void = () => {};
-    const ended = new Promise<Outcome<Omit<ChannelPage, 'evictedThrough'>, ReadRefusal>>((ok) => {
+    let finish: (o: Outcome<Page, ReadRefusal>) => void = () => {};
+    const ended = new Promise<Outcome<Page, ReadRefusal>>((ok) => {
       finish = ok;
     });
     /** The first post did not fit, and is asked for alone. */
@@ -229,8 +224,10 @@ export class NatsPostSource implements PostSource {
         if (post.pending === 0) finish(done({ posts, nextSeq: undefined }));
         else if (isWidened || posts.length >= range.postsMax) short();
       },
-      // The broker ended the pull by its byte limit: what came so far is in order and whole.
-      hint: () => {
+      hint: (status) => {
+        // Though it has counted more.
+        if (NONE_LEFT.includes(status)) return finish(done({ posts, nextSeq: undefined }));
+        // The broker ended the pull by its byte limit: what came so far is in order and whole.
         if (posts.length > 0 || isWidened || inbox.kind !== 'done') return short();
         isWidened = true;
         inbox.value.pullOne(READ_WAIT_MS);
@@ -238,7 +235,7 @@ export class NatsPostSource implements PostSource {
     });
     if (inbox.kind !== 'done') return inbox;
     waitAnew();
-    inbox.value.pull(range.postsMax, READ_WAIT_MS);
+    inbox.value.pull(range.postsMax, 0);
     const stop = this.link.onLost(() => finish(unknown('connection lost')));
     const out = await ended;
     clearTimeout(timer);

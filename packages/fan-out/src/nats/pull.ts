@@ -70,10 +70,11 @@ export class PullInbox {
     return this.next;
   }
 
-  /** False while disconnected. A message above {@link PULL_BYTES} may not come. */
+  /** False while disconnected. A message above {@link PULL_BYTES} may not come. `expiresMs` 0: for what is there now. */
   pull(batch: number, expiresMs: number): boolean {
     const max_bytes = PULL_BYTES + Math.ceil(Math.random() * SPARE_BYTES_MAX);
-    return this.request({ batch, expires: expiresMs * NS_PER_MS, max_bytes });
+    const until = expiresMs === 0 ? { no_wait: true } : { expires: expiresMs * NS_PER_MS };
+    return this.request({ batch, ...until, max_bytes });
   }
 
   /** For one that did not fit: what the broker has made itself may be as large as its store takes, 32 MiB (ADR 80). */
