@@ -32,6 +32,9 @@ const CLUSTER_TRIES_MAX = 3;
 /** And one in fifty met the one that was just deleted. The pause grows by so much with each try. */
 const MAKE_TRIES_MAX = 5;
 const MAKE_AGAIN_MS = 20;
+/** What an agent has had stored under a subject with this sign is no post. The broker gives it, and mostly does not count it (ADR 120). */
+const UNCOUNTED = '\x7f';
+const UNCOUNTED_MAX = 1_000;
 const SHARED = unknown('another process reads the history of this lifecycle');
 
 export type HistoryRefusal = 'permission-denied' | 'rejected';
@@ -200,6 +203,7 @@ export class HistoryReader {
     count: number,
   ): Promise<Outcome<{ readonly seq: number; readonly message: Msg }[], HistoryRefusal>> {
     const posts: { seq: number; message: Msg }[] = [];
+    let given = 0;
     let foreign = false;
     for (let most = 1; posts.length < count; ) {
       const batch = Math.min(most, count - posts.length);
@@ -208,11 +212,13 @@ export class HistoryReader {
       const pull = this.#pulls.pull({ batch, waitMs: PULL_WAIT_MS, ...bound }, (message) => {
         const at = parseAck(message.reply ?? '');
         // Another process of this lifecycle may pull from it or make it anew.
-        if (at?.consumerSeq !== posts.length + 1) foreign = true;
-        posts.push({ seq: at?.seq ?? 0, message });
+        if (at?.consumerSeq !== ++given) foreign = true;
+        if (!message.subject.includes(UNCOUNTED)) posts.push({ seq: at?.seq ?? 0, message });
       });
       const pulled = await pull.answer;
       if (foreign) return SHARED;
+      if (given - posts.length > UNCOUNTED_MAX)
+        return unknown('too much junk lies among the posts');
       if (pulled.kind === 'refused' && pulled.reason === 'too-large') {
         most = 1;
         continue;

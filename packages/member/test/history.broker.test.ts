@@ -64,6 +64,23 @@ test('the newest posts of one channel, however many there are and whatever lies 
   expect(await read({ last: 5 }, 'empty')).toEqual({ seqs: [], more: false });
 });
 
+test('what the broker gives and does not count takes the place of no post', async () => {
+  const api = new JetStreamApi(link);
+  const isStored = async (seq: number) => {
+    const info = await api.streamInfo(NAMES.streams.chat);
+    return info.kind === 'done' && info.value.state.last_seq === seq;
+  };
+  const posts: number[] = [];
+  for (let i = 0; i < 4; i++) {
+    const seq = await postAs(publisher, messageOf({ channel: 'odd' }));
+    posts.push(seq);
+    link.publish('$JS.API.INFO', new Uint8Array(), { reply: `${NAMES.prefix}.chat.a.\x7f.odd` });
+    await expect.poll(() => isStored(seq + 1)).toBe(true);
+  }
+  expect(await read({ last: 10 }, 'odd')).toEqual({ seqs: posts, more: false });
+  expect((await read({ last: 3 }, 'odd')).seqs.at(-1)).toBe(posts.at(-1));
+});
+
 test('nothing above the frontier, wherever it lies', async () => {
   const at = seqs[99] as number;
   expect(await read({ last: 10, upTo: at })).toEqual({ seqs: seqs.slice(90, 100), more: true });
