@@ -92,8 +92,8 @@ export class BlackoutLedger extends Ledger {
     if (!this.#leftBehind.has(key)) this.#leftBehind.set(key, this.#made.size);
   }
 
-  override spellBegan(channel: string): void {
-    super.spellBegan(channel);
+  override spellBegan(channel: string, brokerMs: number): void {
+    super.spellBegan(channel, brokerMs);
     this.#spells.began(channel, this.#made.size);
   }
 

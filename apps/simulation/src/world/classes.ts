@@ -24,7 +24,7 @@ export async function changeClasses(
     if (o.isOver()) return;
     const channel = chance.pick(CHANNELS);
     o.open.add(channel);
-    ledger.spellBegan(channel);
+    ledger.spellBegan(channel, world.brokerMs());
     world.write(bucket, channel, { deliveryClass: channel === LIVE ? 'durable' : 'live' });
     ledger.saw(channel === LIVE ? 'live channel made durable' : 'class changed');
     await sleep(chance.next() * (hasMildBlackouts ? 10_000 : 4_000));

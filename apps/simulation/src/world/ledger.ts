@@ -157,9 +157,13 @@ export class Ledger {
     this.#paused = what;
   }
 
-  /** The channel has the other class than usual. */
-  spellBegan(channel: string): void {
-    this.#spells.began(channel, this.#frontier);
+  /**
+   * The channel has the other class than usual. Behind a clock that was set back, a live post can bear a later
+   * time than that change, and lose its mentions (ADR 42; seed 100815242).
+   */
+  spellBegan(channel: string, brokerMs: number): void {
+    const later = [...this.posts.values()].find((post) => post.storedAtMs > brokerMs);
+    this.#spells.began(channel, channel === LIVE && later ? later.seq - 1 : this.#frontier);
   }
   spellEnded(channel: string): void {
     this.#spells.ended(channel, this.#frontier);

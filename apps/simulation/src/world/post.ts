@@ -8,6 +8,8 @@ export const BAD = '"bad"';
 export interface Post {
   readonly seq: number;
   readonly channel: string;
+  /** By the broker's clock. */
+  readonly storedAtMs: number;
   /** Principal of the sender. */
   readonly from: string;
   readonly mentions: readonly string[];
@@ -26,7 +28,7 @@ export function postOf(prefix: string, m: Stored): Post {
   };
   const from = at === undefined ? '' : principalId(at.from);
   const texts = parts.map((part) => part.text);
-  return { seq: m.seq, channel: at?.channel ?? '', from, mentions, texts, isBad };
+  return { seq: m.seq, storedAtMs: m.ms, channel: at?.channel ?? '', from, mentions, texts, isBad };
 }
 
 /** Of a post of the workload, wherever its body lies. */

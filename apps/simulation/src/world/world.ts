@@ -116,7 +116,7 @@ export class World {
     const queues = this.chanceOf('queues');
     this.broker = new Broker({
       clock: {
-        wallMs: () => Math.floor(EPOCH_MS + this.agenda.nowMs + this.brokerProcess.wallSkewMs),
+        wallMs: () => this.brokerMs(),
         after: (ms, run) => {
           const turn = this.agenda.at(this.agenda.nowMs + ms, this.brokerProcess, run);
           return () => {
@@ -279,6 +279,10 @@ export class World {
     const account = bucket === 'presence' ? 'space' : 'vault';
     this.account(account).jetstream.putBack(bucketStream(this.names.buckets[bucket]));
     this.broker.flush();
+  }
+
+  brokerMs(): number {
+    return Math.floor(EPOCH_MS + this.agenda.nowMs + this.brokerProcess.wallSkewMs);
   }
 
   stepBrokerClock(skewMs: number): void {
