@@ -2,7 +2,13 @@ import type { Cursor } from '@plane3/deliveryd';
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
-import { placeOf, planRestore, type Standing, warningsOf } from '../src/backup/plan.ts';
+import {
+  placeOf,
+  planRestore,
+  type Standing,
+  unwitnessed,
+  warningsOf,
+} from '../src/backup/plan.ts';
 
 /** A backup in which every stream ended at 10. */
 const COPIES = (['vault', 'space'] as const).flatMap((account) =>
@@ -146,4 +152,42 @@ test.each([
     warns ? [expect.stringContaining('who has left since')] : [],
   );
   expect(warningsOf({ keep: members, replace: [] }, found)).toEqual([]);
+});
+
+/** All went on to 20 but what `changed` names, and `lost` comes back. */
+function without(lost: readonly string[], changed: Record<string, Standing> = {}) {
+  const keep = COPIES.filter((c) => !lost.includes(c.role));
+  const streams = new Map(keep.map((c) => [placeOf(c), changed[c.role] ?? standing()]));
+  const replace = COPIES.filter((c) => lost.includes(c.role));
+  return [
+    { keep, replace },
+    { streams, cursors: [] },
+  ] as const;
+}
+
+test.each([
+  [['members'], []],
+  [['members', 'acl', 'state'], []],
+  [['members', 'inbox'], ['members']],
+  [['acl', 'inbox'], []],
+  [['acl', 'inbox', 'state'], ['acl']],
+  [KEPT_ROLES.vault, ['members', 'acl']],
+  [[...KEPT_ROLES.vault, 'chat'], []],
+])('where %j are lost, newer posts would meet %j unchecked', (lost, doubted) => {
+  expect(unwitnessed(...without(lost))).toEqual(doubted);
+  expect(unwitnessed(...without(lost, { chat: standing({ lastSeq: 10 }) }))).toEqual([]);
+});
+
+const UNCHANGED = standing({ lastSeq: 10 });
+test.each([
+  [['members', 'inbox'], { dead: UNCHANGED }, ['who has left since']],
+  [['state'], {}, ['a gap that was noted since']],
+  [['dead'], {}, ['has become one since']],
+  [['state', 'dead'], { inbox: UNCHANGED }, []],
+  [['inbox'], { dead: standing({ lastSeq: 10, messages: 4 }) }, ['was retried']],
+  [['inbox'], { dead: standing({ lastSeq: 12, messages: 7 }) }, []],
+])('what goes with %j, of what is kept, is warned of: %#', (lost, changed, said) => {
+  expect(warningsOf(...without(lost, changed))).toEqual(
+    said.map((s) => expect.stringContaining(s)),
+  );
 });

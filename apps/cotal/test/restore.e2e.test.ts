@@ -1,13 +1,14 @@
 // Restores that are refused or cut off, and backups that were tampered with.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi } from '@plane3/link';
 import { bucketStream, bucketSubject, historyDurable } from '@plane3/protocol';
 import { readBackupSet, spacePaths, TrustStore, writeBackupSet } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
+import { streamFolder } from '../src/store-files.ts';
 import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
 import { peer } from './peer.ts';
 
@@ -64,6 +65,28 @@ it('a restore counts what the broker reserves in an account as taken, and what i
   expect((await restoreWithin(17 << 20)).stderr).toContain('the account of the agents lacks 2 MiB');
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
   expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
+});
+
+it('newer posts meet older memberships and rights only if that is asked for, though all that would tell is lost', async () => {
+  const { mesh, folder } = await meshes();
+  const post = await posterOf(mesh);
+  await mesh.ok('backup', folder);
+  await post(SMALL.bytes);
+  await mesh.ok('down');
+  const store = spacePaths(mesh.root, 'main').jetStreamFolder;
+  const vault = new TrustStore(mesh.root).open('main').accountKey('vault');
+  for (const s of readBackupSet(folder).streams.filter((s) => s.account === 'vault'))
+    rmSync(streamFolder(store, vault, s.name), { recursive: true });
+  expect(await mesh.run('restore', folder)).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('--keep-posts'),
+  });
+  expect(await mesh.run('restore', folder, '--keep-posts')).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/changes of rights are lost.*who has left since/s),
+  });
+  await mesh.ok('up');
+  await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {

@@ -89,24 +89,65 @@ export function takenAnew(copy: StreamCopy, { streams }: Found): number {
     : now.messages;
 }
 
+/** It has taken messages since it was copied. */
+const isBeyond = (c: StreamCopy, { streams }: Found): boolean =>
+  (streams.get(placeOf(c))?.lastSeq ?? 0) > (c.lastSeqMax ?? c.head.state.last_seq);
+
+/** By role: those that note how far a register had come. */
+const WITNESSES = { members: ['inbox'], acl: ['inbox', 'state'] } as const;
+
+/**
+ * Registers that go back beside newer posts, while nothing is left to tell whether they have changed since.
+ * Those posts would go to who had left, or might not read them any more.
+ */
+export function unwitnessed({ keep, replace }: Plan, found: Found): (keyof typeof WITNESSES)[] {
+  if (!keep.some((c) => c.role === 'chat' && isBeyond(c, found))) return [];
+  return (['members', 'acl'] as const).filter(
+    (role) =>
+      replace.some((c) => c.role === role) &&
+      !keep.some((c) => WITNESSES[role].some((witness) => witness === c.role)),
+  );
+}
+
 /** What goes with a plan that nobody may have thought of. */
 export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
   const isNewer = (c: StreamCopy): boolean =>
     (found.streams.get(placeOf(c))?.lastSeq ?? 0) > c.head.state.last_seq;
+  const goesBack = (role: StreamCopy['role']): boolean => replace.some((c) => c.role === role);
+  const kept = (role: StreamCopy['role']) => keep.filter((c) => c.role === role);
   const warnings = replace
     .filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0)
     .map((c) => `${c.name} was made anew since the backup: what it has taken since is lost`);
   const members = replace.filter((c) => c.role === 'members');
-  if (members.some((c) => isNewer(c) || isForked(c, found) || takenAnew(c, found) > 0))
+  if (
+    members.some((c) => isNewer(c) || isForked(c, found) || takenAnew(c, found) > 0) ||
+    unwitnessed({ keep, replace }, found).includes('members')
+  )
     warnings.push(
       'memberships go back to the backup: who has joined since is owed nothing, and who has left since is a member again. Look who is: cotal members CH',
     );
   const timers = [...keep, ...replace].filter((c) => TIMER_ROLES.some((role) => role === c.role));
-  if (timers.some(isNewer) && replace.some((c) => c.role === 'records'))
+  if (timers.some(isNewer) && goesBack('records'))
     warnings.push(
       'timers go back to the backup: one that was asked for since never expires, and one that was moved, cancelled or fired since expires as it stood then',
     );
+  const hasFannedOut = kept('inbox').some((c) => isBeyond(c, found));
+  if (hasFannedOut && goesBack('state'))
+    warnings.push(
+      "the daemon's state goes back to the backup: a gap that was noted since is not told, and pauses are as they were",
+    );
+  if (hasFannedOut && goesBack('dead'))
+    warnings.push('dead letters go back to the backup: an entry that has become one since is lost');
+  if (goesBack('inbox') && kept('dead').some((c) => hasLostAny(c, found)))
+    warnings.push(
+      'dead letters have gone since the backup: one that was retried and not yet confirmed is lost with the member store',
+    );
   return warnings;
+}
+
+function hasLostAny(copy: StreamCopy, { streams }: Found): boolean {
+  const { lastSeq = 0, messages = 0 } = streams.get(placeOf(copy)) ?? {};
+  return lastSeq - messages > copy.head.state.last_seq - copy.head.state.messages;
 }
 
 function lossOf({ keep, replace }: Plan, found: Found): string | undefined {
@@ -119,11 +160,7 @@ function lossOf({ keep, replace }: Plan, found: Found): string | undefined {
     if (lost > 0) return `${copy.name} was made anew since, and its ${lost} messages would be lost`;
   }
   if (replace.some((c) => c.role === 'chat')) {
-    const beyond = keep.filter(
-      (c) =>
-        COUNT_IN_CHAT.includes(c.role) &&
-        (streams.get(placeOf(c))?.lastSeq ?? 0) > (c.lastSeqMax ?? c.head.state.last_seq),
-    );
+    const beyond = keep.filter((c) => COUNT_IN_CHAT.includes(c.role) && isBeyond(c, found));
     if (beyond.length > 0)
       return `the channel stream is lost, and ${beyond.map((c) => c.name).join(', ')} may count in it beyond the end of the backup: what is posted next would be passed unseen`;
   }

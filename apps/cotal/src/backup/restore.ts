@@ -58,6 +58,7 @@ import {
   planRestore,
   type Standing,
   takenAnew,
+  unwitnessed,
   warningsOf,
 } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
@@ -69,8 +70,10 @@ const NOTHING_DONE = 1;
 
 export interface RestoreFlags {
   /** Back to the state of the backup, whatever came after it. */
-  readonly older: boolean;
-  readonly dryRun: boolean;
+  readonly older?: boolean;
+  /** Newer posts stay, though nobody can tell whether memberships and rights had changed before them. */
+  readonly keepPosts?: boolean;
+  readonly dryRun?: boolean;
 }
 
 interface Restored {
@@ -147,6 +150,12 @@ async function bringBack(
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
   const { replace } = plan;
+  const doubted = unwitnessed(plan, found);
+  if (doubted.length > 0 && f.keepPosts !== true)
+    throw new Plane3Error('failed-precondition', {
+      detail: `${doubted.map((role) => ctx.names.buckets[role]).join(' and ')} may have changed since the backup, and nothing is left that tells: newer posts would go to whoever has left or lost a right`,
+      help: 'to give those posts up: cotal restore DIR --older; if you know that nobody was shut out since: cotal restore DIR --keep-posts',
+    });
   requireFinished(from, replace);
   requireTaken(await links.get('operator-vault'), ctx.record.broker, needs, replace);
   const going = goingFor(ctx.names, replace);
@@ -164,7 +173,11 @@ async function bringBack(
   const areOthers = set.streams.some(
     (s) => s.role === 'acl' && (isForked(s, found) || takenAnew(s, found) > 0),
   );
-  if (areOthers || proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
+  if (
+    areOthers ||
+    doubted.includes('acl') ||
+    proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0))
+  )
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );

@@ -1,7 +1,7 @@
 import { Plane3Error } from '@plane3/protocol';
 import type { Command } from 'commander';
 import { backup } from '../backup/backup.ts';
-import { restore } from '../backup/restore.ts';
+import { type RestoreFlags, restore } from '../backup/restore.ts';
 import { evict, liveness } from '../connection-verbs.ts';
 import { listCreds, renewCreds, rotateSystem } from '../creds-verbs.ts';
 import type { Globals, Tools } from './verb.ts';
@@ -34,13 +34,10 @@ export function hostVerbs(p: Command, { verb, context, mesh, setExit }: Tools): 
   );
   verb(p, 'restore <folder>', 'bring back from a backup what the mesh has lost')
     .option('--older', 'back to its state, whatever came after it')
+    .option('--keep-posts', 'keep newer posts beside its memberships and rights, unchecked')
     .option('--dry-run', 'only compare')
-    .action(async (folder: string, o: Globals & { older?: boolean; dryRun?: boolean }) =>
-      setExit(
-        await usable(
-          restore(context(o), folder, { older: o.older === true, dryRun: o.dryRun === true }),
-        ),
-      ),
+    .action(async (folder: string, o: Globals & RestoreFlags) =>
+      setExit(await usable(restore(context(o), folder, o))),
     );
   const creds = p.command('creds').description('standing credentials of this host');
   verb(creds, 'list', 'when each ends, and who renews them (default)', true).action(
