@@ -1,4 +1,4 @@
-import { JetStreamApi, type Link, type Msg } from '@plane3/link';
+import type { JetStreamApi, Link, Msg } from '@plane3/link';
 import { done, spaceNames } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { NatsPostSource } from '../src/nats/post-source.ts';
@@ -47,7 +47,6 @@ function sourceOf(has: number, last: number): NatsPostSource {
     consumerDelete: async () => done(true),
     nextOf: async (_: string, __: string, seq: number) =>
       done(seq <= last ? { ...STORED, seq } : undefined),
-    hasUnread: JetStreamApi.prototype.hasUnread,
     streamInfo: async () => done({ state: { first_seq: 1 }, config: { max_msgs_per_subject: 9 } }),
   } as unknown as JetStreamApi;
   return new NatsPostSource({ link, api, names });

@@ -75,6 +75,7 @@ export type { StoredMessage } from './stored-message.ts';
 export { hasAckReply } from './stray-deliveries.ts';
 export { readPage, type StreamPage } from './stream-page.ts';
 export type { Transport } from './transport.ts';
+export { isUncounted } from './uncounted.ts';
 export { type Unread, type UnreadApi, unreadUpTo } from './unread.ts';
 export type { ViewRow } from './view-rows.ts';
 export type { ViewReason, ViewState } from './view-standing.ts';

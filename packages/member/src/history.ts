@@ -1,5 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConsumerInfo, isAllZeros, JetStreamApi, type Link, type Msg } from '@plane3/link';
+import {
+  type ConsumerInfo,
+  isAllZeros,
+  isUncounted,
+  JetStreamApi,
+  type Link,
+  type Msg,
+} from '@plane3/link';
 import {
   chatFilter,
   done,
@@ -32,8 +39,7 @@ const CLUSTER_TRIES_MAX = 3;
 /** And one in fifty met the one that was just deleted. The pause grows by so much with each try. */
 const MAKE_TRIES_MAX = 5;
 const MAKE_AGAIN_MS = 20;
-/** What an agent has had stored under a subject with this sign is no post. The broker gives it, and mostly does not count it (ADR 120). */
-const UNCOUNTED = '\x7f';
+/** Junk that one read passes over: it takes the place of no post. */
 const UNCOUNTED_MAX = 1_000;
 const SHARED = unknown('another process reads the history of this lifecycle');
 
@@ -213,7 +219,7 @@ export class HistoryReader {
         const at = parseAck(message.reply ?? '');
         // Another process of this lifecycle may pull from it or make it anew.
         if (at?.consumerSeq !== ++given) foreign = true;
-        if (!message.subject.includes(UNCOUNTED)) posts.push({ seq: at?.seq ?? 0, message });
+        if (!isUncounted(message.subject)) posts.push({ seq: at?.seq ?? 0, message });
       });
       const pulled = await pull.answer;
       if (foreign) return SHARED;

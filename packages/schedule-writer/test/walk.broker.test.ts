@@ -65,6 +65,30 @@ it.each([{ upToSeq: 1 }, { sinceMs: Date.now() + 3_600_000 }])(
   },
 );
 
+// `x` is what an agent has had the broker answer to that subject (ADR 120).
+it.each([
+  ...['x', 'rx', 'xr', 'rxxrr', 'xxrxrxx'].map((rows) => [rows, '\x7f'] as const),
+  ['rxxrr', '>'] as const,
+])(
+  'what the broker counts wrongly hides no row, and is no replica that lags: %s under %j',
+  async (rows, odd) => {
+    const stream = `ODD${rows}${odd.charCodeAt(0)}`;
+    await api.call(`STREAM.CREATE.${stream}`, { name: stream, subjects: [`${stream}.>`] });
+    for (const [i, what] of [...rows].entries()) {
+      if (what === 'r') await link.nc.request(`${stream}.a.${i}.row`, '', { timeout: 10_000 });
+      else link.publish('$JS.API.INFO', new Uint8Array(), { reply: `${stream}.a.${odd}.row` });
+      const stored = { value: { state: { last_seq: i + 1 } } };
+      await expect.poll(() => api.streamInfo(stream), { interval: 2 }).toMatchObject(stored);
+    }
+    const read: number[] = [];
+    const walked = await walk(link, api, { stream, filter: `${stream}.*.*.row` }, ({ seq }) => {
+      if (rows[seq - 1] === 'r') read.push(seq);
+    });
+    expect(walked).toMatchObject({ kind: 'done', value: { seq: rows.length } });
+    expect(read).toEqual([...rows].flatMap((what, i) => (what === 'r' ? [i + 1] : [])));
+  },
+);
+
 it('what went meanwhile is not waited for', async () => {
   const publish = link.publish.bind(link);
   vi.spyOn(link, 'publish').mockImplementationOnce((subject, body, o) => {

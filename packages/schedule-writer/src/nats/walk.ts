@@ -1,5 +1,6 @@
 import {
   type ConsumerConfig,
+  isUncounted,
   type JetStreamApi,
   type Link,
   type Msg,
@@ -73,6 +74,7 @@ export async function walk(
       const beganMs = performance.now();
       const pulled = await puller.value.pull(Math.min(left, PAGE), PAGE_WAIT_MS, (m, from) => {
         seq = from.seq;
+        if (isUncounted(m.subject)) left++;
         const storedMs = Number(from.storedNs.slice(0, -NS_DIGITS_IN_MS));
         if (seq <= upToSeq) onMessage({ m, seq, storedMs });
       });
@@ -88,9 +90,14 @@ export async function walk(
       left -= pulled.value;
       await new Promise((ok) => setTimeout(ok, performance.now() - beganMs));
     }
-    const unread = await api.hasUnread(stream, order.filter, seq, Math.min(end.seq, upToSeq));
-    if (unread.kind !== 'done') return translated(unread);
-    if (unread.value) return unknown(`a replica of ${stream} lags: it ends at ${seq}`);
+    for (let readSeq = seq, endSeq = Math.min(end.seq, upToSeq); readSeq < endSeq; ) {
+      const next = await api.nextOf(stream, order.filter, readSeq + 1);
+      if (next.kind !== 'done') return translated(next);
+      if (next.value === undefined || next.value.seq > endSeq) break;
+      if (!isUncounted(next.value.subject))
+        return unknown(`a replica of ${stream} lags: it ends at ${seq}`);
+      readSeq = next.value.seq;
+    }
     return done({ created: end.created, seq: Math.max(end.seq, seq) });
   } finally {
     puller.value.close();
