@@ -3,10 +3,10 @@ import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
 import {
+  olderThanPosts,
   placeOf,
   planRestore,
   type Standing,
-  unwitnessed,
   warningsOf,
 } from '../src/backup/plan.ts';
 
@@ -144,6 +144,7 @@ test('a backup knows the restores that came before it, the last of many too', ()
 test.each([
   ['have changed since', standing(), true],
   ['were made anew', standing({ incarnation: 'i2', lastSeq: 5 }), true],
+  ['have lost their end', standing({ lastSeq: 8 }), true],
   ['are as in the backup', standing({ lastSeq: 10 }), false],
 ])('going back warns, or not, where memberships %s', (_, now, warns) => {
   const members = COPIES.filter((c) => c.role === 'members');
@@ -165,22 +166,23 @@ function without(lost: readonly string[], changed: Record<string, Standing> = {}
   ] as const;
 }
 
+// Whatever is left: a cursor or a note can be older than the change, or itself of the backup.
 test.each([
-  [['members'], []],
-  [['members', 'acl', 'state'], []],
-  [['members', 'inbox'], ['members']],
-  [['acl', 'inbox'], []],
-  [['acl', 'inbox', 'state'], ['acl']],
-  [KEPT_ROLES.vault, ['members', 'acl']],
+  [['members'], ['members']],
+  [['acl'], ['acl']],
+  [['inbox', 'state', 'dead'], []],
+  [KEPT_ROLES.vault, ['acl', 'members']],
   [[...KEPT_ROLES.vault, 'chat'], []],
-])('where %j are lost, newer posts would meet %j unchecked', (lost, doubted) => {
-  expect(unwitnessed(...without(lost))).toEqual(doubted);
-  expect(unwitnessed(...without(lost, { chat: standing({ lastSeq: 10 }) }))).toEqual([]);
+])('where %j are lost, newer posts would meet older %j', (lost, doubted) => {
+  const roles = (changed = {}) => olderThanPosts(...without(lost, changed)).map((c) => c.role);
+  expect(roles().sort()).toEqual(doubted);
+  expect(roles({ chat: standing({ lastSeq: 10 }) })).toEqual([]);
 });
 
 const UNCHANGED = standing({ lastSeq: 10 });
 test.each([
   [['members', 'inbox'], { dead: UNCHANGED }, ['who has left since']],
+  [['members', 'chat'], {}, ['who has left since']],
   [['state'], {}, ['a gap that was noted since']],
   [['dead'], {}, ['has become one since']],
   [['state', 'dead'], { inbox: UNCHANGED }, []],

@@ -67,7 +67,7 @@ it('a restore counts what the broker reserves in an account as taken, and what i
   expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
 });
 
-it('newer posts meet older memberships and rights only if that is asked for, though all that would tell is lost', async () => {
+it('newer posts meet older memberships and rights only if that is asked for', async () => {
   const { mesh, folder } = await meshes();
   const post = await posterOf(mesh);
   await mesh.ok('backup', folder);
@@ -81,6 +81,7 @@ it('newer posts meet older memberships and rights only if that is asked for, tho
     code: 3,
     stderr: expect.stringContaining('--keep-posts'),
   });
+  expect((await mesh.run('restore', folder, '--keep-posts', '--older')).code).toBe(2);
   expect(await mesh.run('restore', folder, '--keep-posts')).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/changes of rights are lost.*who has left since/s),

@@ -82,7 +82,7 @@ function forkOf(copies: readonly StreamCopy[], found: Found): string | undefined
 }
 
 /** The messages of a stream that was made in the place of the copy's. */
-export function takenAnew(copy: StreamCopy, { streams }: Found): number {
+function takenAnew(copy: StreamCopy, { streams }: Found): number {
   const now = streams.get(placeOf(copy));
   return now === undefined || now.incarnation === RESTORING || isLifeOf(copy, now)
     ? 0
@@ -93,20 +93,18 @@ export function takenAnew(copy: StreamCopy, { streams }: Found): number {
 const isBeyond = (c: StreamCopy, { streams }: Found): boolean =>
   (streams.get(placeOf(c))?.lastSeq ?? 0) > (c.lastSeqMax ?? c.head.state.last_seq);
 
-/** By role: those that note how far a register had come. */
-const WITNESSES = { members: ['inbox'], acl: ['inbox', 'state'] } as const;
-
 /**
- * Registers that go back beside newer posts, while nothing is left to tell whether they have changed since.
- * Those posts would go to who had left, or might not read them any more.
+ * Registers that go back beside newer posts, which would go to who had left, or might not read them any more.
+ * What the daemon has noted of them can prove a change, but not that there was none.
  */
-export function unwitnessed({ keep, replace }: Plan, found: Found): (keyof typeof WITNESSES)[] {
+export function olderThanPosts({ keep, replace }: Plan, found: Found): StreamCopy[] {
   if (!keep.some((c) => c.role === 'chat' && isBeyond(c, found))) return [];
-  return (['members', 'acl'] as const).filter(
-    (role) =>
-      replace.some((c) => c.role === role) &&
-      !keep.some((c) => WITNESSES[role].some((witness) => witness === c.role)),
-  );
+  return replace.filter((c) => c.role === 'members' || c.role === 'acl');
+}
+
+function isUnchanged(copy: StreamCopy, found: Found): boolean {
+  const now = found.streams.get(placeOf(copy));
+  return isLifeOf(copy, now) && now?.lastSeq === copy.head.state.last_seq && !isForked(copy, found);
 }
 
 /** What goes with a plan that nobody may have thought of. */
@@ -118,11 +116,7 @@ export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
   const warnings = replace
     .filter((c) => WARNED_ANEW.includes(c.role) && takenAnew(c, found) > 0)
     .map((c) => `${c.name} was made anew since the backup: what it has taken since is lost`);
-  const members = replace.filter((c) => c.role === 'members');
-  if (
-    members.some((c) => isNewer(c) || isForked(c, found) || takenAnew(c, found) > 0) ||
-    unwitnessed({ keep, replace }, found).includes('members')
-  )
+  if (replace.some((c) => c.role === 'members' && !isUnchanged(c, found)))
     warnings.push(
       'memberships go back to the backup: who has joined since is owed nothing, and who has left since is a member again. Look who is: cotal members CH',
     );

@@ -54,11 +54,10 @@ import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken }
 import {
   type Found,
   isForked,
+  olderThanPosts,
   placeOf,
   planRestore,
   type Standing,
-  takenAnew,
-  unwitnessed,
   warningsOf,
 } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
@@ -150,11 +149,11 @@ async function bringBack(
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
   const { replace } = plan;
-  const doubted = unwitnessed(plan, found);
+  const doubted = olderThanPosts(plan, found).map((s) => s.name);
   if (doubted.length > 0 && f.keepPosts !== true)
     throw new Plane3Error('failed-precondition', {
-      detail: `${doubted.map((role) => ctx.names.buckets[role]).join(' and ')} may have changed since the backup, and nothing is left that tells: newer posts would go to whoever has left or lost a right`,
-      help: 'to give those posts up: cotal restore DIR --older; if you know that nobody was shut out since: cotal restore DIR --keep-posts',
+      detail: `${doubted.join(' and ')} may have changed since the backup: newer posts would go to whoever has left or lost a right`,
+      help: 'if you know that nobody was shut out since: cotal restore DIR --keep-posts; else give up all that is newer, direct messages and tasks too: cotal restore DIR --older',
     });
   requireFinished(from, replace);
   requireTaken(await links.get('operator-vault'), ctx.record.broker, needs, replace);
@@ -171,13 +170,9 @@ async function bringBack(
   const rights = coming.find((s) => s.name === bucketStream(ctx.names.buckets.acl));
   const vault = await links.get('operator-vault');
   const areOthers = set.streams.some(
-    (s) => s.role === 'acl' && (isForked(s, found) || takenAnew(s, found) > 0),
+    (s) => s.role === 'acl' && (replace.includes(s) || isForked(s, found)),
   );
-  if (
-    areOthers ||
-    doubted.includes('acl') ||
-    proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0))
-  )
+  if (areOthers || proved(await areRightsMissed(vault, ctx.names, rights?.last_seq ?? 0)))
     ctx.out.warn(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );

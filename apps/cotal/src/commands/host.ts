@@ -1,5 +1,5 @@
 import { Plane3Error } from '@plane3/protocol';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { backup } from '../backup/backup.ts';
 import { type RestoreFlags, restore } from '../backup/restore.ts';
 import { evict, liveness } from '../connection-verbs.ts';
@@ -34,7 +34,11 @@ export function hostVerbs(p: Command, { verb, context, mesh, setExit }: Tools): 
   );
   verb(p, 'restore <folder>', 'bring back from a backup what the mesh has lost')
     .option('--older', 'back to its state, whatever came after it')
-    .option('--keep-posts', 'keep newer posts beside its memberships and rights, unchecked')
+    .addOption(
+      new Option('--keep-posts', 'hand newer posts over by its memberships and rights').conflicts(
+        'older',
+      ),
+    )
     .option('--dry-run', 'only compare')
     .action(async (folder: string, o: Globals & RestoreFlags) =>
       setExit(await usable(restore(context(o), folder, o))),
