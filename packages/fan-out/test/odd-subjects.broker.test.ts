@@ -1,5 +1,6 @@
+import { connect } from 'node:net';
 import { NatsPostSource } from '@plane3/fan-out/nats';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Mesh, NAMES } from './broker.ts';
 
 /**
@@ -66,7 +67,24 @@ test.each(SENDERS)(
   },
 );
 
-test('so it does where more lies between them than is read at once', async () => {
+test('a full subject that its list spells in another way makes no gap', async () => {
+  const subject = Buffer.from(`${NAMES.prefix}.chat.a.\xff.spelt`, 'latin1');
+  const ask = Buffer.concat([Buffer.from('PUB $JS.API.INFO '), subject, Buffer.from(' 0\r\n\r\n')]);
+  const before = await lastSeq();
+  const socket = connect(mesh.nats.port, '127.0.0.1').resume();
+  onTestFinished(() => void socket.destroy());
+  socket.write('CONNECT {"verbose":false}\r\n');
+  for (let i = 0; i < 1_000; i++) socket.write(ask);
+  await expect.poll(lastSeq).toBe(before + 1_000);
+  const toSeq = await mesh.post({ from: 'alice', channel: 'spelt' });
+  expect(await source.read({ channel: 'spelt', fromSeq: toSeq, toSeq, postsMax: 9 })).toMatchObject(
+    {
+      value: { posts: [{ seq: toSeq }], evictedThrough: 0 },
+    },
+  );
+});
+
+test('a catch-up gets past more posts of others than one page reads', async () => {
   const { owed, got } = await read('a.>', `p${'o'.repeat(600)}x|`, 256);
   expect(got).toEqual(owed);
 });

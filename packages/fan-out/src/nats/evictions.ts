@@ -12,6 +12,8 @@ const LIST_PAUSE_MS = 600_000;
 /** Of which that is remembered. */
 const FILTERS_MAX = 1_024;
 
+const IN_NO_NAME = /[^\w.-]/;
+
 interface Oldest {
   readonly subject: string;
   /** Sequence of the oldest message that is kept. */
@@ -69,7 +71,10 @@ export class SubjectLists {
 
 /** At most, as the broker wrote them: a sign that no name has may be six bytes in JSON. */
 const bytesOfList = ({ state }: StreamInfo): number =>
-  Object.keys(state.subjects ?? {}).reduce((n, s) => n + s.length * (/[^\w.-]/.test(s) ? 6 : 1), 0);
+  Object.keys(state.subjects ?? {}).reduce(
+    (n, s) => n + s.length * (IN_NO_NAME.test(s) ? 6 : 1),
+    0,
+  );
 
 /** Where the stream has a hole, anybody may have lost something. */
 function withoutList({ state }: StreamInfo): AtLimit {
@@ -96,12 +101,14 @@ async function byList(
   if (at.length > SUBJECTS_AT_LIMIT_MAX) return done({ ...facts, oldest: undefined });
   const oldest: Oldest[] = [];
   for (let i = 0; i < at.length; i += READS_OPEN_MAX) {
-    const some = at.slice(i, i + READS_OPEN_MAX).map(([subject]) => api.nextOf(stream, subject, 1));
-    for (const o of await Promise.all(some)) {
+    const some = at
+      .slice(i, i + READS_OPEN_MAX)
+      .map(async ([listed]) => [listed, await api.nextOf(stream, listed, 1)] as const);
+    for (const [listed, o] of await Promise.all(some)) {
       if (o.kind !== 'done') return o;
-      // Purged meanwhile, or the disk has failed the read: it may have lost any.
-      if (o.value === undefined) return done({ ...facts, oldest: undefined });
-      oldest.push({ subject: o.value.subject, seq: o.value.seq });
+      if (o.value !== undefined) oldest.push({ subject: o.value.subject, seq: o.value.seq });
+      // Purged meanwhile, or the disk has failed the read: it may have lost any. Junk may only be spelt otherwise in a list.
+      else if (!IN_NO_NAME.test(listed)) return done({ ...facts, oldest: undefined });
     }
   }
   return done({ ...facts, oldest });

@@ -36,8 +36,8 @@ const ACK_WAIT_MS = 3_600_000;
 /** Above every limit of posts in hand. */
 const UNACKED_MAX = 65_536;
 const READ_WAIT_MS = 5_000;
-/** How the broker ends a pull that was not to wait. */
-const NONE_LEFT = [404, 408];
+/** How the broker ends a pull that was not to wait, or one for a consumer that it does not know yet: the leader has the rest. */
+const ENDS_PAGE = [404, 408, 503];
 /** A catch-up consumer that nobody deletes goes by itself. */
 const READ_INACTIVE_MS = 30_000;
 /** So does one with a name of its own, after a daemon that was killed. */
@@ -225,8 +225,7 @@ export class NatsPostSource implements PostSource {
         else if (isWidened || posts.length >= range.postsMax) short();
       },
       hint: (status) => {
-        // Though it has counted more.
-        if (NONE_LEFT.includes(status)) return finish(done({ posts, nextSeq: undefined }));
+        if (ENDS_PAGE.includes(status)) return finish(done({ posts, nextSeq: undefined }));
         // The broker ended the pull by its byte limit: what came so far is in order and whole.
         if (posts.length > 0 || isWidened || inbox.kind !== 'done') return short();
         isWidened = true;
