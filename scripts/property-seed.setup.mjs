@@ -1,4 +1,4 @@
-// The seed of all generated tests, where `PLANE3_PROPERTY_SEED` names one: that of a failure, to
+// The seed of the unit tier's generated tests, where `PLANE3_PROPERTY_SEED` names one: that of a failure, to
 // repeat it, or that of a landing, which then judges the same tree the same way each time.
 import fc from 'fast-check';
 
