@@ -46,7 +46,10 @@ export interface SettlerParts {
   readonly log: Logger;
 }
 
-/** Work under way per member; the next of that member waits for it. */
+/**
+ * Work under way per member; the next of that member waits for it. Not a `OneAtATime`, which takes what has thrown
+ * for ended: here that stays open, so that nothing is called settled behind it.
+ */
 class WorkByMember {
   readonly open = new Map<LifecycleKey, Promise<void>>();
 

@@ -4,10 +4,15 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
-const memberships = { expireMarkers: async () => {} };
-const markers = { members: async () => new Set(), expire: async () => {} };
 const leaves = { forget: async () => done(undefined) };
-const onRestored = () => () => {};
+/** The parts that no test here looks at. */
+const quiet = {
+  markers: { members: async () => new Set(), expire: async () => {} },
+  leaves,
+  onRestored: () => () => {},
+  memberships: { expireMarkers: async () => {} },
+  serves: () => true,
+};
 const nobody = async () => done(new Map());
 
 // Each asks the broker: all at once kept everybody else waiting for ten seconds.
@@ -38,11 +43,7 @@ test('of ten thousand rights that change at once some are applied at a time, and
     },
     entries: { members: nobody },
     letters: { members: nobody },
-    markers,
-    leaves,
-    onRestored,
-    memberships,
-    serves: () => true,
+    ...quiet,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
   await settler.start(0);
@@ -73,11 +74,7 @@ test('rights that changed while the reader started are applied before they are c
     },
     entries: { members: nobody },
     letters: { members: nobody },
-    markers,
-    leaves,
-    onRestored,
-    memberships,
-    serves: () => true,
+    ...quiet,
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
   await settler.start(3);
@@ -127,11 +124,7 @@ test('what waits for a member that is retired goes before its memberships end, a
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
     entries: { members: nobody },
-    markers,
-    leaves,
-    onRestored,
-    memberships,
-    serves: () => true,
+    ...quiet,
     log: { info: (line: object) => told.push(line) },
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -178,11 +171,7 @@ describe('while retirements are cleaned up that take long, or never end', () => 
       gaps: leaves,
       holds: leaves,
       entries: { members: nobody },
-      markers,
-      leaves,
-      onRestored,
-      memberships,
-      serves: () => true,
+      ...quiet,
     };
     const settler = new RightsSettler(parts as unknown as SettlerParts);
     await settler.start(0);
@@ -269,14 +258,11 @@ async function afterRetirement() {
     entries: {
       members: async () => (store.isAnswering ? done(new Map([[mia, 1]])) : unknown('not yet')),
     },
-    markers,
-    leaves,
+    ...quiet,
     onRestored: (listener: () => void) => {
       store.comesBack = listener;
       return () => {};
     },
-    memberships,
-    serves: () => true,
     log: { info: () => {} },
   };
   await new RightsSettler(parts as unknown as SettlerParts).start(0);

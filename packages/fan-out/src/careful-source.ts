@@ -3,6 +3,7 @@ import type { Post } from './model.ts';
 import type {
   ChannelPage,
   Clock,
+  PageRange,
   PostJournal,
   PostNote,
   PostRun,
@@ -67,7 +68,7 @@ export class CarefulSource implements PostSource {
     return this.#o.source.suspects(fromSeq, toSeq);
   }
 
-  async read(range: Parameters<PostSource['read']>[0]): Promise<Outcome<ChannelPage, ReadRefusal>> {
+  async read(range: PageRange): Promise<Outcome<ChannelPage, ReadRefusal>> {
     const page = await this.#o.source.read(range);
     if (page.kind !== 'done') return page;
     return done({ ...page.value, posts: page.value.posts.map((p) => this.#marked(p)) });

@@ -68,6 +68,7 @@ export type {
   Directory,
   LossNotes,
   OwedMember,
+  PageRange,
   PostClass,
   PostRange,
   PostRun,

@@ -54,6 +54,14 @@ export interface PostRun {
   close(): void;
 }
 
+/** Both sequences are inclusive. */
+export interface PageRange {
+  readonly channel: string;
+  readonly fromSeq: number;
+  readonly toSeq: number;
+  readonly postsMax: number;
+}
+
 export interface ChannelPage {
   readonly posts: readonly Post[];
   /** Where to go on; `undefined`: the range is read to its end. */
@@ -92,12 +100,7 @@ export interface PostSource {
    * Posts of one channel in [fromSeq, toSeq], at most `postsMax` of them, in order. Complete up to
    * `nextSeq`: a short answer is never taken for the end.
    */
-  read(range: {
-    readonly channel: string;
-    readonly fromSeq: number;
-    readonly toSeq: number;
-    readonly postsMax: number;
-  }): Promise<Outcome<ChannelPage, ReadRefusal>>;
+  read(range: PageRange): Promise<Outcome<ChannelPage, ReadRefusal>>;
   /**
    * On which channels the posts may have been that the stream keeps no more in [fromSeq, toSeq].
    * Asked after they were missed; what is dropped meanwhile may show, too.

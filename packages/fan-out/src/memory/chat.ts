@@ -2,6 +2,7 @@ import { done, type Outcome, parseChat, refused, unknown } from '@plane3/protoco
 import type { Post } from '../model.ts';
 import type {
   ChannelPage,
+  PageRange,
   PostRun,
   PostSink,
   PostSource,
@@ -162,12 +163,7 @@ export class MemoryPostSource implements PostSource {
     return done(run);
   }
 
-  async read(range: {
-    readonly channel: string;
-    readonly fromSeq: number;
-    readonly toSeq: number;
-    readonly postsMax: number;
-  }): Promise<Outcome<ChannelPage, ReadRefusal>> {
+  async read(range: PageRange): Promise<Outcome<ChannelPage, ReadRefusal>> {
     if (this.fault()) return unknown('no answer');
     if (this.chat.missing) return refused('missing');
     const { posts, prefix, firstSeq, perSubjectMax } = this.chat;

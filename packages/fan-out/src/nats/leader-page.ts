@@ -16,7 +16,7 @@ import {
   unknown,
 } from '@plane3/protocol';
 import type { Post } from '../model.ts';
-import type { ChannelPage } from '../ports.ts';
+import type { ChannelPage, PageRange } from '../ports.ts';
 import { PULL_BYTES } from './pull.ts';
 
 /** Of all channels, for one page: between pages a catch-up can be ended, and tries a consumer again. */
@@ -24,13 +24,6 @@ const READS_MAX = 256;
 
 export type Page = Omit<ChannelPage, 'evictedThrough'>;
 type Result<T> = Outcome<T, ApiRefusal>;
-
-export interface PageRange {
-  readonly channel: string;
-  readonly fromSeq: number;
-  readonly toSeq: number;
-  readonly postsMax: number;
-}
 
 export interface ChatStream {
   readonly api: JetStreamApi;

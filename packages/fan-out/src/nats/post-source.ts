@@ -17,6 +17,7 @@ import {
 import type { Post } from '../model.ts';
 import type {
   ChannelPage,
+  PageRange,
   PostRun,
   PostSink,
   PostSource,
@@ -26,7 +27,7 @@ import type {
 } from '../ports.ts';
 import { toRead } from './answers.ts';
 import { evictedThroughOf, SubjectLists, suspectsOf } from './evictions.ts';
-import { leaderPage, type Page, type PageRange } from './leader-page.ts';
+import { leaderPage, type Page } from './leader-page.ts';
 import { NatsPostRun } from './post-run.ts';
 import { PULL_BYTES, PullInbox } from './pull.ts';
 
