@@ -14,6 +14,7 @@ import type { Settings } from './settings.ts';
 import { shardCount } from './shard-count.ts';
 import { type Closed, stoppable } from './shard-daemon.ts';
 import { ShardSet } from './shard-set.ts';
+import { withPatience } from './start-patience.ts';
 import { lookAtStore } from './store-look.ts';
 import { requireStreams, watchStreams } from './streams.ts';
 import { Totals } from './totals.ts';
@@ -114,9 +115,12 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       removeMetrics = registerMetrics(o.metrics, { space: settings.space, facts });
     }
     connections = await openConnections(mesh, names, log, orStopped);
-    const found = await orStopped(requireStreams(connections, names));
+    const starting = { connections, settings, log };
+    const asked = <T>(part: (c: Connections) => Promise<T>) =>
+      orStopped(withPatience(starting, () => part(starting.connections)));
+    const found = await asked((c) => requireStreams(c, names));
     const observer = await orStopped(admit(mesh, log));
-    const count = await orStopped(shardCount(connections, names, settings));
+    const count = await asked((c) => shardCount(c, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;
     const parts = { ...o, log, time, mesh, names, connections, observer, http, count, onClosed };

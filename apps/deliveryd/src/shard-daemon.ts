@@ -33,6 +33,7 @@ import { ScheduleLodger } from './schedule-lodger.ts';
 import { type Settings, sharesSpace } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
+import { AGAIN_MS, withPatience } from './start-patience.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Totals } from './totals.ts';
@@ -40,8 +41,6 @@ import type { Recollection } from './witness.ts';
 
 /** The daemon's principal, as its lease row and its credential name it. */
 const HOLDER = 'local.delivery';
-/** Before a term is begun anew that a broker which is there has not answered. */
-const TERM_AGAIN_MS = 1_000;
 /** A daemon that is stopping has given its lease back by then; one that is not keeps it. */
 const PREDECESSOR_MAX_MS = 1_500;
 /** Longer than an election among brokers, and than the tries of a view beside a silent one. */
@@ -218,7 +217,8 @@ export class ShardDaemon {
       { event: 'lease.acquired', component: 'lease', incarnation, how, ttlMs },
       'holds the lease',
     );
-    await this.#serveTerm();
+    const isHeldSince = () => this.#doubts === 0 && this.#lease.status().phase === 'held';
+    await withPatience(this.#p, () => this.#serveTerm(), isHeldSince);
   }
 
   /** `undefined`: another shard's, or nobody can tell now. */
@@ -411,7 +411,7 @@ export class ShardDaemon {
       } catch (e) {
         if (this.#doubts !== doubts || this.#closing !== undefined) return;
         const isCutOff = connections.losses !== losses;
-        if (!isCutOff) this.#unansweredMs += clock.monotonicMs() - begunMs + TERM_AGAIN_MS;
+        if (!isCutOff) this.#unansweredMs += clock.monotonicMs() - begunMs + AGAIN_MS;
         const mayCome = isPlane3Error(e) && ERRORS[e.code].disposition === 'retry';
         if (!isCutOff && (!mayCome || this.#unansweredMs >= unansweredMsMax)) {
           this.#end(isPlane3Error(e) ? e : new Plane3Error('defect', { cause: e }));
@@ -421,7 +421,7 @@ export class ShardDaemon {
         if (reason !== told)
           log.warn({ event: 'term.cut-off', component: 'daemon', reason }, 'begun anew');
         told = reason;
-        if (!isCutOff) await sleep(TERM_AGAIN_MS);
+        if (!isCutOff) await sleep(AGAIN_MS);
       }
     }
   }

@@ -1,0 +1,44 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isPlane3Error } from '@plane3/protocol';
+import type { Connections } from './connections.ts';
+import { clock } from './host.ts';
+import type { Logger } from './log.ts';
+import type { Settings } from './settings.ts';
+
+/** Before that is begun anew which a broker that is there has not answered. */
+export const AGAIN_MS = 1_000;
+/** No further try begins later. Half of what `cotal up` waits, so that it still hears what was not answered. */
+const PATIENCE_MS = 10_000;
+
+interface Starting {
+  readonly connections: Pick<Connections, 'losses' | 'space' | 'vault' | 'lease'>;
+  readonly settings: Pick<Settings, 'brokerGoneMs'>;
+  readonly log: Logger;
+}
+
+/**
+ * A part of a start, begun anew where a broker that is there has left a question unanswered: a start has some
+ * hundred, and a busy disk holds one up for longer than it waits. Not after a lost connection, for that broker
+ * may have lost what whoever starts the daemon has not looked at. Throws what the last try has thrown.
+ */
+export async function withPatience<T>(
+  { connections, settings, log }: Starting,
+  part: () => Promise<T>,
+  isWanted: () => boolean = () => true,
+): Promise<T> {
+  const { losses, space, vault, lease } = connections;
+  const untilMs = clock.monotonicMs() + Math.min(PATIENCE_MS, settings.brokerGoneMs);
+  const mayGoOn = () =>
+    connections.losses === losses && [space, vault, lease].every((l) => l.connected) && isWanted();
+  for (;;) {
+    try {
+      return await part();
+    } catch (e) {
+      const isUnanswered = isPlane3Error(e) && e.code === 'broker-unreachable';
+      if (!isUnanswered || !mayGoOn() || clock.monotonicMs() + AGAIN_MS > untilMs) throw e;
+      log.warn({ event: 'start.unanswered', component: 'daemon', reason: e.message }, 'begun anew');
+      await sleep(AGAIN_MS, undefined, { ref: false });
+      if (!mayGoOn()) throw e;
+    }
+  }
+}
