@@ -248,14 +248,11 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       },
       true,
     ),
-    // The rows of the retired expire. Made behind the other truths: somebody can add an agent as soon
-    // as it is there, and what is missing beside it then counts as lost.
-    make('acl', { ...unpurgeable(buckets.acl), allow_msg_ttl: true }, true),
-    make('dead', {
-      ...base(streams.dead, [`${P}.dead.>`]),
-      discard: 'new',
-      allow_direct: true,
-    }),
+    make(
+      'dead',
+      { ...base(streams.dead, [`${P}.dead.>`]), discard: 'new', allow_direct: true },
+      true,
+    ),
     // A broker may keep a row for as long as its marker would last.
     make('lease', {
       ...bucket(buckets.lease),
@@ -263,8 +260,11 @@ function vaultSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
       subject_delete_marker_ttl: 0,
     }),
     make('records', unpurgeable(buckets.records)),
-    // Receipts are kept for a day by a TTL of their own.
-    make('state', { ...unpurgeable(buckets.state), allow_msg_ttl: true }),
+    // Has the only note of each gap. Receipts are kept for a day by a TTL of their own.
+    make('state', { ...unpurgeable(buckets.state), allow_msg_ttl: true }, true),
+    // The rows of the retired expire. Made behind the other truths: somebody can add an agent as soon
+    // as it is there, and what is missing beside it then counts as lost.
+    make('acl', { ...unpurgeable(buckets.acl), allow_msg_ttl: true }, true),
   ];
 }
 

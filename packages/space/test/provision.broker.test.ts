@@ -236,22 +236,28 @@ describe('a space that differs', () => {
     await provision();
   });
 
-  test('a store that is gone beside a registry with members is refused, not made anew', async () => {
-    const publisher = new Publisher(link);
-    const members = new Bucket(link, publisher, names.buckets.members);
-    await members.put('team/local.bob.uid', new Uint8Array([1]), 0);
-    publisher.close();
-    await remove(names.streams.inbox);
-    const reports = await provision();
-    expect(byRole(reports, 'inbox')).toMatchObject({
-      kind: 'lost',
-      beside: ['KV_cotal_members_main'],
-    });
-    expect(() => requireWhole(reports)).toThrow(/INBOX_main is lost/);
-    expect(await new JetStreamApi(link).streamInfo(names.streams.inbox)).toMatchObject({
-      reason: 'not-found',
-    });
-  });
+  // The state has the only note of each gap, and a dead letter is the only copy of its entry.
+  test.each(['inbox', 'acl', 'dead', 'state'] as const)(
+    'the %s, gone beside a registry with members, is refused and not made anew until it is given up',
+    async (role) => {
+      const publisher = new Publisher(link);
+      const members = new Bucket(link, publisher, names.buckets.members);
+      await members.put('team/local.bob.uid', new Uint8Array([1]));
+      publisher.close();
+      const { name } = streamSpec(specs, role).config;
+      await remove(name);
+      const reports = await provision();
+      expect(byRole(reports, role)).toMatchObject({
+        kind: 'lost',
+        beside: ['KV_cotal_members_main'],
+      });
+      expect(() => requireWhole(reports)).toThrow(`${name} is lost`);
+      expect(await new JetStreamApi(link).streamInfo(name)).toMatchObject({ reason: 'not-found' });
+      expect(await provisionStreams(link, vault, { giveUpLost: true })).toMatchObject({
+        value: expect.arrayContaining([expect.objectContaining({ role, kind: 'created' })]),
+      });
+    },
+  );
 
   test('without an answer nothing is concluded', async () => {
     await nats.kill();

@@ -124,7 +124,7 @@ test.each([
 
 test('the rights are made last of what can be lost: before, nobody can put anything beside it', () => {
   const truths = specs.filter((s) => s.truth).map((s) => s.role);
-  expect(truths).toEqual(['members', 'inbox', 'acl']);
+  expect(truths).toEqual(['members', 'inbox', 'dead', 'state', 'acl']);
 });
 
 test('order of subjects and absent zeroes are no difference', () => {

@@ -1,4 +1,4 @@
-import { isForGood, MADE_ANEW } from '@plane3/space';
+import { isForGood, MADE_ANEW, type StreamRole } from '@plane3/space';
 import { holeText } from '../torn-store.ts';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, RESTORE, warning } from './finding.ts';
@@ -6,6 +6,14 @@ import { type Finding, fault, RESTORE, warning } from './finding.ts';
 const NAMED_MAX = 5;
 const FOR_DAMAGE =
   'stop the mesh, move the folder of that name out of the store, and restore it; for that, and without a backup, see “Damaged files” in docs/limits.md';
+/** What follows where that stream is made anew. */
+const GIVEN_UP: Partial<Record<StreamRole, string>> = {
+  members: 'members are owed nothing until they join again',
+  inbox: 'members get again what the channel stream still has',
+  dead: 'no dead letter can be retried',
+  state: 'gaps are not told any more, and pauses end',
+  acl: 'no agent has any right',
+};
 
 /** What is wrong with the streams, and with the durables on them. */
 export function streamFindings({
@@ -49,9 +57,9 @@ export function streamFindings({
       found.push(
         fault(
           'store-lost',
-          `${s.name} is gone, and ${s.beside.join(', ')} still name what was in it`,
+          `${s.name} is gone, and ${s.beside.join(', ')} show that the space was in use`,
           RESTORE,
-          'DIR: the folder of the last backup; without one: cotal up --accept-recreated (members get again what the channel stream still has)',
+          `DIR: the folder of the last backup; without one: cotal up --accept-recreated (${GIVEN_UP[s.role]})`,
         ),
       );
     else if (s.kind === 'missing' && s.role === 'chat')
