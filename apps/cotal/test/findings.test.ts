@@ -302,6 +302,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ['a lost end that another shard sees', 'end-lost', { repairWanted: true }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
   ['unreadable rows', 'rows-unreadable', ofPart('views', { reason: 'unreadable rows' })],
+  ['a join that keeps failing', 'memberships-stuck', ofPart('registry', { reason: '1 joins' })],
   ['a lost end of memberships', 'changes-lost', endLost(WELL.nowMs)],
   [
     'a full store',
@@ -343,6 +344,7 @@ const BY_HAND = [
   'replica-away',
   'timers-no-leader',
   'rows-unreadable',
+  'memberships-stuck',
   'changes-lost',
   'transport-refused',
   'little-room',

@@ -423,6 +423,7 @@ class DeliveryEngine implements Engine {
     return statusParts({
       ...this.#condition(),
       reader: this.#reader.status(),
+      stuck: this.#registry.stuck(),
       lossNotices: this.#stores.gaps.status().notices,
       fencesLost: this.#p.fencesLost,
       fenceRepairs: this.#handOverFence.repairs,

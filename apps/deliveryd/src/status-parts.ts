@@ -3,7 +3,7 @@ import type { EndpointStats } from '@plane3/endpoint/nats';
 import type { FanOutStatus } from '@plane3/fan-out';
 import type { ViewFacts } from '@plane3/link';
 import type { ReaderCondition, ReaderStatus } from '@plane3/reader';
-import type { RegistryStatus } from '@plane3/registry';
+import type { RegistryStatus, Stuck } from '@plane3/registry';
 import { flatCounters } from './counters.ts';
 import type { StoreWatch } from './store-watch.ts';
 import type { StreamsTrouble } from './streams-watch.ts';
@@ -29,6 +29,7 @@ export interface ConditionFacts {
 
 export interface StatusFacts extends ConditionFacts {
   readonly reader: ReaderStatus;
+  readonly stuck: Stuck | undefined;
   /** Notices of lost posts that are kept for members. */
   readonly lossNotices: number;
   /** How often the fence of the hand-over stream was put again over what was planted on it. */
@@ -192,22 +193,33 @@ const REGISTRY_REASONS = {
   stopped: 'it was told to stop',
 } as const;
 
+/** It stalls its own member only, so nothing looks degraded for it. */
+const stuckText = ({ count, key, why }: Stuck): string =>
+  `${count} joins or leaves fail again and again (${key.slice(0, KEY_SHOWN_MAX)}: ${why.slice(0, REASON_LENGTH_MAX / 2)})`;
+
+function registryPart(f: StatusFacts): StatusPart {
+  const { registry, stuck, sinceMs: since } = f;
+  const reason =
+    registry.state === 'serving' ? stuck && stuckText(stuck) : REGISTRY_REASONS[registry.state];
+  return {
+    state: STATE_OF.registry(f),
+    since,
+    ...(reason === undefined ? {} : { reason }),
+    counters: flatCounters({
+      ...registry.counters,
+      rows: registry.rows,
+      by_state: registry.byState,
+    }),
+  };
+}
+
 /** The parts of `status`, from the daemon's own facts. */
 export function statusParts(f: StatusFacts): StatusData['parts'] {
-  const { registry, sinceMs: since } = f;
+  const { sinceMs: since } = f;
   return {
     fan_out: fanOutPart(f),
     reader: readerPart(f),
-    registry: {
-      state: STATE_OF.registry(f),
-      since,
-      ...(registry.state === 'serving' ? {} : { reason: REGISTRY_REASONS[registry.state] }),
-      counters: flatCounters({
-        ...registry.counters,
-        rows: registry.rows,
-        by_state: registry.byState,
-      }),
-    },
+    registry: registryPart(f),
     endpoint: {
       state: STATE_OF.endpoint(f),
       since,

@@ -56,4 +56,4 @@ export {
   Registry,
   type RegistryStatus,
 } from './runtime.ts';
-export { mayLeaveStore } from './task.ts';
+export { mayLeaveStore, type Stuck } from './task.ts';

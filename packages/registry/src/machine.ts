@@ -16,7 +16,7 @@ import type { Decision, Event, KeyEvent, Settings, State, Task } from './model.t
 import { sameRow } from './row.ts';
 import { apply, loaded, recreated, rowChanged } from './row-changes.ts';
 import { RowIndex } from './row-index.ts';
-import { ask, type Out, progressed } from './task.ts';
+import { ask, gotOn, type Out, progressed } from './task.ts';
 import { advance, backOff, fail, leaveCatchUps, leaveWork } from './work.ts';
 
 /** Each reads all that is stored for its member: with all places one would hold up the others' leaves. */
@@ -249,7 +249,7 @@ function wrote(s: State, t: Task, revision: number, out: Out): void {
   apply(s, t.key, row, revision, out);
   t.write = undefined;
   t.positions = undefined;
-  progressed(t);
+  gotOn(t);
   t.conflicts = 0;
   advance(s, t, out);
 }
@@ -352,7 +352,7 @@ function caughtUp(s: State, t: Task, o: Outcome<{ readonly lost?: SeqRange }>, o
   const { lost } = o.value;
   if (lost !== undefined)
     out.push({ kind: 'report', report: { event: 'registry.lost', key: t.key, lost } });
-  progressed(t);
+  gotOn(t);
   restart(s, t, out);
 }
 
@@ -369,7 +369,7 @@ function boundaryClosed(
   if (t.closing !== MENTION_GENERATION) t.cleared.push(t.closing);
   else if (t.mentions === 'going') t.mentions = 'gone'; // else an earlier request asked for it
   t.disposed += o.value.disposed;
-  progressed(t);
+  gotOn(t);
   restart(s, t, out);
 }
 

@@ -147,6 +147,8 @@ export interface Task {
   tries: number;
   /** Why it was tried in vain last; empty while nothing is wrong. */
   why: string;
+  /** The same since its last write, copy or boundary. A new request begins the pauses anew, and not this. */
+  inVain: { readonly tries: number; readonly why: string } | undefined;
   conflicts: number;
   /** A write was issued for the goal: it may have happened, whatever else is known. */
   wrote: boolean;

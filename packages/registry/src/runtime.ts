@@ -37,7 +37,7 @@ import {
 import type { JoinRequest, LeaveRequest, RegistryPorts } from './ports.ts';
 import { crowdedOut } from './row.ts';
 import { isOwedPosts } from './row-index.ts';
-import { failure, mayLeaveStore } from './task.ts';
+import { failure, mayLeaveStore, type Stuck, stuckOf } from './task.ts';
 
 export interface ListedMembership {
   readonly channel: string;
@@ -303,6 +303,11 @@ export class Registry {
       requests: s.open.size,
       counters: { ...s.counters },
     };
+  }
+
+  /** Looks at all that is being worked on, which {@link status} does not. */
+  stuck(): Stuck | undefined {
+    return stuckOf(this.#state);
   }
 
   #statusState(): RegistryStatus['state'] {

@@ -28,6 +28,7 @@ export function newTask(key: string, channel: string, member: LifecycleKey): Tas
     token: 0,
     tries: 0,
     why: '',
+    inVain: undefined,
     conflicts: 0,
     wrote: false,
     wasUnanswered: false,
@@ -93,4 +94,27 @@ export function ask(s: State, t: Task, waiting: Waiting): KeyEvent {
 export function progressed(t: Task): void {
   t.tries = 0;
   t.why = '';
+}
+
+/** A step that has changed something was done. */
+export function gotOn(t: Task): void {
+  progressed(t);
+  t.inVain = undefined;
+}
+
+/** The usual pauses between them take 11 s, longer than most elections among brokers. A try may take 10 s itself. */
+const STUCK_TRIES = 8;
+
+/** Joins, leaves and removals that fail again and again. */
+export interface Stuck {
+  readonly count: number;
+  /** Of the membership that was begun first. */
+  readonly key: string;
+  readonly why: string;
+}
+
+export function stuckOf(s: State): Stuck | undefined {
+  const all = [...s.tasks.values()].filter((t) => (t.inVain?.tries ?? 0) >= STUCK_TRIES);
+  const [first] = all;
+  return first?.inVain && { count: all.length, key: first.key, why: first.inVain.why };
 }

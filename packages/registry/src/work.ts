@@ -354,6 +354,7 @@ export function backOff(s: State, t: Task, why: string, out: Out): void {
   const ms = Math.min(retryFirstMs * 2 ** Math.min(t.tries, 20), retryCeilingMs);
   t.tries++;
   t.why = why;
+  t.inVain = { tries: (t.inVain?.tries ?? 0) + 1, why };
   // The first, second, fourth … of a row: steady noise is counted, not repeated.
   if ((t.tries & (t.tries - 1)) === 0)
     out.push({

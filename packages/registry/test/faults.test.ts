@@ -10,6 +10,7 @@ import {
   type CatchUpRange,
   DEFAULT_SETTINGS,
   type MembershipRow,
+  membershipKey,
   type RightAnswer,
   type SeqRange,
 } from '@plane3/registry';
@@ -90,6 +91,27 @@ describe('a join that cannot be activated now', () => {
     }
     ok(await asked);
     expect(p.reports.filter((r) => r.event === 'registry.backing-off')).toHaveLength(2);
+  });
+
+  it('is named once it has failed again and again, however often it is asked for, until it succeeds', async () => {
+    let isFull = true;
+    const copy = async () => (isFull ? refused('store-full') : done({}));
+    const p = await started(new Space(), { ports: { catchUp: { copy } } });
+    const askAgain = () => {
+      p.timers.run(BOUND_MS);
+      void p.registry.join(team);
+      return p.registry.stuck();
+    };
+    void p.registry.join(team);
+    await expect.poll(() => p.registry.status().counters.backOffs).toBe(1);
+    expect(p.registry.stuck()).toBeUndefined();
+    await expect.poll(askAgain).toEqual({
+      count: 1,
+      key: membershipKey('team', member),
+      why: expect.stringContaining('store-full'),
+    });
+    isFull = false;
+    await expect.poll(askAgain).toBeUndefined();
   });
 
   it('gives way to a leave: it does not have to be finished first', async () => {

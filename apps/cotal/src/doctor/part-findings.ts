@@ -1,4 +1,5 @@
 import { LODGERS } from '@plane3/deliveryd';
+import type { StatusPart } from '@plane3/endpoint';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
@@ -122,9 +123,17 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
     );
   return [
     ...found,
+    ...stuckMemberships(parts['registry']),
     ...fullMembers(count('fan_out', 'members_full')),
     ...droppedMentions(fanOut?.counters ?? {}, nowMs),
   ];
+}
+
+function stuckMemberships(registry: StatusPart | undefined): Finding[] {
+  if (registry?.state !== 'serving' || registry.reason === undefined) return [];
+  const note =
+    'they are tried until they succeed, and such a member is not told that it has joined or left; what holds them up: cotal logs';
+  return [warning('memberships-stuck', registry.reason, null, note)];
 }
 
 function fullMembers(members: number): Finding[] {
