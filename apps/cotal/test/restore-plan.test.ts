@@ -177,19 +177,35 @@ test.each([
   const roles = (changed = {}) => olderThanPosts(...without(lost, changed)).map((c) => c.role);
   expect(roles().sort()).toEqual(doubted);
   expect(roles({ chat: standing({ lastSeq: 10 }) })).toEqual([]);
+  const repaired = standing({ lastSeq: 10, incarnation: 'i2', earlier: ['i1'] });
+  expect(roles({ chat: repaired }).sort()).toEqual(doubted);
 });
 
 const UNCHANGED = standing({ lastSeq: 10 });
+const AS_COPIED = { members: UNCHANGED, acl: UNCHANGED, dead: UNCHANGED };
 test.each([
-  [['members', 'inbox'], { dead: UNCHANGED }, ['who has left since']],
+  [['members', 'inbox'], AS_COPIED, ['who has left since']],
+  [['channels'], {}, ['is live again']],
+  [['channels', 'members', 'chat'], {}, ['who has left since']],
+  [['inbox'], { ...AS_COPIED, members: standing() }, ['has caught up']],
+  [['inbox'], { ...AS_COPIED, acl: standing() }, ['withheld']],
   [['members', 'chat'], {}, ['who has left since']],
   [['state'], {}, ['a gap that was noted since']],
   [['dead'], {}, ['has become one since']],
   [['state', 'dead'], { inbox: UNCHANGED }, []],
-  [['inbox'], { dead: standing({ lastSeq: 10, messages: 4 }) }, ['was retried']],
-  [['inbox'], { dead: standing({ lastSeq: 12, messages: 7 }) }, []],
+  [['inbox'], { ...AS_COPIED, dead: standing({ lastSeq: 10, messages: 4 }) }, ['was retried']],
+  [['inbox'], { ...AS_COPIED, dead: standing({ lastSeq: 12, messages: 7 }) }, []],
 ])('what goes with %j, of what is kept, is warned of: %#', (lost, changed, said) => {
   expect(warningsOf(...without(lost, changed))).toEqual(
     said.map((s) => expect.stringContaining(s)),
   );
+});
+
+test("the daemon's fence among the dead letters is not taken for one that has gone", () => {
+  const [{ keep, replace }, found] = without(['inbox'], {
+    ...AS_COPIED,
+    dead: standing({ messages: 1 }),
+  });
+  const head = { config: {}, state: { messages: 1, last_seq: 10 } };
+  expect(warningsOf({ keep: keep.map((c) => ({ ...c, head })), replace }, found)).toEqual([]);
 });

@@ -3,13 +3,20 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { JetStreamApi } from '@plane3/link';
-import { bucketStream, bucketSubject, historyDurable } from '@plane3/protocol';
-import { readBackupSet, spacePaths, TrustStore, writeBackupSet } from '@plane3/space';
+import { JetStreamApi, Link } from '@plane3/link';
+import { bucketStream, bucketSubject, historyDurable, type Plane3Error } from '@plane3/protocol';
+import {
+  readBackupSet,
+  readMeshRecord,
+  spacePaths,
+  TrustStore,
+  writeBackupSet,
+} from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
 import { streamFolder } from '../src/store-files.ts';
 import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
+import type { Mesh } from './cli.ts';
 import { peer } from './peer.ts';
 
 it.each(['chat', 'inbox'])('a backup whose %s fits no disk changes nothing', async (role) => {
@@ -88,6 +95,55 @@ it('newer posts meet older memberships and rights only if that is asked for', as
   });
   await mesh.ok('up');
   await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
+});
+
+/** Behind a backup Bob loses a right and Eve is retired; answers what tries the credentials that they had. */
+async function shutOutSince(mesh: Mesh, folder: string) {
+  for (const name of ['bob', 'eve']) await mesh.ok('agent', 'add', name, '--read', 'a,b');
+  await mesh.ok('backup', folder);
+  const old = readBackupSet(folder).files.filter((f) => f.path.endsWith('.creds'));
+  await mesh.ok('agent', 'set', 'bob', '--read', 'b');
+  await mesh.ok('agent', 'retire', 'eve');
+  return (at: Mesh) =>
+    Promise.all(
+      old.map(({ base64 }) =>
+        Link.open({
+          name: 'old',
+          servers: [String(readMeshRecord(at.root, 'main')?.server)],
+          transport: { kind: 'plain' },
+          credentials: () => Buffer.from(base64, 'base64'),
+        }).then(
+          (link) => link.close().then(() => 'let in'),
+          (e: Plane3Error) => e.code,
+        ),
+      ),
+    );
+}
+const BOTH_REFUSED = ['credential-refused', 'credential-refused'];
+
+it('a later backup brings its revocations and credentials into a root that has those of an earlier one', async () => {
+  const { mesh, other, folder } = await meshes();
+  const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('backup', `${folder}-later`);
+  await mesh.ok('down');
+  await other.ok('restore', folder);
+  await other.ok('restore', `${folder}-later`);
+  await other.ok('up');
+  expect(await mayEnter(other)).toEqual(BOTH_REFUSED);
+  await other.ok('join', 'b', '--as', 'bob');
+});
+
+it('keys that come back beside newer rights let in nobody whom those have shut out', async () => {
+  const { mesh, folder } = await meshes();
+  const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('down');
+  const { trustFile, agentsFolder, brokerConfig } = spacePaths(mesh.root, 'main');
+  const resolver = path.join(path.dirname(brokerConfig), 'resolver');
+  for (const lost of [path.dirname(trustFile), path.dirname(agentsFolder), brokerConfig, resolver])
+    rmSync(lost, { recursive: true });
+  expect((await mesh.run('restore', folder)).stderr).toContain('may be lost with the keys');
+  await mesh.ok('up');
+  expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {

@@ -45,6 +45,14 @@ export class RevokedKeys {
     writeSecretFile(path, JSON.stringify(entry));
   }
 
+  /** What another root has in a file of that name. */
+  adopt(name: string, record: Uint8Array): void {
+    if (!USER_KEY.test(name)) return;
+    const { account, expiresAtS } = parseRecord(revocationSchema, record) ?? FOR_EVER;
+    if (readRevocation(join(this.#folder, name))?.expiresAtS !== expiresAtS)
+      this.add(account, name, expiresAtS * 1000);
+  }
+
   of(account: Revocation['account']): Record<string, number> {
     const own = this.#all().filter(([, entry]) => entry.account === account || entry === FOR_EVER);
     return Object.fromEntries(own.map(([key, entry]) => [key, entry.expiresAtS]));

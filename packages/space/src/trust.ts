@@ -366,6 +366,11 @@ export class Trust {
     this.#revoked.add(account, userKey, expiresAtMs);
   }
 
+  /** The same by name and content of a file of the revocations, as a backup has it. */
+  revokeAsRecorded(name: string, record: Uint8Array): void {
+    this.#revoked.adopt(name, record);
+  }
+
   /**
    * User key to seconds since the epoch: the broker refuses its tokens that were issued until then,
    * which are all of them, whatever clock has signed them. Without those that {@link forgetExpired} has dropped.

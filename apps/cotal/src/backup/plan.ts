@@ -89,9 +89,16 @@ function takenAnew(copy: StreamCopy, { streams }: Found): number {
     : now.messages;
 }
 
-/** It has taken messages since it was copied. */
-const isBeyond = (c: StreamCopy, { streams }: Found): boolean =>
-  (streams.get(placeOf(c))?.lastSeq ?? 0) > (c.lastSeqMax ?? c.head.state.last_seq);
+/** Of one that is kept: it has taken messages since it was copied. Behind a repaired end they may have the sequences of the copy's. */
+function isBeyond(c: StreamCopy, { streams }: Found): boolean {
+  const now = streams.get(placeOf(c));
+  if (now === undefined) return false;
+  return now.incarnation !== c.incarnation || now.lastSeq > (c.lastSeqMax ?? c.head.state.last_seq);
+}
+
+/** For keys that come from the backup: whether the mesh went on after it. */
+export const isBesideOlderKeys = ({ keep }: Plan, found: Found): boolean =>
+  keep.some((c) => (c.role === 'acl' || c.role === 'chat') && isBeyond(c, found));
 
 /**
  * Registers that go back beside newer posts, which would go to who had left, or might not read them any more.
@@ -120,6 +127,11 @@ export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
     warnings.push(
       'memberships go back to the backup: who has joined since is owed nothing, and who has left since is a member again. Look who is: cotal members CH',
     );
+  const mayBeOwed = [...kept('chat'), ...kept('members')].length > 0;
+  if (mayBeOwed && replace.some((c) => c.role === 'channels' && !isUnchanged(c, found)))
+    warnings.push(
+      'channels go back to the backup: one that was made durable since is live again, and its posts may be copied to nobody. Look before anybody posts: cotal channel list',
+    );
   const timers = [...keep, ...replace].filter((c) => TIMER_ROLES.some((role) => role === c.role));
   if (timers.some(isNewer) && goesBack('records'))
     warnings.push(
@@ -136,10 +148,16 @@ export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
     warnings.push(
       'dead letters have gone since the backup: one that was retried and not yet confirmed is lost with the member store',
     );
+  if (goesBack('inbox') && [...kept('members'), ...kept('acl')].some((c) => isBeyond(c, found)))
+    warnings.push(
+      'the member store goes back beside newer memberships or rights: it lacks the older posts that a join since has caught up, and mentions that are withheld now',
+    );
   return warnings;
 }
 
+/** One message is the daemon's fence, which each start replaces. */
 function hasLostAny(copy: StreamCopy, { streams }: Found): boolean {
+  if (copy.head.state.messages <= 1) return false;
   const { lastSeq = 0, messages = 0 } = streams.get(placeOf(copy)) ?? {};
   return lastSeq - messages > copy.head.state.last_seq - copy.head.state.messages;
 }

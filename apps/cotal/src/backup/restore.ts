@@ -1,4 +1,3 @@
-import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { isAddressHere, isPortTaken, readPidFile, stillRunning } from '@plane3/broker';
 import { areRightsMissed, cursorsOf } from '@plane3/deliveryd';
@@ -13,7 +12,6 @@ import {
 } from '@plane3/protocol';
 import {
   type BackupSet,
-  COTAL_FOLDER,
   type MeshRecord,
   RESTORING,
   readBackupSet,
@@ -22,7 +20,6 @@ import {
   type StreamCopy,
   streamsWithDurables,
   TrustStore,
-  writeSecretFile,
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker, HOST } from '../broker-step.ts';
@@ -50,9 +47,11 @@ import {
 import { sealIfNew } from './copied-store.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
+import { alignKeys, putKeys, requireSameKeys, takeKeysBack } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import {
   type Found,
+  isBesideOlderKeys,
   isForked,
   olderThanPosts,
   placeOf,
@@ -118,8 +117,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     try {
       const mesh = openMeshContext(ctx);
       sealIfNew(mesh);
-      const streams = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
-      return report(ctx, set, streams, isNew);
+      const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
+      return report(ctx, set, back.streams, isNew || back.hasRevoked);
     } catch (e) {
       if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
       throw e;
@@ -135,7 +134,7 @@ async function bringBack(
   links: AdminLinks,
   { set, from, needs }: { set: BackupSet; from: string; needs: Needs },
   f: RestoreFlags,
-): Promise<readonly Restored[]> {
+): Promise<{ readonly streams: readonly Restored[]; readonly hasRevoked: boolean }> {
   ctx.out.step('looking at what the mesh has');
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
@@ -177,7 +176,19 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
-  if (f.dryRun) return coming;
+  // The mark outlasts a restore that has put the keys back and was refused or cut off. A broker elsewhere knows who is revoked.
+  const areKeysOlder =
+    isRootMarked(ctx.paths) && ctx.record.broker === 'own' && isBesideOlderKeys(plan, found);
+  if (areKeysOlder)
+    ctx.out.warn(
+      'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not cotal evict --revoke, nor that of a key which was given and replaced since',
+    );
+  if (f.dryRun) return { streams: coming, hasRevoked: false };
+  const keptRights = plan.keep.find((s) => s.role === 'acl');
+  const hasRevoked = await alignKeys(ctx, links, set, {
+    areRightsPutBack: keptRights === undefined,
+    rightsKeptBehind: areKeysOlder ? keptRights?.head.state.last_seq : undefined,
+  });
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
   const done: Restored[] = [];
@@ -213,7 +224,7 @@ async function bringBack(
   sync();
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
-  return [...keep, ...done];
+  return { streams: [...keep, ...done], hasRevoked };
 }
 
 async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy): Promise<void> {
@@ -298,36 +309,6 @@ async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord
   const { hostname, port } = new URL(record.server);
   const isTaken = await isPortTaken(hostname, Number(port));
   return isTaken ? { ...record, server: `nats://${hostname}:0` } : record;
-}
-
-/**
- * Into a root that has no such space; what it still has is newer. The trust file is the first of a backup
- * and is put last: cut off before it, all of this is done again, or revoked keys would be let in.
- */
-function putKeys(ctx: Context, set: BackupSet): void {
-  markRoot(ctx.paths);
-  const cotal = path.join(ctx.root, COTAL_FOLDER);
-  for (const file of set.files.toReversed()) {
-    const target = path.join(cotal, file.path);
-    if (path.relative(cotal, target).startsWith('..'))
-      throw new Plane3Error('settings-invalid', { detail: `the backup names ${file.path}` });
-    if (!existsSync(target)) writeSecretFile(target, Buffer.from(file.base64, 'base64'));
-  }
-}
-
-/** Of a restore that cannot be made in this root, and has changed no stream. */
-function takeKeysBack({ paths }: Context): void {
-  rmSync(paths.trustFile);
-  unmarkRoot(paths);
-}
-
-function requireSameKeys(ctx: Context, set: BackupSet): void {
-  const trust = new TrustStore(ctx.root).open(ctx.space);
-  if (trust.accountKey('space') === set.account) return;
-  throw new Plane3Error('failed-precondition', {
-    detail: `${ctx.root} has a space of that name with other keys: the agents of the backup could not enter it`,
-    help: `restore it into another folder: cotal restore DIR --root OTHER`,
-  });
 }
 
 const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise<JetStreamApi> =>
