@@ -41,6 +41,9 @@ const MAKE_TRIES_MAX = 5;
 const MAKE_AGAIN_MS = 20;
 /** Junk that one read passes over: it takes the place of no post. */
 const UNCOUNTED_MAX = 1_000;
+/** A read that falls short waits some seconds for the rest: so there are five at most. */
+const REACH_GROWS_BY = 8;
+const TOO_MUCH_JUNK = unknown('too much junk lies among the posts');
 const SHARED = unknown('another process reads the history of this lifecycle');
 
 export type HistoryRefusal = 'permission-denied' | 'rejected';
@@ -57,6 +60,18 @@ export interface HistoryPosts {
   readonly posts: readonly { readonly seq: number; readonly message: Msg }[];
   /** Older ones of the channel are kept, too. */
   readonly more: boolean;
+}
+
+/** Of `count` posts at most, and up to that sequence, the `last` are kept. */
+interface Wanted {
+  readonly count: number;
+  readonly last: number;
+  readonly upTo: number | undefined;
+}
+
+interface Pulled extends HistoryPosts {
+  /** The broker gave no more before either was reached. */
+  readonly isShort: boolean;
 }
 
 type Start =
@@ -120,29 +135,40 @@ export class HistoryReader {
     if (total.value === 0 || last === 0) return done({ posts: [], more: total.value > 0 });
     const { upTo } = range;
     if (upTo === 0) return done({ posts: [], more: false });
-    let beyond = 0;
-    if (upTo !== undefined) {
-      const after = await this.#begin(channel, from(upTo + 1));
-      if (after.kind !== 'done') return after;
-      beyond = after.value;
+    // From the middle of a stream the broker may count junk too: then the posts begin further back.
+    const reachMax = last + UNCOUNTED_MAX;
+    for (let reach = last; ; reach = Math.min(reachMax, REACH_GROWS_BY * reach)) {
+      const beyond = upTo === undefined ? done(0) : await this.#begin(channel, from(upTo + 1));
+      if (beyond.kind !== 'done') return beyond;
+      const count = Math.min(total.value, beyond.value + reach);
+      const at = count < total.value ? await this.#startOf(channel, count, upTo) : done(1);
+      if (at.kind !== 'done') return at;
+      const read = await this.#readFrom(channel, at.value, { count, last, upTo });
+      if (read.kind !== 'done') return read;
+      const { posts, more } = read.value;
+      if (at.value === 1) return done({ posts, more });
+      if (posts.length === last) return done({ posts, more: true });
+      if (reach === reachMax) return TOO_MUCH_JUNK;
     }
-    const wanted = Math.min(last, total.value - beyond);
-    if (wanted <= 0) return done({ posts: [], more: false });
-    const more = total.value - beyond > wanted;
-    const at = more ? await this.#startOf(channel, beyond + wanted, upTo) : done(1);
-    if (at.kind !== 'done') return at;
-    const begun = await this.#make(channel, from(at.value));
+  }
+
+  async #readFrom(
+    channel: string,
+    seq: number,
+    w: Wanted,
+  ): Promise<Outcome<Pulled, HistoryRefusal>> {
+    const begun = await this.#make(channel, from(seq));
     if (begun.kind !== 'done') return begun;
-    const posts = await this.#pull(wanted);
-    if (posts.kind !== 'done') return posts;
+    const pulled = await this.#pull(w);
+    if (pulled.kind !== 'done') return pulled;
     // One that another process has made anew counts from 1 too, with another channel or start.
-    const pulled = await this.#api.consumerInfo(this.#stream, this.#name);
-    if (pulled.kind === 'unknown') return pulled;
-    if (pulled.kind !== 'done' || pulled.value.created !== begun.value.created) return SHARED;
+    const now = await this.#api.consumerInfo(this.#stream, this.#name);
+    if (now.kind === 'unknown') return now;
+    if (now.kind !== 'done' || now.value.created !== begun.value.created) return SHARED;
     // Evicted posts are counted no more. It waits before those that the disk does not give back (ADR 101).
-    if (posts.value.length < wanted && (pulled.value.num_pending > 0 || isAllZeros(pulled.value)))
+    if (pulled.value.isShort && (now.value.num_pending > 0 || isAllZeros(now.value)))
       return unknown('the broker counts posts that it does not give');
-    return done({ posts: posts.value.filter((p) => p.seq <= (upTo ?? p.seq)), more });
+    return pulled;
   }
 
   /**
@@ -205,26 +231,36 @@ export class HistoryReader {
     return made.kind === 'done' ? made : inOurWords(made);
   }
 
-  async #pull(
-    count: number,
-  ): Promise<Outcome<{ readonly seq: number; readonly message: Msg }[], HistoryRefusal>> {
+  async #pull({
+    count,
+    last,
+    upTo = Number.POSITIVE_INFINITY,
+  }: Wanted): Promise<Outcome<Pulled, HistoryRefusal>> {
     const posts: { seq: number; message: Msg }[] = [];
     let given = 0;
+    let found = 0;
+    let seq = 0;
+    let more = false;
+    const isShort = (): boolean => found < count && seq < upTo;
     let foreign = false;
-    for (let most = 1; posts.length < count; ) {
-      const batch = Math.min(most, count - posts.length);
+    for (let most = 1; isShort(); ) {
+      const batch = Math.min(most, count - found);
       const beganMs = performance.now();
       const bound = batch > 1 ? { bytesMax: PULL_BYTES } : {};
       const pull = this.#pulls.pull({ batch, waitMs: PULL_WAIT_MS, ...bound }, (message) => {
         const at = parseAck(message.reply ?? '');
         // Another process of this lifecycle may pull from it or make it anew.
         if (at?.consumerSeq !== ++given) foreign = true;
-        if (!isUncounted(message.subject)) posts.push({ seq: at?.seq ?? 0, message });
+        if (isUncounted(message.subject)) return;
+        found++;
+        seq = at?.seq ?? 0;
+        if (seq > upTo || posts.push({ seq, message }) <= last) return;
+        posts.shift();
+        more = true;
       });
       const pulled = await pull.answer;
       if (foreign) return SHARED;
-      if (given - posts.length > UNCOUNTED_MAX)
-        return unknown('too much junk lies among the posts');
+      if (given - found > UNCOUNTED_MAX) return TOO_MUCH_JUNK;
       if (pulled.kind === 'refused' && pulled.reason === 'too-large') {
         most = 1;
         continue;
@@ -239,7 +275,7 @@ export class HistoryReader {
       const isInTime = performance.now() - beganMs < PULL_WAIT_MS;
       most = isInTime ? Math.min(PULL_POSTS, 2 * most) : Math.ceil(most / 2);
     }
-    return done(posts);
+    return done({ posts, more, isShort: isShort() });
   }
 
   async #end(): Promise<Outcome<void, HistoryRefusal>> {

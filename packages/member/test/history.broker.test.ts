@@ -78,7 +78,12 @@ test('what the broker gives and does not count takes the place of no post', asyn
     await expect.poll(() => isStored(seq + 1)).toBe(true);
   }
   expect(await read({ last: 10 }, 'odd')).toEqual({ seqs: posts, more: false });
-  expect((await read({ last: 3 }, 'odd')).seqs.at(-1)).toBe(posts.at(-1));
+  expect(await read({ last: 3 }, 'odd')).toEqual({ seqs: posts.slice(1), more: true });
+  for (const [i, upTo] of posts.slice(0, -1).entries())
+    expect(await read({ last: 2, upTo }, 'odd')).toEqual({
+      seqs: posts.slice(0, i + 1).slice(-2),
+      more: i > 1,
+    });
 });
 
 test('nothing above the frontier, wherever it lies', async () => {
