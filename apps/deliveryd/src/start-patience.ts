@@ -7,7 +7,7 @@ import type { Settings } from './settings.ts';
 
 /** Before that is begun anew which a broker that is there has not answered. */
 export const AGAIN_MS = 1_000;
-/** No further try begins later. Half of what `cotal up` waits, so that it still hears what was not answered. */
+/** From the first failure to the last try. Half of what `cotal up` waits, so that it mostly hears what was not answered. */
 const PATIENCE_MS = 10_000;
 
 interface Starting {
@@ -27,7 +27,7 @@ export async function withPatience<T>(
   isWanted: () => boolean = () => true,
 ): Promise<T> {
   const { losses, space, vault, lease } = connections;
-  const untilMs = clock.monotonicMs() + Math.min(PATIENCE_MS, settings.brokerGoneMs);
+  let untilMs: number | undefined;
   const mayGoOn = () =>
     connections.losses === losses && [space, vault, lease].every((l) => l.connected) && isWanted();
   for (;;) {
@@ -35,7 +35,9 @@ export async function withPatience<T>(
       return await part();
     } catch (e) {
       const isUnanswered = isPlane3Error(e) && e.code === 'broker-unreachable';
-      if (!isUnanswered || !mayGoOn() || clock.monotonicMs() + AGAIN_MS > untilMs) throw e;
+      const nowMs = clock.monotonicMs();
+      untilMs ??= nowMs + Math.min(PATIENCE_MS, settings.brokerGoneMs);
+      if (!isUnanswered || !mayGoOn() || nowMs + AGAIN_MS >= untilMs) throw e;
       log.warn({ event: 'start.unanswered', component: 'daemon', reason: e.message }, 'begun anew');
       await sleep(AGAIN_MS, undefined, { ref: false });
       if (!mayGoOn()) throw e;

@@ -131,7 +131,7 @@ export class Witness {
     recollection.lost = lost;
     const stored = await this.#write({ ...this.#noted, ...this.#now(), lost });
     if (stored.kind !== 'done' && told === undefined && recollection.seen !== undefined) {
-      // This may be the only one who knows, and it can begin another term. A first start cannot.
+      // This may be the only one who knows, and it can begin another term. What a first one has found, the next start finds.
       const why = whyNot(`a note that ${detail}`, stored);
       if (why.code === 'broker-unreachable' || why.code === 'lease-lost') throw why;
     }
