@@ -117,7 +117,7 @@ describe('an up on a mesh that was made before', () => {
     rmSync(paths.revokedFolder);
     const back = await mesh.run('restore', folder); // of the store nothing is needed
     expect([back.code, back.stdout]).toEqual([0, expect.stringContaining('back the keys as of')]);
-    expect(readdirSync(paths.revokedFolder)).toHaveLength(1);
+    expect(readdirSync(paths.revokedFolder)).toHaveLength(2); // dan by the backup, eve by her row
     await mesh.ok('up');
     // Her credential came back with the rest, and is refused as before.
     const eve = await mesh.run('history', 'team', '--as', 'eve');
