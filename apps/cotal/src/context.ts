@@ -198,7 +198,7 @@ export async function identityOf(file: string): Promise<Identity> {
     facts.tags.find((t) => t.startsWith(`${name}:`))?.slice(name.length + 1) ?? '';
   const tagged = `${tag('owner')}.${tag('actor')}.${tag('uid')}`;
   // Tags are kept in lower case by the token library; the name of an agent's file has the actor as it is.
-  const lifecycle = parseLifecycle(path.basename(file, '.creds')) ?? parseLifecycle(tagged);
+  const lifecycle = lifecycleOfFile(file) ?? parseLifecycle(tagged);
   if (lifecycle === undefined)
     throw new Plane3Error('credential-unreadable', { detail: `${file} names no lifecycle` });
   if (lifecycleKey(lifecycle).toLowerCase() !== tagged.toLowerCase())
@@ -260,10 +260,13 @@ export function agentFiles({
   paths: { agentsFolder },
 }: Context): readonly { readonly file: string; readonly lifecycle: Lifecycle }[] {
   return namesIn(agentsFolder).flatMap((name) => {
-    const lifecycle = parseLifecycle(path.basename(name, '.creds'));
+    const lifecycle = lifecycleOfFile(name);
     return lifecycle === undefined ? [] : [{ file: path.join(agentsFolder, name), lifecycle }];
   });
 }
+
+export const lifecycleOfFile = (file: string): Lifecycle | undefined =>
+  parseLifecycle(path.basename(file, '.creds'));
 
 export const knownAgents = (ctx: Context): string[] =>
   [...new Set(agentFiles(ctx).map((a) => a.lifecycle.actor))].sort();

@@ -7,7 +7,7 @@ import type { AdminLinks, IssuedKey } from '@plane3/space/nats';
 import type { agentFiles } from './context.ts';
 import { isOfAgent } from './credentials.ts';
 
-interface Filed {
+export interface Filed {
   readonly file: string;
   /** By the name of the file. */
   readonly lifecycle: Lifecycle;

@@ -65,7 +65,7 @@ export async function ensureMesh(
   o: DaemonWishes,
 ): Promise<WholeMesh> {
   const before = readMeshRecord(ctx.root, ctx.space);
-  if (!o.acceptRecreated) requireRootFinished(ctx.paths);
+  requireRootFinished(ctx.paths, o.acceptRecreated === true);
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   ctx.out.step('starting the broker, which reads its store first');

@@ -121,29 +121,46 @@ async function shutOutSince(mesh: Mesh, folder: string) {
 }
 const BOTH_REFUSED = ['credential-refused', 'credential-refused'];
 
+const diesBehind = (file: string) => `const fs = require('node:fs');
+const { renameSync } = fs;
+fs.renameSync = (a, b) => (renameSync(a, b), b === ${JSON.stringify(file)} && process.kill(process.pid, 9));`;
+
 it('a later backup brings its revocations and credentials into a root that has those of an earlier one', async () => {
   const { mesh, other, folder } = await meshes();
   const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('creds', 'rotate-sys');
   await mesh.ok('backup', `${folder}-later`);
   await mesh.ok('down');
   await other.ok('restore', folder);
+  const tried = await other.run('restore', `${folder}-later`, '--dry-run');
+  expect(tried.stdout).toContain('would bring back the keys');
+  expect(tried.stderr).toContain('cotal creds rotate-sys');
   await other.ok('restore', `${folder}-later`);
   await other.ok('up');
   expect(await mayEnter(other)).toEqual(BOTH_REFUSED);
   await other.ok('join', 'b', '--as', 'bob');
 });
 
-it('keys that come back beside newer rights let in nobody whom those have shut out', async () => {
+it('keys that come back beside newer rights let in nobody whom those have shut out, though the rest is refused', async () => {
   const { mesh, folder } = await meshes();
   const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('agent', 'renew', 'bob'); // neither his row nor his file tells of the old key now
+  await mesh.ok('agent', 'add', 'amy', '--read', 'a', '--write', 'a');
+  await mesh.ok('post', 'a', 'newer', '--as', 'amy');
   await mesh.ok('down');
-  const { trustFile, agentsFolder, brokerConfig } = spacePaths(mesh.root, 'main');
-  const resolver = path.join(path.dirname(brokerConfig), 'resolver');
-  for (const lost of [path.dirname(trustFile), path.dirname(agentsFolder), brokerConfig, resolver])
+  const paths = spacePaths(mesh.root, 'main');
+  const vault = new TrustStore(mesh.root).open('main').accountKey('vault');
+  const members = streamFolder(paths.jetStreamFolder, vault, bucketStream(names.buckets.members));
+  for (const lost of [paths.authFolder, paths.resolverFolder, members])
     rmSync(lost, { recursive: true });
-  expect((await mesh.run('restore', folder)).stderr).toContain('may be lost with the keys');
-  await mesh.ok('up');
+  const killed = mesh.startAfter(diesBehind(paths.trustFile), 'restore', folder);
+  await killed.exit();
+  expect((await mesh.run('up', '--accept-recreated')).stderr).toContain('finish it: cotal restore');
+  const { stderr } = await mesh.run('restore', folder);
+  expect(stderr).toMatch(/may be lost with the keys.*--keep-posts/s);
+  await mesh.ok('up', '--accept-recreated');
   expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
+  await mesh.ok('join', 'b', '--as', 'bob');
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {
@@ -157,6 +174,8 @@ it('nothing serves after a restore that ended before its first stream, until tha
     expect((await m.run('restore', folder, '--older')).code).toBe(3);
     expect((await m.run('up')).stderr).toContain('finish it: cotal restore');
   }
+  // It has lost no keys, so that none is revoked on suspicion.
+  expect((await mesh.run('restore', folder, '--dry-run')).stderr).not.toContain('with the keys');
   expect((await other.run('doctor')).stdout).toContain('[restore-cut-off]');
   await other.ok('up', '--accept-recreated');
   await other.ok('up');

@@ -20,6 +20,9 @@ type Revocation = z.infer<typeof revocationSchema>;
 /** What a damaged record counts as, in every account: its name still tells the key (ADR 114). */
 const FOR_EVER: Revocation = { account: 'space', expiresAtS: Date.UTC(9999, 0) / 1000 };
 
+const recorded = (bytes: Uint8Array): Revocation =>
+  parseRecord(revocationSchema, bytes) ?? FOR_EVER;
+
 const wellBeforeS = (ms: number): number => Math.floor(ms / 1000) - KEPT_BEYOND_S;
 
 /** How many of `Trust.revocations` a push at that time would keep. */
@@ -47,10 +50,14 @@ export class RevokedKeys {
 
   /** What another root has in a file of that name. */
   adopt(name: string, record: Uint8Array): void {
-    if (!USER_KEY.test(name)) return;
-    const { account, expiresAtS } = parseRecord(revocationSchema, record) ?? FOR_EVER;
-    if (readRevocation(join(this.#folder, name))?.expiresAtS !== expiresAtS)
-      this.add(account, name, expiresAtS * 1000);
+    const { account, expiresAtS } = recorded(record);
+    if (this.lacks(name, record)) this.add(account, name, expiresAtS * 1000);
+  }
+
+  lacks(name: string, record: Uint8Array): boolean {
+    const { expiresAtS } = recorded(record);
+    if (!USER_KEY.test(name) || expiresAtS < this.expiredBeforeS()) return false;
+    return (readRevocation(join(this.#folder, name))?.expiresAtS ?? 0) < expiresAtS;
   }
 
   of(account: Revocation['account']): Record<string, number> {
@@ -100,7 +107,7 @@ export class RevokedKeys {
 function readRevocation(path: string): Revocation | undefined {
   const text = textOf(path);
   if (text === undefined) return undefined; // pruned meanwhile
-  return parseRecord(revocationSchema, Buffer.from(text)) ?? FOR_EVER;
+  return recorded(Buffer.from(text));
 }
 
 /** A failed read may pass, and may be that of all files: for ever they would use up the token's room. */

@@ -371,6 +371,11 @@ export class Trust {
     this.#revoked.adopt(name, record);
   }
 
+  /** Whether {@link revokeAsRecorded} would change anything. */
+  lacksRecorded(name: string, record: Uint8Array): boolean {
+    return this.#revoked.lacks(name, record);
+  }
+
   /**
    * User key to seconds since the epoch: the broker refuses its tokens that were issued until then,
    * which are all of them, whatever clock has signed them. Without those that {@link forgetExpired} has dropped.

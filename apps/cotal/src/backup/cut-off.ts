@@ -20,6 +20,17 @@ export function unmarkRoot(paths: SpacePaths): void {
 
 export const isRootMarked = (paths: SpacePaths): boolean => existsSync(paths.restoreMark);
 
+const says = (paths: SpacePaths, text: string): boolean =>
+  isRootMarked(paths) && readFileSync(paths.restoreMark, 'utf8') === text;
+
+const OLDER_KEYS = 'has the keys of a backup\n';
+
+/** Until they were held against the rights that the mesh still has, which {@link markRoot} then says. */
+export const markOlderKeys = (paths: SpacePaths): void =>
+  writeSecretFile(paths.restoreMark, OLDER_KEYS);
+
+export const hasOlderKeys = (paths: SpacePaths): boolean => says(paths, OLDER_KEYS);
+
 const wentBackTo = (set: BackupSet): string => `went back to ${set.takenAt}\n`;
 
 /** All of the older state is back: what a stream takes from now on is not what `--older` gave up. */
@@ -27,10 +38,11 @@ export const markGoneBack = (paths: SpacePaths, set: BackupSet): void =>
   writeSecretFile(paths.restoreMark, wentBackTo(set));
 
 export const hasGoneBack = (paths: SpacePaths, set: BackupSet): boolean =>
-  isRootMarked(paths) && readFileSync(paths.restoreMark, 'utf8') === wentBackTo(set);
+  says(paths, wentBackTo(set));
 
-export function requireRootFinished(paths: SpacePaths): void {
-  if (!isRootMarked(paths)) return;
+/** Streams can be given up. Older keys would let in whoever was shut out since. */
+export function requireRootFinished(paths: SpacePaths, isGivenUp: boolean): void {
+  if (!(isGivenUp ? hasOlderKeys(paths) : isRootMarked(paths))) return;
   throw new Plane3Error('failed-precondition', {
     detail: `a restore into ${paths.root} was cut off`,
     help: 'finish it: cotal restore DIR',

@@ -1,13 +1,15 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { credentialFacts } from '@plane3/link';
 import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import { type BackupSet, COTAL_FOLDER, PROFILES, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
-import { agentFiles, type Context, type MeshContext } from '../context.ts';
-import { issuedKeys, readFiled } from '../issued-keys.ts';
+import { agentFiles, type Context, lifecycleOfFile, type MeshContext } from '../context.ts';
+import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
 import { proved } from '../proved.ts';
-import { markRoot, unmarkRoot } from './cut-off.ts';
+import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
+import { type Found, isAsNew } from './plan.ts';
 
 /** The keys of a root in a restore. A key has the rights that it was signed with, whatever the rows say, until it is revoked (ADR 121). */
 
@@ -29,7 +31,7 @@ const filesIn = (ctx: Context, set: BackupSet, folder: string) =>
  * and is put last: cut off before it, all of this is done again, or revoked keys would be let in.
  */
 export function putKeys(ctx: Context, set: BackupSet): void {
-  markRoot(ctx.paths);
+  markOlderKeys(ctx.paths);
   for (const { target, bytes } of filesOf(ctx, set).toReversed())
     if (!existsSync(target)) writeSecretFile(target, bytes);
 }
@@ -49,28 +51,66 @@ export function requireSameKeys(ctx: Context, set: BackupSet): void {
   });
 }
 
-export interface KeysBeside {
-  /** The rights come from the backup, and so do the credentials that the root lacks of them. */
-  readonly areRightsPutBack: boolean;
-  /** Where the keys came from the backup and newer rights stay: up to which revision the backup has those. */
-  readonly rightsKeptBehind: number | undefined;
+interface Restoring {
+  readonly mesh: MeshContext;
+  readonly links: AdminLinks;
+  readonly set: BackupSet;
+  readonly isDryRun: boolean;
 }
 
-/** Makes keys and rights agree where one of them is newer; before a post is back. Answers whether keys were revoked. */
-export async function alignKeys(
-  mesh: MeshContext,
-  links: AdminLinks,
-  set: BackupSet,
-  { areRightsPutBack, rightsKeptBehind }: KeysBeside,
-): Promise<boolean> {
-  const { trust } = links;
-  const before = trust.revocations('space');
+/**
+ * Where the keys have come from a backup, and the mesh may have gone on since. Before anything can be refused:
+ * whoever gives up the rest of the restore has these keys all the same.
+ */
+export async function meetNewerRights(r: Restoring, found: Found): Promise<void> {
+  const { mesh, set } = r;
+  if (!hasOlderKeys(mesh.paths)) return;
+  // A broker elsewhere knows who is revoked.
+  const mayBeLost = found.streams.size > 0 && mesh.record.broker === 'own';
+  if (mayBeLost)
+    mesh.out.warn(
+      'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not that of an eviction, nor of a key which was given and replaced since. If the $SYS key was changed since, change it again: cotal creds rotate-sys',
+    );
+  if (r.isDryRun) return;
+  const rights = set.streams.find((s) => s.role === 'acl' && isAsNew(s, found));
+  await tellingBroker(r, async () => {
+    adoptRevocations(r); // it may be a later backup than the one that was cut off
+    if (mayBeLost && rights !== undefined) await revokeReplaced(r, rights.head.state.last_seq);
+  });
+  markRoot(mesh.paths);
+}
+
+/** What a backup has that is later than the root's keys; before a post is back. Answers whether it has revocations. */
+export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Promise<boolean> {
+  const { mesh, links, set } = r;
+  const { trustFile, revokedFolder } = mesh.paths;
+  // Nothing but a rotation changes that file, and it does not say when.
+  if (
+    filesOf(mesh, set).some(
+      (f) => f.target === trustFile && !f.bytes.equals(readFileSync(trustFile)),
+    )
+  )
+    mesh.out.warn(
+      'this root keeps its $SYS key, and the backup has another. If that has replaced this one, change it again once the mesh runs: cotal creds rotate-sys',
+    );
+  const isLater = filesIn(mesh, set, revokedFolder).some(({ target, bytes }) =>
+    links.trust.lacksRecorded(path.basename(target), bytes),
+  );
+  if (r.isDryRun) return isLater;
+  await tellingBroker(r, () => adoptRevocations(r));
+  if (areRightsPutBack || isLater) await putCredentials(r);
+  return isLater;
+}
+
+function adoptRevocations({ mesh, links, set }: Restoring): void {
   for (const { target, bytes } of filesIn(mesh, set, mesh.paths.revokedFolder))
-    trust.revokeAsRecorded(path.basename(target), bytes);
-  if (rightsKeptBehind !== undefined) await revokeReplaced(mesh, links, rightsKeptBehind);
-  const revoked = trust.revocations('space');
-  if (areRightsPutBack) await putCredentials(mesh, set, revoked);
-  if (Object.entries(revoked).every(([key, untilS]) => before[key] === untilS)) return false;
+    links.trust.revokeAsRecorded(path.basename(target), bytes);
+}
+
+async function tellingBroker({ mesh, links }: Restoring, revoke: () => Promise<void> | void) {
+  const before = links.trust.revocations('space');
+  await revoke();
+  if (isDeepStrictEqual(before, links.trust.revocations('space'))) return;
   // A restore needs no `$SYS` key, and `up` tells the broker too.
   const told = await links.push('space').catch((e: unknown) => {
     if (!isPlane3Error(e)) throw e;
@@ -78,21 +118,31 @@ export async function alignKeys(
   });
   if (told.kind !== 'done')
     mesh.out.warn(`the broker may let revoked keys in until cotal up: ${causeOf(told)}`);
-  return true;
 }
 
-/** In the place of those that are missing or revoked. */
-async function putCredentials(
-  ctx: Context,
-  set: BackupSet,
-  revoked: Readonly<Record<string, number>>,
-): Promise<void> {
-  const filed = await readFiled(agentFiles(ctx));
-  const good = new Set(filed.filter((f) => !(f.facts.userKey in revoked)).map((f) => f.file));
-  for (const { target, bytes } of filesIn(ctx, set, ctx.paths.agentsFolder)) {
-    if (good.has(target)) continue;
+/** The credentials of agents that a backup has. */
+async function copiedCredentials({ mesh, set }: Restoring) {
+  const copied: (Filed & { readonly bytes: Buffer })[] = [];
+  for (const { target: file, bytes } of filesIn(mesh, set, mesh.paths.agentsFolder)) {
+    const lifecycle = lifecycleOfFile(file);
     const facts = await credentialFacts(bytes).catch(() => undefined);
-    if (facts !== undefined && !(facts.userKey in revoked)) writeSecretFile(target, bytes);
+    if (lifecycle !== undefined && facts !== undefined)
+      copied.push({ file, lifecycle, facts, bytes });
+  }
+  return copied;
+}
+
+/** In the place of those that are missing or revoked, or were renewed. */
+async function putCredentials(r: Restoring): Promise<void> {
+  const revoked = r.links.trust.revocations('space');
+  const isValid = ({ facts }: Filed): boolean => !(facts.userKey in revoked);
+  const own = (await readFiled(agentFiles(r.mesh))).filter(isValid);
+  const ownOf = new Map(own.map((f) => [f.file, f.facts]));
+  for (const { file, facts, bytes } of (await copiedCredentials(r)).filter(isValid)) {
+    const had = ownOf.get(file);
+    const isRenewed =
+      had?.userKey === facts.userKey && (had.expiresAtMs ?? 0) < (facts.expiresAtMs ?? 0);
+    if (had === undefined || isRenewed) writeSecretFile(file, bytes);
   }
 }
 
@@ -101,14 +151,16 @@ const replacedKeys = ({ row }: Agent) =>
   row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys;
 
 /** What the rights tell of the revocations that were lost with the keys. */
-async function revokeReplaced(ctx: Context, links: AdminLinks, copiedRevision: number) {
+async function revokeReplaced(r: Restoring, copiedRevision: number): Promise<void> {
+  const { mesh, links } = r;
   const agents = proved(await new Agents(links).list());
   for (const k of agents.filter((a) => a.revision > copiedRevision).flatMap(replacedKeys))
     links.trust.revoke('space', k.key, k.expiresAt);
   const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
   // A row forgets a key that is revoked, which may have been renewed before.
   const untilMs = Date.now() + PROFILES.agent.lifetimeMs;
-  for (const k of issuedKeys(await readFiled(agentFiles(ctx))))
+  const filed = [...(await readFiled(agentFiles(mesh))), ...(await copiedCredentials(r))];
+  for (const k of issuedKeys(filed))
     if (!named.has(k.publicKey))
       links.trust.revoke('space', k.publicKey, Math.max(k.expiresAtMs, untilMs));
 }

@@ -56,15 +56,19 @@ export function planRestore(
     for (const role of KEPT_ROLES[account]) {
       const copy = copies.find((c) => c.account === account && c.role === role);
       if (copy === undefined) continue;
-      const now = found.streams.get(placeOf(copy));
-      const isAhead = now !== undefined && now.lastSeq >= copy.head.state.last_seq;
-      // The revisions of leases are compared across buckets that were made anew.
-      const isSame = role === 'lease' || isLifeOf(copy, now);
-      const stays = isAhead && isSame && (!older || NEWEST_WINS.includes(role));
+      const stays = isAsNew(copy, found) && (!older || NEWEST_WINS.includes(role));
       (stays ? keep : replace).push(copy);
     }
   const loss = older ? undefined : (forkOf(copies, found) ?? lossOf({ keep, replace }, found));
   return loss ?? { keep, replace };
+}
+
+/** The mesh has what the copy has, and perhaps more. */
+export function isAsNew(copy: StreamCopy, { streams }: Found): boolean {
+  const now = streams.get(placeOf(copy));
+  const isAhead = now !== undefined && now.lastSeq >= copy.head.state.last_seq;
+  // The revisions of leases are compared across buckets that were made anew.
+  return isAhead && (copy.role === 'lease' || isLifeOf(copy, now));
 }
 
 /** Sequences say which is newer only as long as one history is the beginning of the other. */
@@ -95,10 +99,6 @@ function isBeyond(c: StreamCopy, { streams }: Found): boolean {
   if (now === undefined) return false;
   return now.incarnation !== c.incarnation || now.lastSeq > (c.lastSeqMax ?? c.head.state.last_seq);
 }
-
-/** For keys that come from the backup: whether the mesh went on after it. */
-export const isBesideOlderKeys = ({ keep }: Plan, found: Found): boolean =>
-  keep.some((c) => (c.role === 'acl' || c.role === 'chat') && isBeyond(c, found));
 
 /**
  * Registers that go back beside newer posts, which would go to who had left, or might not read them any more.
@@ -148,7 +148,8 @@ export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
     warnings.push(
       'dead letters have gone since the backup: one that was retried and not yet confirmed is lost with the member store',
     );
-  if (goesBack('inbox') && [...kept('members'), ...kept('acl')].some((c) => isBeyond(c, found)))
+  const hasNewerRows = [...kept('members'), ...kept('acl')].some((c) => isBeyond(c, found));
+  if (goesBack('inbox') && !goesBack('chat') && hasNewerRows)
     warnings.push(
       'the member store goes back beside newer memberships or rights: it lacks the older posts that a join since has caught up, and mentions that are withheld now',
     );

@@ -47,11 +47,10 @@ import {
 import { sealIfNew } from './copied-store.ts';
 import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
 import { forksOf } from './forks.ts';
-import { alignKeys, putKeys, requireSameKeys, takeKeysBack } from './keys.ts';
+import { addLaterKeys, meetNewerRights, putKeys, requireSameKeys, takeKeysBack } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import {
   type Found,
-  isBesideOlderKeys,
   isForked,
   olderThanPosts,
   placeOf,
@@ -100,6 +99,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       return report(
         ctx,
         set,
+        f,
         set.streams.map((s) => told(s, 'would-restore')),
       );
     if (isNew) putKeys(ctx, set);
@@ -118,7 +118,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       const mesh = openMeshContext(ctx);
       sealIfNew(mesh);
       const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
-      return report(ctx, set, back.streams, isNew || back.hasRevoked);
+      return report(ctx, set, f, back.streams, isNew || back.hasRevoked);
     } catch (e) {
       if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
       throw e;
@@ -139,6 +139,8 @@ async function bringBack(
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
   const found = await lookAt(links, set, isRootMarked(ctx.paths));
+  const keys = { mesh: ctx, links, set, isDryRun: f.dryRun === true };
+  await meetNewerRights(keys, found);
   const lossless = planRestore(set.streams, found, false);
   const isResumed = typeof lossless !== 'string' && hasGoneBack(ctx.paths, set);
   const plan = f.older && !isResumed ? planRestore(set.streams, found, true) : lossless;
@@ -176,19 +178,9 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
-  // The mark outlasts a restore that has put the keys back and was refused or cut off. A broker elsewhere knows who is revoked.
-  const areKeysOlder =
-    isRootMarked(ctx.paths) && ctx.record.broker === 'own' && isBesideOlderKeys(plan, found);
-  if (areKeysOlder)
-    ctx.out.warn(
-      'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not cotal evict --revoke, nor that of a key which was given and replaced since',
-    );
-  if (f.dryRun) return { streams: coming, hasRevoked: false };
-  const keptRights = plan.keep.find((s) => s.role === 'acl');
-  const hasRevoked = await alignKeys(ctx, links, set, {
-    areRightsPutBack: keptRights === undefined,
-    rightsKeptBehind: areKeysOlder ? keptRights?.head.state.last_seq : undefined,
-  });
+  const areRightsPutBack = replace.some((s) => s.role === 'acl');
+  const hasRevoked = await addLaterKeys(keys, areRightsPutBack);
+  if (f.dryRun) return { streams: coming, hasRevoked };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
   const done: Restored[] = [];
@@ -237,21 +229,21 @@ async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy)
 function report(
   ctx: Context,
   set: BackupSet,
+  { dryRun }: RestoreFlags,
   streams: readonly Restored[],
   withKeys = false,
 ): number {
   const value = { taken_at: new Date(set.takenAt).toISOString(), streams };
   const changed = streams.filter((s) => s.result !== 'kept');
   const names = [...(withKeys ? ['the keys'] : []), ...changed.map((s) => s.name)];
-  const isDone = withKeys || changed.some((s) => s.result === 'restored');
   const what = changed.length === streams.length ? 'everything' : names.join(', ');
   const when = `${value.taken_at}, ${ago(Date.now() - set.takenAt)} old`;
   ctx.out.data(value, () =>
     ctx.out.runnable(
       names.length === 0
         ? 'nothing to do: the mesh has all of it, as new or newer. To go back all the same: cotal restore DIR --older'
-        : `${isDone ? 'brought back' : 'would bring back'} ${what} as of ${when}` +
-            (isDone ? '\neach was read back; now: cotal up' : ''),
+        : `${dryRun ? 'would bring back' : 'brought back'} ${what} as of ${when}` +
+            (dryRun ? '' : '\neach was read back; now: cotal up'),
     ),
   );
   return names.length === 0 ? NOTHING_DONE : 0;
