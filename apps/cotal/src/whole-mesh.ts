@@ -170,7 +170,7 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
     for (const account of ACCOUNTS) {
       const link = await links.provisionerOf(account);
       const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
-      reports.push(...proved(await once(link, make)));
+      reports.push(...proved(await once(link, make)).map((r) => against(found, r)));
     }
     // The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream.
     const unfit = reports.filter((r) => r.kind === 'mismatch' && TIMER_ROLES.includes(r.role));
@@ -191,6 +191,13 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
     for (const r of changed) mesh.out.note(`${r.name}: ${r.kind}`);
     return { found, isChanged: changed.length > 0 };
   });
+}
+
+/** A try that is repeated finds in order what the one before has made. */
+function against(found: readonly StreamReport[], now: StreamReport): StreamReport {
+  const before = found.find((r) => r.name === now.name && r.account === now.account);
+  if (now.kind !== 'same' || before === undefined || before.kind === 'same') return now;
+  return { ...now, kind: before.kind === 'mismatch' ? 'repaired' : 'created' };
 }
 
 async function ensureManager(mesh: MeshContext): Promise<ManagerStep> {

@@ -1,12 +1,13 @@
 // What could not be read, as during an election, is not taken for absent.
 import path from 'node:path';
 import { Bucket, BucketView, JetStreamApi, Link, NO_STREAM } from '@plane3/link';
-import { done, unknown } from '@plane3/protocol';
+import { bucketStream, done, unknown } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
-import { openContext, openMeshContext } from '../src/context.ts';
+import { openContext, openMeshContext, withAdmin } from '../src/context.ts';
 import { Output } from '../src/output.ts';
+import { proved } from '../src/proved.ts';
 import { provision } from '../src/whole-mesh.ts';
 import { Mesh } from './cli.ts';
 import { leaveForeignLease } from './foreign-lease.ts';
@@ -71,4 +72,28 @@ test('a start asks a cluster again that is not ready, at each of its steps', asy
   );
   expect(asked).toBe(8);
   expect(defaults).toHaveBeenCalledTimes(3);
+});
+
+test('what a start has made anew is told, though the answer was lost and it asked again', async () => {
+  const opened = openMeshContext(context());
+  const records = bucketStream(opened.names.buckets.records);
+  await withAdmin(opened, async (links) =>
+    proved(
+      await new JetStreamApi(await links.get('restorer-vault')).call(
+        `STREAM.DELETE.${records}`,
+        {},
+      ),
+    ),
+  );
+  const { call } = JetStreamApi.prototype;
+  vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
+    this: JetStreamApi,
+    ...args
+  ) {
+    const answer = await call.apply(this, args);
+    return args[0] === `STREAM.CREATE.${records}` ? unknown('timeout') : answer;
+  });
+  const warn = vi.spyOn(opened.out, 'warn').mockReturnValue();
+  expect(await provision(opened, false)).toMatchObject({ isChanged: true });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('the checkpoints were lost'));
 });

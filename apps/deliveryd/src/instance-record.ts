@@ -36,8 +36,9 @@ export async function recordInstance(
     const now = await bucket.get(`${key}.status`);
     if (now.kind !== 'done') return now;
     const recorded = now.value === undefined ? -1 : epochOf(now.value.value);
-    if (recorded === Number(epoch) && attempt > 0) return done(undefined);
-    if (recorded >= Number(epoch)) return refused('superseded', `epoch ${recorded} is recorded`);
+    // By a write whose answer was lost, or by a try of this term that failed later.
+    if (recorded === Number(epoch)) return done(undefined);
+    if (recorded > Number(epoch)) return refused('superseded', `epoch ${recorded} is recorded`);
     const put = await bucket.put(`${key}.status`, status, now.value?.revision ?? 0);
     if (put.kind === 'done') return done(undefined);
     if (put.kind === 'refused' && put.reason !== 'wrong-sequence') return put;

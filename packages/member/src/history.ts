@@ -41,7 +41,7 @@ const MAKE_TRIES_MAX = 5;
 const MAKE_AGAIN_MS = 20;
 /** Junk that one read passes over: it takes the place of no post. */
 const UNCOUNTED_MAX = 1_000;
-/** A read that falls short waits some seconds for the rest: so there are five at most. */
+/** A read that falls short waits some seconds for the rest: so there are six at most. */
 const REACH_GROWS_BY = 8;
 const TOO_MUCH_JUNK = unknown('too much junk lies among the posts');
 const SHARED = unknown('another process reads the history of this lifecycle');
@@ -135,11 +135,16 @@ export class HistoryReader {
     if (total.value === 0 || last === 0) return done({ posts: [], more: total.value > 0 });
     const { upTo } = range;
     if (upTo === 0) return done({ posts: [], more: false });
-    // From the middle of a stream the broker may count junk too: then the posts begin further back.
     const reachMax = last + UNCOUNTED_MAX;
-    for (let reach = last; ; reach = Math.min(reachMax, REACH_GROWS_BY * reach)) {
+    let reach = last;
+    let beyondAtFirst = 0;
+    for (let reads = 1; ; reads++) {
       const beyond = upTo === undefined ? done(0) : await this.#begin(channel, from(upTo + 1));
       if (beyond.kind !== 'done') return beyond;
+      // The posts begin further back by those that came meanwhile, or by junk, which the broker may count from the middle of a stream.
+      const came = reads === 2 ? beyond.value - beyondAtFirst : 0;
+      if (reads === 1) beyondAtFirst = beyond.value;
+      else reach = Math.min(reachMax, came > 0 ? reach + 2 * came : REACH_GROWS_BY * reach);
       const count = Math.min(total.value, beyond.value + reach);
       const at = count < total.value ? await this.#startOf(channel, count, upTo) : done(1);
       if (at.kind !== 'done') return at;

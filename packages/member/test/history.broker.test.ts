@@ -4,6 +4,7 @@ import { chatFilter, done, historyDurable, refused } from '@plane3/protocol';
 import { failReads, type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HistoryReader } from '../src/history.ts';
+import { PullConsumer } from '../src/pull.ts';
 import {
   ALICE,
   handOver,
@@ -95,6 +96,24 @@ test('nothing above the frontier, wherever it lies', async () => {
     more: false,
   });
   expect(await read({ last: 2, upTo: 0 })).toEqual({ seqs: [], more: false });
+});
+
+test('a post that comes during a read displaces none below the frontier, and is not taken for junk', async () => {
+  const post = () => postAs(publisher, messageOf({ channel: 'busy' }));
+  const posts: number[] = [];
+  for (let i = 0; i < 60; i++) posts.push(await post());
+  const { consumerCreate } = JetStreamApi.prototype;
+  let made = 0;
+  const making = vi.spyOn(JetStreamApi.prototype, 'consumerCreate');
+  making.mockImplementation(async function (this: JetStreamApi, ...args) {
+    if (++made === 3) await post(); // while the start is looked for
+    return consumerCreate.apply(this, args);
+  });
+  const pulls = vi.spyOn(PullConsumer.prototype, 'pull');
+  onTestFinished(() => void vi.restoreAllMocks());
+  const got = await read({ last: 10, upTo: posts.at(-1) }, 'busy');
+  expect(got).toEqual({ seqs: posts.slice(-10), more: true });
+  expect(pulls.mock.calls.reduce((n, [{ batch }]) => n + batch, 0)).toBeLessThan(30);
 });
 
 test("the stream's end is known without the right to look at it, and no consumer is left", async () => {
