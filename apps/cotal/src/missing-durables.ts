@@ -28,15 +28,17 @@ export async function ensureDurables(
 ): Promise<boolean> {
   const { out } = mesh;
   const link = await links.get('provisioner');
+  const skipped = new Set<string>(); // by any of the tries
   const make = () =>
     onceReady(link, async () => {
       const agents = await new Agents(links).list();
       if (agents.kind !== 'done') return agents;
-      return makeMissingDurables(links, agents.value, (m) => out.warn(skippedText(m)), wish);
+      return makeMissingDurables(links, agents.value, (m) => skipped.add(skippedText(m)), wish);
     });
   let made = await make();
   if (made.kind === 'refused' && (await removeUnloaded(mesh, new JetStreamApi(link))))
     made = await make();
+  for (const text of skipped) out.warn(text);
   if (made.kind !== 'done') {
     const why = made.kind === 'unknown' ? made.cause : made.detail;
     out.warn(

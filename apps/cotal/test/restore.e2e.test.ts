@@ -145,8 +145,8 @@ it('keys that come back beside newer rights let in nobody whom those have shut o
   const { mesh, folder } = await meshes();
   const mayEnter = await shutOutSince(mesh, folder);
   await mesh.ok('agent', 'renew', 'bob'); // neither his row nor his file tells of the old key now
-  await mesh.ok('agent', 'add', 'amy', '--read', 'a', '--write', 'a');
-  await mesh.ok('post', 'a', 'newer', '--as', 'amy');
+  await mesh.ok('agent', 'add', 'eve', '--read', 'b', '--write', 'b'); // another one
+  await mesh.ok('post', 'b', 'newer', '--as', 'eve');
   await mesh.ok('down');
   const paths = spacePaths(mesh.root, 'main');
   const vault = new TrustStore(mesh.root).open('main').accountKey('vault');
@@ -160,7 +160,7 @@ it('keys that come back beside newer rights let in nobody whom those have shut o
   expect(stderr).toMatch(/may be lost with the keys.*--keep-posts/s);
   await mesh.ok('up', '--accept-recreated');
   expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
-  await mesh.ok('join', 'b', '--as', 'bob');
+  for (const name of ['bob', 'eve']) await mesh.ok('join', 'b', '--as', name);
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {

@@ -143,6 +143,18 @@ test('a missing durable is made with no write to the rights, and a renewal learn
   expect(await owed('cid')).toBe(1);
 });
 
+test('direct messages that are skipped are told of, also where nobody learns that the durable was made', async () => {
+  const agent = await addAmidMail('unplaced');
+  await loseDurable(agent);
+  const rows = [{ ...agent, row: { ...agent.row, directBegin: undefined } }];
+  const making = vi.spyOn(JetStreamApi.prototype, 'durableCreate');
+  making.mockResolvedValueOnce({ kind: 'unknown', cause: 'timeout' });
+  const onSkip = vi.fn();
+  expect(await makeMissingDurables(links, rows, onSkip)).toMatchObject({ kind: 'unknown' });
+  making.mockRestore();
+  expect(onSkip.mock.calls).toEqual([[agent.lifecycle]]);
+});
+
 test('nothing in a restored stream that ends before a lifecycle began is for it', async () => {
   const cid = await addAmidMail('cid');
   await rewrite(cid, { ...cid.row.directBegin, at: Date.now() + 1_000 });

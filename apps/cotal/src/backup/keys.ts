@@ -5,7 +5,13 @@ import { credentialFacts } from '@plane3/link';
 import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import { type BackupSet, COTAL_FOLDER, PROFILES, TrustStore, writeSecretFile } from '@plane3/space';
 import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
-import { agentFiles, type Context, lifecycleOfFile, type MeshContext } from '../context.ts';
+import {
+  agentFiles,
+  type Context,
+  knownAgents,
+  lifecycleOfFile,
+  type MeshContext,
+} from '../context.ts';
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
 import { proved } from '../proved.ts';
 import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
@@ -32,8 +38,11 @@ const filesIn = (ctx: Context, set: BackupSet, folder: string) =>
  */
 export function putKeys(ctx: Context, set: BackupSet): void {
   markOlderKeys(ctx.paths);
+  // Of an agent that was retired and added again since, the file written last would count.
+  const known = new Set<string | undefined>(knownAgents(ctx));
   for (const { target, bytes } of filesOf(ctx, set).toReversed())
-    if (!existsSync(target)) writeSecretFile(target, bytes);
+    if (!existsSync(target) && !known.has(lifecycleOfFile(target)?.actor))
+      writeSecretFile(target, bytes);
 }
 
 /** Of a restore that cannot be made in this root, and has changed no stream. */

@@ -90,10 +90,11 @@ export async function makeMissingDurables(
   const steps = living.map(({ lifecycle, row }) => async () => {
     const begin = beginIn(info.value, row.directBegin, dmIncarnation);
     const config = directDurableConfig(names, lifecycle, begin?.frontier ?? lastSeq);
-    const dm = await ensureDurable(api, names.streams.dm, config, { makes });
-    if (dm.kind === 'done' && dm.value === 'made' && begin === undefined && messages > 0)
-      onSkip(lifecycle);
-    return dm;
+    // Before: where the answer is lost, the next try finds it there.
+    const onMaking = (): void => {
+      if (begin === undefined && messages > 0) onSkip(lifecycle);
+    };
+    return ensureDurable(api, names.streams.dm, config, { makes, onMaking });
   });
   for (const role of new Set(living.flatMap((a) => a.row.role ?? [])))
     steps.push(() =>
@@ -202,7 +203,7 @@ async function ensureDurable(
   api: JetStreamApi,
   stream: string,
   config: DurableConfig,
-  { bringsBack = true, makes = true } = {},
+  { bringsBack = true, makes = true, onMaking = (): void => undefined } = {},
 ): Promise<Outcome<'made' | 'found' | 'missing', ApiRefusal>> {
   const known = await api.consumerInfo(stream, config.durable_name);
   if (known.kind === 'done') {
@@ -212,6 +213,7 @@ async function ensureDurable(
   }
   if (known.kind === 'unknown' || known.reason !== 'not-found') return known;
   if (!makes) return done('missing');
+  onMaking();
   const made = await api.durableCreate(stream, config as NamedConsumerConfig);
   if (made.kind === 'done') return done('made');
   // The daemon makes missing ones too, and may have been first, with settings of its own.
