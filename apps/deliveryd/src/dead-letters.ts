@@ -294,6 +294,11 @@ export class DeadLetterBook {
       if (stored.kind !== 'done') return stored;
       ids.value.add(entry.entryId);
     } else {
+      const { api, names } = this.#p;
+      const stored = await api.atSeq(names.streams.inbox, there.value.facts.storeSeq);
+      if (stored.kind !== 'done') return stored;
+      if (stored.value === undefined || Buffer.compare(stored.value.body, entry.body) !== 0)
+        return done({ id, result: 'leaving', detail: 'another entry has its id until confirmed' });
       // By an earlier try, perhaps, that nobody answered for: then the reader was not told.
       this.#noteStored({ ...entry, ...there.value.facts }, id);
     }

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
-import { NAMES, World } from './world.ts';
+import { must, NAMES, World } from './world.ts';
 
 let world: World;
 let sender: IssuedAgent;
@@ -197,4 +197,24 @@ test('a letter that is too large to go back keeps no other from being retried', 
   const { results } = await world.ask('dead-letter-retry', { ids: await idsOf(agent) });
   expect(results.map((r) => r.result)).toEqual(['no-entry', 'retried']);
   expect(await idsOf(agent)).toHaveLength(1);
+});
+
+test('a letter waits while another post has its id, as where the channel stream has gone back', async () => {
+  const [agent] = await refusing('m21', 'older');
+  await expect.poll(() => entriesOf(world, agent)).toBe(0);
+  const [id = 0] = await idsOf(agent);
+  const vault = await world.links.get('delivery-vault');
+  const older = must(await new JetStreamApi(vault).atSeq(NAMES.streams.dead, id));
+  if (older === undefined) throw new Error('no letter');
+  const headers = older
+    .headerNames()
+    .filter((name) => !name.startsWith('Nats-'))
+    .map((name) => [name, older.header(name) ?? ''] as const);
+  const newer = Buffer.from(Buffer.from(older.body).toString().replace('older', 'newer'));
+  const publisher = new Publisher(vault);
+  const { seq } = must(await publisher.publish(older.subject, newer, headers));
+  publisher.close();
+  const { results } = await world.ask('dead-letter-retry', { ids: [id, seq] });
+  expect(results.map((r) => r.result)).toEqual(['retried', 'leaving']);
+  expect(await idsOf(agent)).toEqual([seq]);
 });
