@@ -214,18 +214,21 @@ export interface BrokerStep {
   readonly started: boolean;
 }
 
-/** The broker of this mesh runs afterwards, on the recorded port; the record is written. */
+/**
+ * The broker of this mesh runs afterwards, on the recorded port; the record is written. `isHidden`: one that
+ * has to be started listens on a free port of the loopback instead, which only the answer tells.
+ */
 export async function ensureBroker(
   ctx: Context,
   wanted: MeshRecord,
   trust: Trust | undefined,
-  { agentsBytesMin = 0, payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT } = {},
+  { agentsBytesMin = 0, payloadBytesMax = PAYLOAD_BYTES_MAX_DEFAULT, isHidden = false } = {},
 ): Promise<BrokerStep> {
   if (wanted.broker === 'external') {
     writeMeshRecord(ctx.root, wanted);
     return { record: wanted, started: false };
   }
-  // One that takes more is for a restore alone. If that was cut off, agents could post as much (ADR 83).
+  // One that takes more, or is hidden, is for a restore alone. If that was cut off, agents could post as much (ADR 83).
   const widened = path.join(ctx.paths.brokerFolder, 'widened');
   if (existsSync(widened)) await stopOwnBroker(ctx).then(() => rmSync(widened));
   const before = readMeshRecord(ctx.root, ctx.space);
@@ -246,8 +249,8 @@ export async function ensureBroker(
   }
   requireOwnMesh(ctx.paths.jetStreamFolder);
   await requireCertificate(wanted);
-  const host = wanted.listen ?? HOST;
-  const port = isNew && wanted.server.endsWith(':0') ? -1 : wanted.ports.client;
+  const host = isHidden ? HOST : (wanted.listen ?? HOST);
+  const port = isHidden || (isNew && wanted.server.endsWith(':0')) ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
   requireWholeStore(ctx);
@@ -265,7 +268,7 @@ export async function ensureBroker(
     ...storeSettings(ctx.paths.jetStreamFolder, trust?.accountKey('space'), agentsBytesMin),
     ...(tls === undefined ? {} : { tls: { ...tls, handshakeFirst } }),
   });
-  if (payloadBytesMax > PAYLOAD_BYTES_MAX_DEFAULT) writeFileSync(widened, '');
+  if (isHidden || payloadBytesMax > PAYLOAD_BYTES_MAX_DEFAULT) writeFileSync(widened, '');
   writeFileSync(ctx.paths.brokerConfig, config, { mode: 0o600 });
   const binary = await locateBroker({ log: (line) => ctx.out.note(line) });
   if (trust !== undefined) warnOfXfs(ctx, wanted.sync, binary.version);
@@ -295,8 +298,8 @@ export async function ensureBroker(
   });
   await requireNoneDeleted(ctx, 'ready');
   noteStoreRead(ctx.paths);
-  const record = located(wanted, running.record.port);
-  writeMeshRecord(ctx.root, record);
+  const record = located(isHidden ? { ...wanted, listen: HOST } : wanted, running.record.port);
+  writeMeshRecord(ctx.root, isHidden ? wanted : record);
   return { record, started: true };
 }
 

@@ -201,6 +201,14 @@ test.each([
   );
 });
 
+test('posts that came while the memberships were given up are warned of', () => {
+  const [plan, found] = without(['members']);
+  const isWarned = () => warningsOf(plan, found).some((w) => w.includes('were copied to nobody'));
+  expect(isWarned()).toBe(false);
+  found.streams.set('vault members', standing({ incarnation: 'i2', lastSeq: 0, messages: 0 }));
+  expect(isWarned()).toBe(true);
+});
+
 test("the daemon's fence among the dead letters is not taken for one that has gone", () => {
   const [{ keep, replace }, found] = without(['inbox'], {
     ...AS_COPIED,

@@ -121,9 +121,12 @@ async function shutOutSince(mesh: Mesh, folder: string) {
 }
 const BOTH_REFUSED = ['credential-refused', 'credential-refused'];
 
-const diesBehind = (file: string) => `const fs = require('node:fs');
-const { renameSync } = fs;
-fs.renameSync = (a, b) => (renameSync(a, b), b === ${JSON.stringify(file)} && process.kill(process.pid, 9));`;
+const DIES_AT_CONNECT = `const { prototype } = require('node:net').Socket;
+const { write } = prototype;
+prototype.write = function (bytes, ...more) {
+  if (Buffer.from(bytes).includes('"jwt"')) process.kill(process.pid, 'SIGKILL');
+  return write.call(this, bytes, ...more);
+};`;
 
 it('a later backup brings its revocations and credentials into a root that has those of an earlier one', async () => {
   const { mesh, other, folder } = await meshes();
@@ -153,8 +156,8 @@ it('keys that come back beside newer rights let in nobody whom those have shut o
   const members = streamFolder(paths.jetStreamFolder, vault, bucketStream(names.buckets.members));
   for (const lost of [paths.authFolder, paths.resolverFolder, members])
     rmSync(lost, { recursive: true });
-  const killed = mesh.startAfter(diesBehind(paths.trustFile), 'restore', folder);
-  await killed.exit();
+  await mesh.startAfter(DIES_AT_CONNECT, 'restore', folder).exit();
+  expect(await mayEnter(mesh)).toEqual(['broker-unreachable', 'broker-unreachable']);
   expect((await mesh.run('up', '--accept-recreated')).stderr).toContain('finish it: cotal restore');
   const { stderr } = await mesh.run('restore', folder);
   expect(stderr).toMatch(/may be lost with the keys.*--keep-posts/s);

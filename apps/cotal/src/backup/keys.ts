@@ -3,7 +3,14 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { credentialFacts } from '@plane3/link';
 import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
-import { type BackupSet, COTAL_FOLDER, PROFILES, TrustStore, writeSecretFile } from '@plane3/space';
+import {
+  type BackupSet,
+  COTAL_FOLDER,
+  PROFILES,
+  type StreamCopy,
+  TrustStore,
+  writeSecretFile,
+} from '@plane3/space';
 import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
 import {
   agentFiles,
@@ -13,9 +20,11 @@ import {
   type MeshContext,
 } from '../context.ts';
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
+import { namesIn } from '../names-in.ts';
 import { proved } from '../proved.ts';
+import { accountsFolder } from '../store-files.ts';
 import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
-import { type Found, isAsNew } from './plan.ts';
+import { type Found, isAsNew, isForked, isMadeAnew } from './plan.ts';
 
 /** The keys of a root in a restore. A key has the rights that it was signed with, whatever the rows say, until it is revoked (ADR 121). */
 
@@ -32,11 +41,22 @@ function filesOf({ root }: Context, set: BackupSet): { target: string; bytes: Bu
 const filesIn = (ctx: Context, set: BackupSet, folder: string) =>
   filesOf(ctx, set).filter(({ target }) => path.dirname(target) === folder);
 
+/** Of which the store of an own broker has streams. */
+export const storedAccounts = ({ paths }: Context): string[] => {
+  const folder = accountsFolder(paths.jetStreamFolder);
+  return namesIn(folder).filter((name) => namesIn(path.join(folder, name, 'streams')).length > 0);
+};
+
 /**
  * Into a root that has no such space; what it still has is newer. The trust file is the first of a backup
  * and is put last: cut off before it, all of this is done again, or revoked keys would be let in.
  */
 export function putKeys(ctx: Context, set: BackupSet): void {
+  const stored = storedAccounts(ctx);
+  if (stored.length > 0 && !stored.includes(set.account))
+    throw ofAnotherMesh(
+      `${ctx.root} has the store of another mesh, whose keys are in its own backup`,
+    );
   markOlderKeys(ctx.paths);
   // Of an agent that was retired and added again since, the file written last would count.
   const known = new Set<string | undefined>(knownAgents(ctx));
@@ -54,11 +74,16 @@ export function takeKeysBack({ paths }: Context): void {
 export function requireSameKeys(ctx: Context, set: BackupSet): void {
   const trust = new TrustStore(ctx.root).open(ctx.space);
   if (trust.accountKey('space') === set.account) return;
-  throw new Plane3Error('failed-precondition', {
-    detail: `${ctx.root} has a space of that name with other keys: the agents of the backup could not enter it`,
-    help: `restore it into another folder: cotal restore DIR --root OTHER`,
-  });
+  throw ofAnotherMesh(
+    `${ctx.root} has a space of that name with other keys: the agents of the backup could not enter it`,
+  );
 }
+
+const ofAnotherMesh = (detail: string): Plane3Error =>
+  new Plane3Error('failed-precondition', {
+    detail,
+    help: 'restore it into another folder: cotal restore DIR --root OTHER',
+  });
 
 interface Restoring {
   readonly mesh: MeshContext;
@@ -81,16 +106,16 @@ export async function meetNewerRights(r: Restoring, found: Found): Promise<void>
       'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not that of an eviction, nor of a key which was given and replaced since. If the $SYS key was changed since, change it again: cotal creds rotate-sys',
     );
   if (r.isDryRun) return;
-  const rights = set.streams.find((s) => s.role === 'acl' && isAsNew(s, found));
+  const rights = set.streams.find((s) => s.role === 'acl');
   await tellingBroker(r, async () => {
     adoptRevocations(r); // it may be a later backup than the one that was cut off
-    if (mayBeLost && rights !== undefined) await revokeReplaced(r, rights.head.state.last_seq);
+    if (mayBeLost && rights !== undefined) await revokeReplaced(r, rights, found);
   });
   markRoot(mesh.paths);
 }
 
-/** What a backup has that is later than the root's keys; before a post is back. Answers whether it has revocations. */
-export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Promise<boolean> {
+/** What a backup has that is later than the root's keys; before a post is back. Answers whether there is any. */
+export async function addLaterKeys(r: Restoring): Promise<boolean> {
   const { mesh, links, set } = r;
   const { trustFile, revokedFolder } = mesh.paths;
   // Nothing but a rotation changes that file, and it does not say when.
@@ -105,10 +130,10 @@ export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Pro
   const isLater = filesIn(mesh, set, revokedFolder).some(({ target, bytes }) =>
     links.trust.lacksRecorded(path.basename(target), bytes),
   );
-  if (r.isDryRun) return isLater;
-  await tellingBroker(r, () => adoptRevocations(r));
-  if (areRightsPutBack || isLater) await putCredentials(r);
-  return isLater;
+  if (!r.isDryRun) await tellingBroker(r, () => adoptRevocations(r));
+  const lacking = await lackingCredentials(r);
+  if (!r.isDryRun) for (const { file, bytes } of lacking) writeSecretFile(file, bytes);
+  return isLater || lacking.length > 0;
 }
 
 function adoptRevocations({ mesh, links, set }: Restoring): void {
@@ -141,18 +166,19 @@ async function copiedCredentials({ mesh, set }: Restoring) {
   return copied;
 }
 
-/** In the place of those that are missing or revoked, or were renewed. */
-async function putCredentials(r: Restoring): Promise<void> {
+/** Those of the backup whose files the root has lost, or has with a revoked key, or as they were before a renewal. */
+async function lackingCredentials(r: Restoring) {
   const revoked = r.links.trust.revocations('space');
   const isValid = ({ facts }: Filed): boolean => !(facts.userKey in revoked);
   const own = (await readFiled(agentFiles(r.mesh))).filter(isValid);
-  const ownOf = new Map(own.map((f) => [f.file, f.facts]));
-  for (const { file, facts, bytes } of (await copiedCredentials(r)).filter(isValid)) {
-    const had = ownOf.get(file);
-    const isRenewed =
-      had?.userKey === facts.userKey && (had.expiresAtMs ?? 0) < (facts.expiresAtMs ?? 0);
-    if (had === undefined || isRenewed) writeSecretFile(file, bytes);
-  }
+  const ownOf = new Map(own.map((f) => [f.lifecycle.actor, f.facts]));
+  return (await copiedCredentials(r)).filter(isValid).filter(({ lifecycle, facts }) => {
+    const had = ownOf.get(lifecycle.actor);
+    const endsMs = facts.expiresAtMs ?? 0;
+    // The revocation of one that has long ended is forgotten.
+    if (had === undefined) return endsMs >= r.links.trust.forgottenBeforeMs();
+    return had.userKey === facts.userKey && (had.expiresAtMs ?? 0) < endsMs;
+  });
 }
 
 /** A row does not say which of its keys were revoked: all but the last may have had other rights. */
@@ -160,11 +186,15 @@ const replacedKeys = ({ row }: Agent) =>
   row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys;
 
 /** What the rights tell of the revocations that were lost with the keys. */
-async function revokeReplaced(r: Restoring, copiedRevision: number): Promise<void> {
+async function revokeReplaced(r: Restoring, rights: StreamCopy, found: Found): Promise<void> {
   const { mesh, links } = r;
+  const areOthers = isMadeAnew(rights, found) || isForked(rights, found);
+  if (!areOthers && !isAsNew(rights, found)) return; // the backup knows more
+  const copiedRevision = areOthers ? 0 : rights.head.state.last_seq;
   const agents = proved(await new Agents(links).list());
   for (const k of agents.filter((a) => a.revision > copiedRevision).flatMap(replacedKeys))
     links.trust.revoke('space', k.key, k.expiresAt);
+  if (areOthers) return; // they need not know the agents of the backup
   const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
   // A row forgets a key that is revoked, which may have been renewed before.
   const untilMs = Date.now() + PROFILES.agent.lifetimeMs;

@@ -85,13 +85,14 @@ function forkOf(copies: readonly StreamCopy[], found: Found): string | undefined
   return `the mesh and this backup have gone different ways since a restore or a copy of its folder: in ${names.join(', ')} each has what the other lacks`;
 }
 
-/** The messages of a stream that was made in the place of the copy's. */
-function takenAnew(copy: StreamCopy, { streams }: Found): number {
+/** The mesh has a stream that was made in the place of the copy's. */
+export function isMadeAnew(copy: StreamCopy, { streams }: Found): boolean {
   const now = streams.get(placeOf(copy));
-  return now === undefined || now.incarnation === RESTORING || isLifeOf(copy, now)
-    ? 0
-    : now.messages;
+  return now !== undefined && now.incarnation !== RESTORING && !isLifeOf(copy, now);
 }
+
+const takenAnew = (copy: StreamCopy, found: Found): number =>
+  isMadeAnew(copy, found) ? (found.streams.get(placeOf(copy))?.messages ?? 0) : 0;
 
 /** Of one that is kept: it has taken messages since it was copied. Behind a repaired end they may have the sequences of the copy's. */
 function isBeyond(c: StreamCopy, { streams }: Found): boolean {
@@ -126,6 +127,11 @@ export function warningsOf({ keep, replace }: Plan, found: Found): string[] {
   if (replace.some((c) => c.role === 'members' && !isUnchanged(c, found)))
     warnings.push(
       'memberships go back to the backup: who has joined since is owed nothing, and who has left since is a member again. Look who is: cotal members CH',
+    );
+  const wasGivenUp = (c: StreamCopy): boolean => c.role === 'members' && isMadeAnew(c, found);
+  if (replace.some(wasGivenUp) && kept('chat').some((c) => isBeyond(c, found)))
+    warnings.push(
+      'posts that came while the memberships were made anew were copied to nobody, and no gap is told. Members find them by: cotal history CH --as NAME',
     );
   const mayBeOwed = [...kept('chat'), ...kept('members')].length > 0;
   if (mayBeOwed && replace.some((c) => c.role === 'channels' && !isUnchanged(c, found)))

@@ -18,6 +18,7 @@ import {
   readMeshRecord,
   replicasOf,
   type StreamCopy,
+  serversOf,
   streamsWithDurables,
   TrustStore,
 } from '@plane3/space';
@@ -45,9 +46,23 @@ import {
   requirePeers,
 } from './cluster.ts';
 import { sealIfNew } from './copied-store.ts';
-import { hasGoneBack, isRootMarked, markGoneBack, markRoot, unmarkRoot } from './cut-off.ts';
+import {
+  hasGoneBack,
+  hasOlderKeys,
+  isRootMarked,
+  markGoneBack,
+  markRoot,
+  unmarkRoot,
+} from './cut-off.ts';
 import { forksOf } from './forks.ts';
-import { addLaterKeys, meetNewerRights, putKeys, requireSameKeys, takeKeysBack } from './keys.ts';
+import {
+  addLaterKeys,
+  meetNewerRights,
+  putKeys,
+  requireSameKeys,
+  storedAccounts,
+  takeKeysBack,
+} from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import {
   type Found,
@@ -107,7 +122,10 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
     const needs = readNeeds(from, set.streams);
-    const { started } = await ensureBroker(ctx, record, trust, {
+    const areKeysBack = hasOlderKeys(ctx.paths);
+    const broker = await ensureBroker(ctx, record, trust, {
+      // Whoever was revoked since would be let in, until the rights have told of that.
+      isHidden: areKeysBack && storedAccounts(ctx).length > 0,
       agentsBytesMin: bytesNeeded(ctx.names, set.streams, 'space'),
       payloadBytesMax: payloadBytesFor(needs),
     }).catch((e: unknown) => {
@@ -115,16 +133,17 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       throw e;
     });
     try {
-      const mesh = openMeshContext(ctx);
+      const mesh = { ...openMeshContext(ctx), servers: serversOf(broker.record) };
       sealIfNew(mesh);
       const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
-      return report(ctx, set, f, back.streams, isNew || back.hasRevoked);
+      return report(ctx, set, f, back.streams, areKeysBack || back.hasKeys);
     } catch (e) {
-      if (isNew && isPlane3Error(e) && e.code === 'resource-exhausted') takeKeysBack(ctx);
+      const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
+      if (isNew && isNoPlace) takeKeysBack(ctx);
       throw e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
-      if (started) await stopOwnBroker(ctx);
+      if (broker.started) await stopOwnBroker(ctx);
     }
   });
 }
@@ -134,7 +153,7 @@ async function bringBack(
   links: AdminLinks,
   { set, from, needs }: { set: BackupSet; from: string; needs: Needs },
   f: RestoreFlags,
-): Promise<{ readonly streams: readonly Restored[]; readonly hasRevoked: boolean }> {
+): Promise<{ readonly streams: readonly Restored[]; readonly hasKeys: boolean }> {
   ctx.out.step('looking at what the mesh has');
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
@@ -178,9 +197,8 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
-  const areRightsPutBack = replace.some((s) => s.role === 'acl');
-  const hasRevoked = await addLaterKeys(keys, areRightsPutBack);
-  if (f.dryRun) return { streams: coming, hasRevoked };
+  const hasKeys = await addLaterKeys(keys);
+  if (f.dryRun) return { streams: coming, hasKeys };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
   const done: Restored[] = [];
@@ -216,7 +234,7 @@ async function bringBack(
   sync();
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
-  return { streams: [...keep, ...done], hasRevoked };
+  return { streams: [...keep, ...done], hasKeys };
 }
 
 async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy): Promise<void> {
