@@ -44,9 +44,10 @@ const requirePatterns = (f: AgentFlags): void => {
 };
 
 /** What runs as an agent reads the file of this root at each connect, and goes on with the same key only. */
-const agentsOf = ({ paths }: MeshContext, links: AdminLinks): Agents =>
+const agentsOf = ({ paths, out }: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
     keyOf: (agent) => keptKey(paths.agentCredential(agent), links.trust),
+    onSkip: (agent) => out.warn(skippedText(agent)),
   });
 
 export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags): Promise<void> {
@@ -78,7 +79,6 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   syncStore(mesh);
   report(mesh, issued);
   warnOfStreamInfo(mesh, issued);
-  warnOfSkipped(mesh, issued);
   if (issued.row.smallMessages === undefined)
     mesh.out.note(
       `a hostile agent can damage the broker's store with large messages; unless this one is trusted: cotal agent set ${actor} --small-messages`,
@@ -119,16 +119,11 @@ async function warnOfNamesake(
     );
 }
 
-function warnOfSkipped(mesh: MeshContext, { skipsDirect, lifecycle }: IssuedAgent): void {
-  if (skipsDirect === true) mesh.out.warn(skippedText(lifecycle));
-}
-
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
   const issued = await withAdmin(mesh, async (l) =>
     proved(await agentsOf(mesh, l).renew(localPrincipal(actor))),
   );
   syncStore(mesh);
-  warnOfSkipped(mesh, issued);
   return issued;
 }
 
@@ -160,7 +155,6 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   await within(CREDENTIAL_HELD_MS_MAX, Promise.allSettled([settled, gone]));
   writeCredential(mesh, issued);
   warnOfStreamInfo(mesh, issued);
-  warnOfSkipped(mesh, issued);
   await gone;
   mesh.out.note(
     `what runs as ${actor} was disconnected and has to be started again: its key is new`,

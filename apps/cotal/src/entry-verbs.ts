@@ -164,6 +164,8 @@ export async function onDeadLetters(
   } catch (e) {
     const rest = `up to ${IDS_PER_CALL} more may be ${wanted}: cotal dead-letters list`;
     if (results.length > 0) showPart(rest);
+    else if (isPlane3Error(e) && 'outcome' in e.context)
+      mesh.out.warn(`letters may be ${wanted} all the same: cotal dead-letters list`);
     else if (isPlane3Error(e) && 'shard' in e.context)
       mesh.out.warn(`letters of other shards may be ${wanted}: cotal dead-letters list`);
     throw e;

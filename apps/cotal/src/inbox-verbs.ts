@@ -141,7 +141,7 @@ async function confirm(mesh: MeshContext, item: Item): Promise<void> {
   const confirmed = await item.confirm();
   if (confirmed.kind !== 'done')
     mesh.out.warn(
-      `${placeOf(item)} ${headerText(item.id, ID_SHOWN_BYTES)}: shown, but not confirmed; it will come again`,
+      `${placeOf(item)} ${headerText(item.id, ID_SHOWN_BYTES)}: shown, but not confirmed; it may come again`,
     );
 }
 

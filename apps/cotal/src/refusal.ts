@@ -18,9 +18,14 @@ export function refusalOf(
     code,
     message,
     details,
-  }: Pick<CallFailure, 'message' | 'details'> & { readonly code: ErrorCode },
-  context: { readonly shard?: number } = {},
+    outcome,
+  }: Pick<CallFailure, 'message' | 'details'> & {
+    readonly code: ErrorCode;
+    readonly outcome?: CallFailure['outcome'];
+  },
+  where: { readonly shard?: number } = {},
 ): Plane3Error {
+  const context = outcome === 'unknown' ? { ...where, outcome } : where;
   if (details?.some((d) => d.kind === NO_RESPONDERS_KIND) === true)
     return new Plane3Error('not-serving', { detail: message, context });
   if (details?.some((d) => d.kind === LEASE_UNREAD_KIND) === true)

@@ -9,6 +9,7 @@ import { type Trust, TrustStore } from '@plane3/space';
 import { type AdminLinks, Agents, unheardBrokers } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys, readFiled } from './issued-keys.ts';
+import { skippedText } from './missing-durables.ts';
 import { proved } from './proved.ts';
 import { syncStore } from './unsynced.ts';
 
@@ -26,6 +27,7 @@ const OF_ANY_STEP: readonly ErrorCode[] = [
 /** It knows the keys in the files of this root, too, and those that are connected. */
 export const revokerOf = (mesh: MeshContext, links: AdminLinks): Agents =>
   new Agents(links, {
+    onSkip: (agent) => mesh.out.warn(skippedText(agent)),
     issuedTo: async (who) => {
       const isOwn = (x: { readonly lifecycle: Lifecycle }) => samePrincipal(x.lifecycle, who);
       const filed = issuedKeys(await readFiled(agentFiles(mesh).filter(isOwn)), (what) =>

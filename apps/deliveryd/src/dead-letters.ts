@@ -81,6 +81,8 @@ export class DeadLetterBook {
   readonly #stream: string;
   /** By letter: entries that are being written back into the store, and that the reader was not told of. */
   readonly #writing = new Map<number, StoredEntry>();
+  /** The last removal that nobody answered for: whoever asks again finds the letter gone by it. */
+  #unanswered: LetterDone | undefined;
   /** By member: one thing at a time is done to its letters. */
   readonly #turns = new OneAtATime<LifecycleKey | undefined>();
   /** Under way: whether each is of an entry. */
@@ -145,7 +147,7 @@ export class DeadLetterBook {
 
   drop(id: number): Promise<Outcome<LetterDone>> {
     return this.#withLetter(id, async () => {
-      const gone = await this.#p.api.deleteSeq(this.#stream, id);
+      const gone = await this.#remove({ id, result: 'dropped' });
       if (gone.kind !== 'done') return gone;
       return done({ id, result: gone.value ? 'dropped' : 'not-found' });
     });
@@ -257,7 +259,10 @@ export class DeadLetterBook {
     const ifMine = async (then: typeof act): Promise<Outcome<LetterDone>> => {
       const found = await this.find(id);
       if (found.kind !== 'done') return found;
-      return this.#isMine(found.value) ? then(found.value) : done({ id, result: 'not-found' });
+      const unanswered = this.#unanswered?.id === id ? this.#unanswered : undefined;
+      if (unanswered !== undefined) this.#unanswered = undefined;
+      if (this.#isMine(found.value)) return then(found.value);
+      return done(unanswered ?? { id, result: 'not-found' });
     };
     return ifMine(({ entry }) => this.#turns.run(entry?.entry.member, () => ifMine(act)));
   }
@@ -312,7 +317,13 @@ export class DeadLetterBook {
     if (found.kind !== 'done') return found;
     const there = found.value?.entry;
     const isIt = there?.entryId === entry.entryId && there.storedAt === entry.storedAt;
-    return isIt ? this.#p.api.deleteSeq(this.#stream, id) : done(undefined);
+    return isIt ? this.#remove({ id, result: 'retried' }) : done(undefined);
+  }
+
+  async #remove(as: LetterDone): Promise<Outcome<boolean>> {
+    const gone = await this.#p.api.deleteSeq(this.#stream, as.id);
+    if (gone.kind === 'unknown') this.#unanswered = as;
+    return gone;
   }
 
   async #idsOf(member: LifecycleKey, met: StoresMet): Promise<Outcome<Set<string>>> {

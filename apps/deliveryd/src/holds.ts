@@ -20,6 +20,8 @@ type Hold = z.infer<typeof recordSchema>['holds'][number];
 export class HoldList {
   readonly #bucket: Bucket;
   #holds: readonly Hold[] = [];
+  /** Of whom the bucket may say otherwise. It is not in force, and the next write takes it back. */
+  readonly #unanswered = new Set<LifecycleKey>();
   /** One change at a time: what one reads would take from memory what another has just stored. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -30,15 +32,12 @@ export class HoldList {
   async load(): Promise<Outcome<number>> {
     const found = await this.#bucket.get(HOLDS);
     if (found.kind !== 'done') return found;
-    if (found.value === undefined) {
-      this.#holds = [];
-      return done(0);
-    }
-    const record = parseRecord(recordSchema, found.value.value);
+    const record = found.value ? parseRecord(recordSchema, found.value.value) : { holds: [] };
     // Nothing is released for a row that nobody can read.
     if (record === undefined) return refused('rejected', `${HOLDS} in the state bucket`);
-    this.#holds = record.holds;
-    return done(found.value.revision);
+    const isInDoubt = ([member]: Hold): boolean => this.#unanswered.has(member);
+    this.#holds = [...record.holds.filter((h) => !isInDoubt(h)), ...this.#holds.filter(isInDoubt)];
+    return done(found.value?.revision ?? 0);
   }
 
   isOnHold(member: LifecycleKey, channel: string): boolean {
@@ -56,7 +55,7 @@ export class HoldList {
     const of = channel ?? null;
     const isIt = ([m, c]: Hold): boolean => m === member && c === of;
     return this.#inTurn(() =>
-      this.#change((holds) => {
+      this.#change(member, (holds) => {
         if (holds.some(isIt) === onHold) return undefined;
         const rest = holds.filter((h) => isLive(h[0]) && !isIt(h));
         return onHold ? [...rest, [member, of]] : rest;
@@ -71,7 +70,9 @@ export class HoldList {
   /** Ends all pauses of a retired member. Most have none, and cost the broker nothing. */
   forget(member: LifecycleKey): Promise<Outcome<boolean>> {
     return this.#inTurn(async () =>
-      this.has(member) ? this.#change((holds) => holds.filter(([m]) => m !== member)) : done(false),
+      this.has(member)
+        ? this.#change(member, (holds) => holds.filter(([m]) => m !== member))
+        : done(false),
     );
   }
 
@@ -83,20 +84,24 @@ export class HoldList {
 
   /** `next` answers `undefined` where all is to stay. */
   async #change(
+    member: LifecycleKey,
     next: (holds: readonly Hold[]) => readonly Hold[] | undefined,
   ): Promise<Outcome<boolean>> {
     for (let attempt = 1; ; attempt++) {
       const loaded = await this.load();
       if (loaded.kind !== 'done') return loaded;
-      const holds = next(this.#holds);
-      if (holds === undefined) return done(false);
+      const changed = next(this.#holds);
+      if (changed === undefined && !this.#unanswered.has(member)) return done(false);
+      const holds = changed ?? this.#holds;
       if (holds.length > HOLDS_MAX) return refused('full', `${HOLDS_MAX} pauses at most`);
       const bytes = new TextEncoder().encode(JSON.stringify({ v: 1, holds }));
       const written = await this.#bucket.put(HOLDS, bytes, loaded.value);
       if (written.kind === 'done') {
         this.#holds = holds;
-        return done(true);
+        this.#unanswered.clear();
+        return done(changed !== undefined);
       }
+      if (written.kind === 'unknown') this.#unanswered.add(member);
       if (written.kind === 'unknown' || attempt === WRITE_ATTEMPTS_MAX) return written;
     }
   }

@@ -1,6 +1,6 @@
 import { type Link, openLink, type Transport } from '@plane3/link';
 import { NatsConnectionKicker, NatsConnectionListing } from '@plane3/observer-check/nats';
-import { Plane3Error } from '@plane3/protocol';
+import { type Outcome, Plane3Error } from '@plane3/protocol';
 
 /** Whether the broker lets a new `$SYS` pair do its work, before it takes the place of the old. */
 export async function proveSystemPair(o: {
@@ -38,7 +38,7 @@ export async function proveSystemPair(o: {
   }
 }
 
-const refusedTo = (what: string, answer: object): Plane3Error =>
-  new Plane3Error('credential-refused', {
-    detail: `the new pair may not ${what}: ${JSON.stringify(answer)}; the old one stays`,
+const refusedTo = (what: string, answer: Outcome<unknown>): Plane3Error =>
+  new Plane3Error(answer.kind === 'unknown' ? 'broker-unreachable' : 'credential-refused', {
+    detail: `the new pair could not ${what}: ${JSON.stringify(answer)}; the old one stays`,
   });

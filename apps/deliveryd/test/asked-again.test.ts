@@ -40,7 +40,7 @@ function bookOf() {
   });
   const inStore: HeaderList[] = [];
   const told: number[] = [];
-  const store = { writes: 0, isAtLeader: true, inStore };
+  const store = { writes: 0, isAtLeader: true, inStore, isLetterGone: false, losesDeletes: false };
   const book = new DeadLetterBook({
     cursor: () => ({ incarnation: 'c', seq: Number.MAX_SAFE_INTEGER }),
     registry: {
@@ -51,11 +51,16 @@ function bookOf() {
     },
     api: {
       atSeq: async (stream: string, seq: number) => {
-        if (stream === NAMES.streams.dead) return done(messageOf(entryHeaders(letter)));
+        if (stream === NAMES.streams.dead)
+          return done(store.isLetterGone ? undefined : messageOf(entryHeaders(letter)));
         return done(store.isAtLeader ? messageOf(inStore[seq - FIRST_SEQ] ?? []) : undefined);
       },
-      deleteSeq: async () => done(true),
+      deleteSeq: async () => {
+        store.isLetterGone = store.losesDeletes;
+        return store.losesDeletes ? unknown('timeout') : done(true);
+      },
       nextOf: async () => done(undefined),
+      lastOf: async () => done(undefined),
       hasSubject: async () => done(false),
     } as unknown as JetStreamApi,
     publisher: {
@@ -92,6 +97,21 @@ test('a dead letter that the first try has put back is handed over after the sec
   expect(await book.retry(3, new Map())).toEqual(done({ id: 3, result: 'retried' }));
   expect(told).toEqual([FIRST_SEQ]);
 });
+
+test.each([
+  ['drop', 'dropped'],
+  ['retry', 'retried'],
+] as const)(
+  'a letter that an unanswered %s has removed is %s, and not missed',
+  async (act, result) => {
+    const { book, store } = bookOf();
+    await book.retry(3, new Map());
+    store.losesDeletes = true;
+    expect((await book[act](3, new Map())).kind).toBe('unknown');
+    expect(await book[act](3, new Map())).toEqual(done({ id: 3, result }));
+    expect(await book[act](3, new Map())).toEqual(done({ id: 3, result: 'not-found' }));
+  },
+);
 
 // Seed 100056169: the broker had forgotten the id of the first write, and stored a second entry.
 test.each([

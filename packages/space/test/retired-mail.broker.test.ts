@@ -106,8 +106,9 @@ test('a row without that place learns it at a renewal, or says that mail may be 
   for (const agent of [cid, dan]) await rewrite(agent, undefined);
   value(await agents.renew(cid.lifecycle));
   for (const agent of [cid, dan]) await loseDurable(agent);
-  expect(value(await agents.renew(cid.lifecycle)).skipsDirect).toBeUndefined();
-  expect(value(await agents.renew(dan.lifecycle)).skipsDirect).toBe(true);
+  const onSkip = vi.fn();
+  for (const agent of [cid, dan]) value(await new Agents(links, { onSkip }).renew(agent.lifecycle));
+  expect(onSkip.mock.calls).toEqual([[dan.lifecycle]]);
   expect([await owed('cid'), await owed('dan')]).toEqual([2, 0]);
 });
 

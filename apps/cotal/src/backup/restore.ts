@@ -117,6 +117,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
         f,
         set.streams.map((s) => told(s, 'would-restore')),
       );
+    const wasCutOff = isRootMarked(ctx.paths);
     if (isNew) putKeys(ctx, set);
     requireSameKeys(ctx, set);
     const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
@@ -136,7 +137,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       const mesh = { ...openMeshContext(ctx), servers: serversOf(broker.record) };
       sealIfNew(mesh);
       const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
-      return report(ctx, set, f, back.streams, areKeysBack || back.hasKeys);
+      return report(ctx, set, { ...f, wasCutOff }, back.streams, areKeysBack || back.hasKeys);
     } catch (e) {
       const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
       if (isNew && isNoPlace) takeKeysBack(ctx);
@@ -247,13 +248,14 @@ async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy)
 function report(
   ctx: Context,
   set: BackupSet,
-  { dryRun }: RestoreFlags,
+  { dryRun, wasCutOff }: RestoreFlags & { readonly wasCutOff?: boolean },
   streams: readonly Restored[],
   withKeys = false,
 ): number {
   const value = { taken_at: new Date(set.takenAt).toISOString(), streams };
   const changed = streams.filter((s) => s.result !== 'kept');
   const names = [...(withKeys ? ['the keys'] : []), ...changed.map((s) => s.name)];
+  if (names.length === 0 && wasCutOff) names.push('the rest');
   const what = changed.length === streams.length ? 'everything' : names.join(', ');
   const when = `${value.taken_at}, ${ago(Date.now() - set.takenAt)} old`;
   ctx.out.data(value, () =>

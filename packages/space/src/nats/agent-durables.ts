@@ -4,6 +4,7 @@ import {
   type ConsumerInfo,
   JetStreamApi,
   type NamedConsumerConfig,
+  type StreamInfo,
 } from '@plane3/link';
 import {
   bucketStream,
@@ -19,6 +20,7 @@ import {
   type Outcome,
   type Principal,
   roleDurableConfig,
+  type SpaceNames,
 } from '@plane3/protocol';
 import { type AgentRow, fixedDifferences } from '../agents.ts';
 import { CONSUMERS_MAX } from '../streams.ts';
@@ -29,12 +31,16 @@ import type { AdminLinks } from './links.ts';
 const FOLLOWERS_MAX = 100;
 const DURABLES_AT_ONCE = 16;
 
-/** The hand-over durable of an agent, its direct one, and that of its role; those that are there stay. */
+/**
+ * The hand-over durable of an agent, its direct one, and that of its role; those that are there stay.
+ * @param onSkip as of {@link makeMissingDurables}
+ */
 export async function makeDurables(
   links: AdminLinks,
   member: Lifecycle,
   { role, directBegin }: AgentRow,
-): Promise<Outcome<{ readonly skipsDirect?: true }, ApiRefusal>> {
+  onSkip: (member: Lifecycle) => void,
+): Promise<Outcome<unknown, ApiRefusal>> {
   const { names } = links;
   const api = new JetStreamApi(await links.get('provisioner'));
   const stream = await api.streamInfo(names.streams.dlv);
@@ -48,18 +54,25 @@ export async function makeDurables(
   if (dlv.kind !== 'done') return dlv;
   const frontier = await api.streamInfo(names.streams.dm);
   if (frontier.kind !== 'done') return frontier;
-  const { last_seq: lastSeq, messages } = frontier.value.state;
-  const begin = beginIn(frontier.value, directBegin);
-  const dmConfig = directDurableConfig(names, member, begin?.frontier ?? lastSeq);
-  const dm = await ensureDurable(api, names.streams.dm, dmConfig);
-  if (dm.kind !== 'done') return dm;
-  if (role !== undefined) {
-    const task = await ensureDurable(api, names.streams.task, roleDurableConfig(names, role));
-    if (task.kind !== 'done') return task;
-  }
-  return done(
-    dm.value === 'made' && begin === undefined && messages > 0 ? { skipsDirect: true } : {},
-  );
+  const dm = await ensureDirect(api, names, frontier.value, { member, directBegin, onSkip });
+  if (dm.kind !== 'done' || role === undefined) return dm;
+  return ensureDurable(api, names.streams.task, roleDurableConfig(names, role));
+}
+
+interface DirectWish extends DurablesWish {
+  readonly member: Lifecycle;
+  readonly directBegin: AgentRow['directBegin'];
+  readonly onSkip: (member: Lifecycle) => void;
+}
+
+function ensureDirect(api: JetStreamApi, names: SpaceNames, dm: StreamInfo, w: DirectWish) {
+  const begin = beginIn(dm, w.directBegin, w.dmIncarnation);
+  const config = directDurableConfig(names, w.member, begin?.frontier ?? dm.state.last_seq);
+  // Before: where the answer is lost, the next try finds it there.
+  const onMaking = (): void => {
+    if (begin === undefined && dm.state.messages > 0) w.onSkip(w.member);
+  };
+  return ensureDurable(api, names.streams.dm, config, { makes: w.makes ?? true, onMaking });
 }
 
 export interface DurablesWish {
@@ -79,23 +92,19 @@ export async function makeMissingDurables(
   links: AdminLinks,
   agents: readonly { readonly lifecycle: Lifecycle; readonly row: AgentRow }[],
   onSkip: (member: Lifecycle) => void,
-  { dmIncarnation, makes = true }: DurablesWish = {},
+  wish: DurablesWish = {},
 ): Promise<Outcome<number, ApiRefusal>> {
+  const { makes = true } = wish;
   const { names } = links;
   const api = new JetStreamApi(await links.get('provisioner'));
   const info = await api.streamInfo(names.streams.dm);
   if (info.kind !== 'done') return info;
-  const { last_seq: lastSeq, messages } = info.value.state;
   const living = agents.filter((a) => a.row.retiredAt === undefined);
-  const steps = living.map(({ lifecycle, row }) => async () => {
-    const begin = beginIn(info.value, row.directBegin, dmIncarnation);
-    const config = directDurableConfig(names, lifecycle, begin?.frontier ?? lastSeq);
-    // Before: where the answer is lost, the next try finds it there.
-    const onMaking = (): void => {
-      if (begin === undefined && messages > 0) onSkip(lifecycle);
-    };
-    return ensureDurable(api, names.streams.dm, config, { makes, onMaking });
-  });
+  const steps = living.map(
+    ({ lifecycle: member, row: { directBegin } }) =>
+      () =>
+        ensureDirect(api, names, info.value, { ...wish, member, directBegin, onSkip }),
+  );
   for (const role of new Set(living.flatMap((a) => a.row.role ?? [])))
     steps.push(() =>
       ensureDurable(api, names.streams.task, roleDurableConfig(names, role), { makes }),

@@ -51,8 +51,6 @@ import { roomToRevoke } from './revocation-room.ts';
 export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
   readonly minted: Minted;
-  /** Its direct durable was lost, and where that began is not known: the new one begins at the end. */
-  readonly skipsDirect?: true;
 }
 
 export type AgentRefusal =
@@ -73,6 +71,8 @@ export interface AgentSettings {
   readonly keyOf?: (agent: Lifecycle) => Promise<UserKey | undefined>;
   /** Revoked beside the keys that rows name. Without it one stays valid that a restored row has forgotten. */
   readonly issuedTo?: (who: Principal) => Promise<readonly IssuedKey[]>;
+  /** Its direct durable was lost, and where that began is not known: the new one begins at the end. */
+  readonly onSkip?: (agent: Lifecycle) => void;
 }
 
 /** Tries of a step that clears up behind a revocation. */
@@ -89,12 +89,14 @@ export class Agents {
   readonly #lifetimeMs: number;
   readonly #keyOf: NonNullable<AgentSettings['keyOf']>;
   readonly #issuedTo: NonNullable<AgentSettings['issuedTo']>;
+  readonly #onSkip: NonNullable<AgentSettings['onSkip']>;
 
   constructor(links: AdminLinks, settings: AgentSettings = {}) {
     this.#links = links;
     this.#lifetimeMs = agentLifetimeMs(settings.lifetimeMs);
     this.#keyOf = settings.keyOf ?? (async () => undefined);
     this.#issuedTo = settings.issuedTo ?? (async () => []);
+    this.#onSkip = settings.onSkip ?? (() => undefined);
   }
 
   /**
@@ -363,14 +365,14 @@ export class Agents {
   /** Durables, and only then is the credential given out. */
   async #equip(issued: IssuedAgent): Promise<Outcome<IssuedAgent, AgentRefusal>> {
     const { lifecycle, row } = issued;
-    const durables = await makeDurables(this.#links, lifecycle, row);
+    const durables = await makeDurables(this.#links, lifecycle, row, this.#onSkip);
     if (durables.kind !== 'done') return durables;
     // Whoever has changed the rights since has refused this one too: it must not take the place of
     // the one that came after it.
     const now = await (await this.#links.bucket('acl')).get(lifecycleKey(lifecycle));
     if (now.kind !== 'done') return now;
     return now.value?.revision === issued.revision && !this.#isRevoked(issued.minted.userKey)
-      ? done({ ...issued, ...durables.value })
+      ? done(issued)
       : refused('conflict', `the rights of ${principalId(lifecycle)} changed meanwhile`);
   }
 
