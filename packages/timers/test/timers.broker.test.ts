@@ -235,14 +235,15 @@ describe('what a run says of its timer', () => {
     await t.request('j2', atMs);
     await t.cancel('j2');
     const settled = await status('j2');
+    onTestFinished(async () => void (await limit({}))); // or all later tests fail with this one
     expect(await limit({ max_msgs: 1, discard: 'new' })).toMatchObject({ kind: 'done' });
     for (const id of ['j2', 'j3'])
       expect(await t.request(id, atMs)).toMatchObject({ kind: 'refused', reason: 'store-full' });
     expect(await status('j2')).toEqual(settled);
     expect(await status('j3')).toMatchObject({ state: 'resumed' });
     // The writer finds it without a request, so nobody may say that it does not fire.
-    for (const again of [t.request('j1', atMs), t.extend('j1', atMs + 1)])
-      expect(await again).toMatchObject({ kind: 'unknown' });
+    expect(await t.request('j1', atMs)).toMatchObject({ kind: 'unknown' });
+    expect(await t.extend('j1', atMs + 1)).toMatchObject({ kind: 'unknown' });
     expect(await status('j1')).toMatchObject({ state: 'waiting', deadline: atMs + 1 });
     expect(await limit({})).toMatchObject({ kind: 'done' });
     expect(await t.request('j3', atMs + 2)).toMatchObject({ kind: 'done' });
