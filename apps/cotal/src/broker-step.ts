@@ -250,7 +250,8 @@ export async function ensureBroker(
   requireOwnMesh(ctx.paths.jetStreamFolder);
   await requireCertificate(wanted);
   const host = isHidden ? HOST : (wanted.listen ?? HOST);
-  const port = isHidden || (isNew && wanted.server.endsWith(':0')) ? -1 : wanted.ports.client;
+  const isAnyPort = isNew && wanted.server.endsWith(':0');
+  const port = isHidden || isAnyPort ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
   requireWholeStore(ctx);
@@ -298,9 +299,12 @@ export async function ensureBroker(
   });
   await requireNoneDeleted(ctx, 'ready');
   noteStoreRead(ctx.paths);
-  const record = located(isHidden ? { ...wanted, listen: HOST } : wanted, running.record.port);
-  writeMeshRecord(ctx.root, isHidden ? wanted : record);
-  return { record, started: true };
+  const record = located(wanted, running.record.port);
+  writeMeshRecord(ctx.root, isHidden && !isAnyPort ? wanted : record);
+  return {
+    record: isHidden ? located({ ...wanted, listen: HOST }, running.record.port) : record,
+    started: true,
+  };
 }
 
 function requireWholeStore({ paths: { jetStreamFolder: store }, out }: Context): void {

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
 import { bucketStream, bucketSubject, historyDurable, type Plane3Error } from '@plane3/protocol';
@@ -14,7 +15,7 @@ import {
 } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { proved } from '../src/proved.ts';
-import { streamFolder } from '../src/store-files.ts';
+import { accountsFolder, streamFolder } from '../src/store-files.ts';
 import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
 import type { Mesh } from './cli.ts';
 import { peer } from './peer.ts';
@@ -164,6 +165,32 @@ it('keys that come back beside newer rights let in nobody whom those have shut o
   await mesh.ok('up', '--accept-recreated');
   expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
   for (const name of ['bob', 'eve']) await mesh.ok('join', 'b', '--as', name);
+});
+
+it('a root comes back that has kept only part of its vault and the file of a later namesake, on a port that is taken', async () => {
+  const { mesh, folder } = await meshes();
+  await mesh.ok('agent', 'add', 'bob', '--read', 'a');
+  await mesh.ok('backup', folder);
+  await mesh.ok('agent', 'retire', 'bob');
+  await mesh.ok('agent', 'add', 'bob', '--read', 'b');
+  await mesh.ok('down');
+  const {
+    jetStreamFolder: store,
+    authFolder,
+    resolverFolder,
+    meshRecord,
+  } = spacePaths(mesh.root, 'main');
+  const trust = new TrustStore(mesh.root).open('main');
+  const squatter = createServer().listen(readBackupSet(folder).record.ports.client, '127.0.0.1');
+  squatter.on('error', () => {}); // taken by somebody else
+  onTestFinished(() => void squatter.close());
+  const ofAgents = path.join(accountsFolder(store), trust.accountKey('space'));
+  const rights = streamFolder(store, trust.accountKey('vault'), bucketStream(names.buckets.acl));
+  for (const lost of [authFolder, resolverFolder, meshRecord, ofAgents, rights])
+    rmSync(lost, { recursive: true });
+  await mesh.ok('restore', folder, '--older');
+  await mesh.ok('up');
+  await mesh.ok('join', 'a', '--as', 'bob');
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {

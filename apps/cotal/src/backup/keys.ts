@@ -53,7 +53,8 @@ export const storedAccounts = ({ paths }: Context): string[] => {
  */
 export function putKeys(ctx: Context, set: BackupSet): void {
   const stored = storedAccounts(ctx);
-  if (stored.length > 0 && !stored.includes(set.account))
+  const trust = filesOf(ctx, set).find(({ target }) => target === ctx.paths.trustFile);
+  if (stored.length > 0 && !stored.some((account) => trust?.bytes.includes(account)))
     throw ofAnotherMesh(
       `${ctx.root} has the store of another mesh, whose keys are in its own backup`,
     );
@@ -115,7 +116,7 @@ export async function meetNewerRights(r: Restoring, found: Found): Promise<void>
 }
 
 /** What a backup has that is later than the root's keys; before a post is back. Answers whether there is any. */
-export async function addLaterKeys(r: Restoring): Promise<boolean> {
+export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Promise<boolean> {
   const { mesh, links, set } = r;
   const { trustFile, revokedFolder } = mesh.paths;
   // Nothing but a rotation changes that file, and it does not say when.
@@ -131,7 +132,7 @@ export async function addLaterKeys(r: Restoring): Promise<boolean> {
     links.trust.lacksRecorded(path.basename(target), bytes),
   );
   if (!r.isDryRun) await tellingBroker(r, () => adoptRevocations(r));
-  const lacking = await lackingCredentials(r);
+  const lacking = await lackingCredentials(r, areRightsPutBack);
   if (!r.isDryRun) for (const { file, bytes } of lacking) writeSecretFile(file, bytes);
   return isLater || lacking.length > 0;
 }
@@ -167,13 +168,16 @@ async function copiedCredentials({ mesh, set }: Restoring) {
 }
 
 /** Those of the backup whose files the root has lost, or has with a revoked key, or as they were before a renewal. */
-async function lackingCredentials(r: Restoring) {
+async function lackingCredentials(r: Restoring, areRightsPutBack: boolean) {
   const revoked = r.links.trust.revocations('space');
   const isValid = ({ facts }: Filed): boolean => !(facts.userKey in revoked);
   const own = (await readFiled(agentFiles(r.mesh))).filter(isValid);
-  const ownOf = new Map(own.map((f) => [f.lifecycle.actor, f.facts]));
-  return (await copiedCredentials(r)).filter(isValid).filter(({ lifecycle, facts }) => {
-    const had = ownOf.get(lifecycle.actor);
+  // The file of a later namesake counts only while the rights know of that one.
+  const placeOf = (f: Filed): string => (areRightsPutBack ? f.file : f.lifecycle.actor);
+  const ownOf = new Map(own.map((f) => [placeOf(f), f.facts]));
+  return (await copiedCredentials(r)).filter(isValid).filter((copied) => {
+    const { facts } = copied;
+    const had = ownOf.get(placeOf(copied));
     const endsMs = facts.expiresAtMs ?? 0;
     // The revocation of one that has long ended is forgotten.
     if (had === undefined) return endsMs >= r.links.trust.forgottenBeforeMs();

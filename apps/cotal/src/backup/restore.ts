@@ -198,7 +198,8 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
-  const hasKeys = await addLaterKeys(keys);
+  const areRightsPutBack = replace.some((s) => s.role === 'acl');
+  const hasKeys = await addLaterKeys(keys, areRightsPutBack);
   if (f.dryRun) return { streams: coming, hasKeys };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   await clear(ctx, links, going);
