@@ -145,6 +145,19 @@ it('a later backup brings its revocations and credentials into a root that has t
   await other.ok('join', 'b', '--as', 'bob');
 });
 
+it('keys that come back beside newer rights let in nobody whom those have shut out', async () => {
+  const { mesh, folder } = await meshes();
+  const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('down');
+  const { trustFile, agentsFolder, brokerConfig } = spacePaths(mesh.root, 'main');
+  const resolver = path.join(path.dirname(brokerConfig), 'resolver');
+  for (const lost of [path.dirname(trustFile), path.dirname(agentsFolder), brokerConfig, resolver])
+    rmSync(lost, { recursive: true });
+  expect((await mesh.run('restore', folder)).stderr).toContain('may be lost with the keys');
+  await mesh.ok('up');
+  expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
+});
+
 it('keys that come back beside newer rights let in nobody whom those have shut out, though the rest is refused', async () => {
   const { mesh, folder } = await meshes();
   const mayEnter = await shutOutSince(mesh, folder);
