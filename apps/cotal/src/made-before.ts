@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { runningOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, type SpacePaths, TrustStore } from '@plane3/space';
@@ -8,7 +7,7 @@ import type { Context } from './context.ts';
 import { provedState } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
 import { namesIn } from './names-in.ts';
-import { accountsFolder } from './store-files.ts';
+import { hasStreams } from './store-files.ts';
 
 /**
  * A mesh that was made before goes on with what it had. Where its keys or its store are gone, mostly
@@ -58,8 +57,7 @@ async function modeMade({ root, space, paths }: Context): Promise<MeshRecord['mo
     // A foreign one is of a restore that was given up.
     if (state !== 'missing' && state !== 'foreign') return 'auth';
   }
-  const streams = path.join(accountsFolder(paths.jetStreamFolder), '$G', 'streams');
-  return hasEntries(streams) ? 'open' : undefined;
+  return hasStreams(paths.jetStreamFolder, '$G') ? 'open' : undefined;
 }
 
 const hasEntries = (folder: string): boolean => namesIn(folder).length > 0;

@@ -2,6 +2,7 @@
 import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import path from 'node:path';
 import { isErrno, syncFile, syncFolder } from '@plane3/space';
+import { namesIn } from './names-in.ts';
 
 /** All of the broker's. Beside it may lie what only root can read, as `lost+found` on a disk of its own. */
 export const accountsFolder = (store: string): string => path.join(store, 'jetstream');
@@ -14,7 +15,13 @@ export const MESSAGES = 'msgs';
 
 /** `account`: its public key. */
 export const streamFolder = (store: string, account: string, stream: string): string =>
-  path.join(accountsFolder(store), account, 'streams', stream);
+  path.join(streamsFolder(store, account), stream);
+
+const streamsFolder = (store: string, account: string): string =>
+  path.join(accountsFolder(store), account, 'streams');
+
+export const hasStreams = (store: string, account: string): boolean =>
+  namesIn(streamsFolder(store, account)).length > 0;
 
 /**
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of

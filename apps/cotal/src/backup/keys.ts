@@ -22,7 +22,7 @@ import {
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
 import { namesIn } from '../names-in.ts';
 import { proved } from '../proved.ts';
-import { accountsFolder } from '../store-files.ts';
+import { accountsFolder, hasStreams } from '../store-files.ts';
 import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
 import { type Found, isAsNew, isForked, isMadeAnew } from './plan.ts';
 
@@ -41,11 +41,12 @@ function filesOf({ root }: Context, set: BackupSet): { target: string; bytes: Bu
 const filesIn = (ctx: Context, set: BackupSet, folder: string) =>
   filesOf(ctx, set).filter(({ target }) => path.dirname(target) === folder);
 
+const copiedTrust = (ctx: Context, set: BackupSet): Buffer | undefined =>
+  filesOf(ctx, set).find(({ target }) => target === ctx.paths.trustFile)?.bytes;
+
 /** Of which the store of an own broker has streams. */
-export const storedAccounts = ({ paths }: Context): string[] => {
-  const folder = accountsFolder(paths.jetStreamFolder);
-  return namesIn(folder).filter((name) => namesIn(path.join(folder, name, 'streams')).length > 0);
-};
+export const storedAccounts = ({ paths: { jetStreamFolder: store } }: Context): string[] =>
+  namesIn(accountsFolder(store)).filter((account) => hasStreams(store, account));
 
 /**
  * Into a root that has no such space; what it still has is newer. The trust file is the first of a backup
@@ -53,8 +54,8 @@ export const storedAccounts = ({ paths }: Context): string[] => {
  */
 export function putKeys(ctx: Context, set: BackupSet): void {
   const stored = storedAccounts(ctx);
-  const trust = filesOf(ctx, set).find(({ target }) => target === ctx.paths.trustFile);
-  if (stored.length > 0 && !stored.some((account) => trust?.bytes.includes(account)))
+  const trust = copiedTrust(ctx, set);
+  if (stored.length > 0 && !stored.some((account) => trust?.includes(account)))
     throw ofAnotherMesh(
       `${ctx.root} has the store of another mesh, whose keys are in its own backup`,
     );
@@ -120,11 +121,7 @@ export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Pro
   const { mesh, links, set } = r;
   const { trustFile, revokedFolder } = mesh.paths;
   // Nothing but a rotation changes that file, and it does not say when.
-  if (
-    filesOf(mesh, set).some(
-      (f) => f.target === trustFile && !f.bytes.equals(readFileSync(trustFile)),
-    )
-  )
+  if (copiedTrust(mesh, set)?.equals(readFileSync(trustFile)) === false)
     mesh.out.warn(
       'this root keeps its $SYS key, and the backup has another. If that has replaced this one, change it again once the mesh runs: cotal creds rotate-sys',
     );
