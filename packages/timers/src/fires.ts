@@ -85,7 +85,8 @@ export class FireLoop {
   /** Answers when the durable is there and fires are pulled; afterwards it keeps trying by itself. */
   async start(): Promise<Outcome<void, string>> {
     const { space, names, owner } = this.#p;
-    const made = await this.#ensureDurable();
+    const made = await this.#ensureDurable('durableCreate');
+    leaveIfCutOff(space, made);
     if (made.kind !== 'done') return made;
     const consumer = fireDurable(owner.instanceId);
     const opened = await Puller.open(space, { stream: names.streams.timers, consumer });
@@ -117,7 +118,8 @@ export class FireLoop {
     });
   }
 
-  async #ensureDurable(): Promise<Outcome<void, string>> {
+  /** `durableCreate` waits out an election, and nothing is pulled meanwhile: not for who asks again anyway. */
+  async #ensureDurable(create: 'durableCreate' | 'consumerCreate'): Promise<Outcome<void, string>> {
     const { space, names, owner } = this.#p;
     const api = new JetStreamApi(space);
     const stream = names.streams.timers;
@@ -131,7 +133,7 @@ export class FireLoop {
       // What waits for its repetition counts; a thousand of them would keep all others back.
       max_ack_pending: -1,
     } as Parameters<JetStreamApi['consumerCreate']>[1];
-    let made = await api.durableCreate(stream, config);
+    let made = await api[create](stream, config);
     // Of an earlier release, or forgotten a moment ago and not gone yet.
     if (made.kind === 'refused' && made.reason === 'conflict') {
       const there = await api.consumerInfo(stream, durable_name);
@@ -140,7 +142,6 @@ export class FireLoop {
         return refused('conflict', 'another endpoint has this instance id');
       made = await api.consumerUpdate(stream, durable_name, config);
     }
-    leaveIfCutOff(space, made);
     return made.kind === 'done' ? { kind: 'done', value: undefined } : made;
   }
 
@@ -153,11 +154,12 @@ export class FireLoop {
       }
       const pulled = await puller.pull(room, PULL_WAIT_MS, (m, from) => this.#take(m, from));
       if (this.#closed) return;
+      // Only here, before the pause: what a pull gets while its connection is left comes after ACK_WAIT_MS.
       leaveIfCutOff(this.#p.space, pulled);
       if (pulled.kind === 'done') continue;
       // The broker or the connection is gone, or the durable is; only the last needs an act.
       await this.#pause(RETRY_MS);
-      if (!this.#closed && this.#p.space.connected) await this.#ensureDurable();
+      if (!this.#closed && this.#p.space.connected) await this.#ensureDurable('consumerCreate');
     }
   }
 

@@ -84,7 +84,8 @@ test('S113 four schedules fire in due order on three replicas, one of them resta
   const info = await api.streamInfo(names.streams.timers);
   const leader = info.kind === 'done' ? info.value.cluster?.leader : undefined;
   await cluster.nodes.find((_, i) => `n${i}` !== leader)?.restart();
-  await eventually(() => new Set(heard).size >= 4);
+  // The last is due after 10 s, an election takes up to 20, and a fire that is lost on its way comes again after 30.
+  await eventually(() => new Set(heard).size >= 4, { timeoutMs: 90_000 });
   expect(await firedOrder(api)).toEqual(['a', 'b', 'c', 'd']);
   expect(heard).toHaveLength(4);
   await timers.close();
