@@ -145,8 +145,15 @@ export class DeadLetterBook {
     return done(o.value === undefined ? undefined : this.#letterOf(o.value));
   }
 
+  /** A retry whose write nobody answered for cannot be called back: it is finished instead. */
   drop(id: number): Promise<Outcome<LetterDone>> {
-    return this.#withLetter(id, async () => {
+    return this.#withLetter(id, async ({ entry }) => {
+      if (entry !== undefined && this.#writing.get(id)?.entryId === entry.entryId) {
+        const o = await this.#retry(id, entry, new Map());
+        if (o.kind !== 'done' || o.value.result === 'leaving') return o;
+        if (o.value.result === 'retried')
+          return done({ ...o.value, detail: 'by an earlier retry' });
+      }
       const gone = await this.#remove({ id, result: 'dropped' });
       if (gone.kind !== 'done') return gone;
       return done({ id, result: gone.value ? 'dropped' : 'not-found' });
