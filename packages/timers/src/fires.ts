@@ -45,6 +45,13 @@ export interface FireCounts {
   readonly ignored: Readonly<Record<IgnoredFire, number>>;
 }
 
+interface UnderWay {
+  readonly storedNs: string;
+  brokerRun: string;
+  /** Its last delivery: a durable that was made anew takes no NAK for one of its predecessor. */
+  message: Msg;
+}
+
 export interface FireLoopParts {
   readonly names: SpaceNames;
   readonly owner: Owner;
@@ -60,7 +67,7 @@ export interface FireLoopParts {
 export class FireLoop {
   readonly #p: FireLoopParts;
   /** By sequence. A broker that has lost its end gives that to another fire (ADR 89). */
-  readonly #underWay = new Map<number, { readonly storedNs: string; brokerRun: string }>();
+  readonly #underWay = new Map<number, UnderWay>();
   /** How often the handler failed, by fire: what was handed over in an outage is no failure of its. */
   readonly #failures = new Map<number, number>();
   readonly #counts = {
@@ -169,20 +176,24 @@ export class FireLoop {
     // Still being handled: the broker lost patience, or its news that it is worked on.
     if (known?.storedNs === storedNs) {
       known.brokerRun = space.brokerRun;
+      known.message = m;
       return;
     }
-    const fire = { storedNs, brokerRun: space.brokerRun };
+    const fire = { storedNs, brokerRun: space.brokerRun, message: m };
     this.#underWay.set(seq, fire);
     const hasItsPlace = (): boolean => this.#underWay.get(seq) === fire;
     // Else another loop may have another fire in its place.
     const isCertain = (): boolean => hasItsPlace() && fire.brokerRun === space.brokerRun;
-    const progress = setInterval(() => isCertain() && this.#answer(m, PROGRESS), ACK_WAIT_MS / 3);
+    const progress = setInterval(
+      () => isCertain() && this.#answer(fire.message, PROGRESS),
+      ACK_WAIT_MS / 3,
+    );
     void this.#handle(m, seq)
       .catch(() => nak(RETRY_MS))
       .then((answer) => {
         clearInterval(progress);
         if (!hasItsPlace()) return;
-        this.#answer(m, isCertain() ? answer : nak(0));
+        this.#answer(fire.message, isCertain() ? answer : nak(0));
         this.#underWay.delete(seq);
         if (answer === ACK) this.#failures.delete(seq);
         this.#wake();

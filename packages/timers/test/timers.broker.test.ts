@@ -7,7 +7,7 @@ import {
   Publisher,
   Puller,
 } from '@plane3/link';
-import { checkpointStatusKey, refused, spaceNames } from '@plane3/protocol';
+import { checkpointStatusKey, parseAck, refused, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { EndpointTimers, type Expiry } from '@plane3/timers';
@@ -309,6 +309,26 @@ describe('what a run hears', () => {
     await t.request('e1', due);
     await arm(t.iid, 'e1', 1, due);
     await expect.poll(() => heard).toEqual([false, true]);
+  });
+
+  it('a fire that comes from a new durable while it is handled is answered there', async () => {
+    const t = instance();
+    const due = Date.now();
+    using asked = vi.spyOn(link, 'publish');
+    const api = new JetStreamApi(link);
+    const place = [names.streams.timers, `fire_${t.iid}`] as const;
+    await t.onExpired(async ({ again }) => {
+      if (!again) throw new Error('so that its next delivery has another number');
+      await api.call(`CONSUMER.DELETE.${place.join('.')}`);
+      await expect
+        .poll(() => api.consumerInfo(...place))
+        .toMatchObject({ value: { num_ack_pending: 1 } });
+    });
+    await t.request('e3', due);
+    await arm(t.iid, 'e3', 1, due);
+    const answered = () => asked.mock.calls.flatMap(([subject]) => parseAck(subject) ?? []);
+    await expect.poll(answered).toHaveLength(2);
+    expect(answered().at(-1)).toMatchObject({ consumerSeq: 1 });
   });
 
   it('a cancel ends a failed expiry for good, also when its id is asked for once more', async () => {
