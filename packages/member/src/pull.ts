@@ -11,16 +11,19 @@ export type PullRefusal =
   | 'too-large'
   | 'not-served';
 
-/** The broker answers every pull; beyond its expiry and this, counted from its last message, nobody can say. */
+/** The broker answers every pull; beyond its expiry, or its next heartbeat, and this, counted from its last message, nobody can say. */
 const PULL_GRACE_MS = 2_000;
 /**
  * A copy that comes when nobody waits for the pull any more is taken all the same: dropped, it would
  * come again only after the ack wait.
  */
 const LATE_MS = 30_000;
+/** A cluster that elects may drop a pull without a word. So a long one is to say this often that it still stands (ADR 122). */
+const HEARTBEAT_MS = 4_000;
 const NS_PER_MS = 1_000_000;
 
 /** Status numbers of the broker's answers to a pull. */
+const HEARTBEAT = 100;
 const NO_MESSAGES = 404;
 const REQUEST_TIMEOUT = 408;
 const CONFLICT = 409;
@@ -69,6 +72,10 @@ export class PullConsumer {
   /** `onCopy` gets each copy as it comes; the answer: how many came, and that no more are there. */
   pull(o: PullOptions, onCopy: (m: Msg) => void): Pull {
     const inbox = `${this.#head}.${this.#count++}`;
+    // The broker refuses a pull that ends before its second one.
+    const heartbeatMs =
+      this.#link.isClustered && o.waitMs > 2 * HEARTBEAT_MS ? HEARTBEAT_MS : undefined;
+    const silenceMaxMs = (heartbeatMs ?? o.waitMs) + PULL_GRACE_MS;
     let cancel = async (): Promise<boolean> => false;
     const answer = new Promise<Outcome<number, PullRefusal>>((resolve) => {
       let count = 0;
@@ -81,6 +88,7 @@ export class PullConsumer {
       const sub = this.#link.nc.subscribe(inbox, {
         callback: (error, m) => {
           if (error !== null) end(unknown(error.message));
+          else if (m.subject === inbox && m.headers?.code === HEARTBEAT) waitAnew();
           else if (m.subject === inbox) {
             due = givenOut(m, o);
             if (count >= due) end(statusOf(m, count, o));
@@ -105,14 +113,15 @@ export class PullConsumer {
       const waitAnew = (): void => {
         clearTimeout(timer);
         timer = setTimeout(() => {
-          timer = setTimeout(() => end(done(count)), LATE_MS);
-          timer.unref();
+          const late = setTimeout(() => end(done(count)), LATE_MS).unref();
+          timer = late;
           void this.#unanswered(o).then((outcome) => {
+            if (timer !== late) return; // heard from meanwhile: it was this process that was slow
             resolve(outcome);
             // Else it would take what comes next, which wakes nobody.
             if (outcome === NOT_SERVED) void cancel();
           });
-        }, o.waitMs + PULL_GRACE_MS);
+        }, silenceMaxMs);
       };
       waitAnew();
       const end = (outcome: Outcome<number, PullRefusal>): void => {
@@ -128,12 +137,8 @@ export class PullConsumer {
         end(done(count));
         return flushed.kind === 'done';
       };
-      const request =
-        o.waitMs > 0
-          ? { batch: o.batch, expires: Math.ceil(o.waitMs) * NS_PER_MS, max_bytes: o.bytesMax }
-          : { batch: o.batch, no_wait: true, max_bytes: o.bytesMax };
       try {
-        const body = new TextEncoder().encode(JSON.stringify(request));
+        const body = new TextEncoder().encode(JSON.stringify(requestOf(o, heartbeatMs)));
         this.#link.publish(this.#subject, body, { reply: inbox });
       } catch (error) {
         if (!isPlane3Error(error)) throw error;
@@ -154,6 +159,13 @@ export class PullConsumer {
       ? refused('binding-lost', 'the consumer is not there')
       : unknown('no answer to a pull');
   }
+}
+
+function requestOf({ batch, waitMs, bytesMax }: PullOptions, heartbeatMs: number | undefined) {
+  if (waitMs <= 0) return { batch, no_wait: true, max_bytes: bytesMax };
+  const expires = Math.ceil(waitMs) * NS_PER_MS;
+  const idle_heartbeat = heartbeatMs && heartbeatMs * NS_PER_MS;
+  return { batch, expires, max_bytes: bytesMax, idle_heartbeat };
 }
 
 /**
