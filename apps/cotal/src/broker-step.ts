@@ -4,6 +4,7 @@ import {
   awaitBroker,
   type BrokerRecord,
   findBroker,
+  freePort,
   locateBroker,
   reloadBroker,
   startBroker,
@@ -299,12 +300,13 @@ export async function ensureBroker(
   });
   await requireNoneDeleted(ctx, 'ready');
   noteStoreRead(ctx.paths);
+  if (isHidden) {
+    writeMeshRecord(ctx.root, isAnyPort ? located(wanted, await freePort(HOST)) : wanted);
+    return { record: located({ ...wanted, listen: HOST }, running.record.port), started: true };
+  }
   const record = located(wanted, running.record.port);
-  writeMeshRecord(ctx.root, isHidden && !isAnyPort ? wanted : record);
-  return {
-    record: isHidden ? located({ ...wanted, listen: HOST }, running.record.port) : record,
-    started: true,
-  };
+  writeMeshRecord(ctx.root, record);
+  return { record, started: true };
 }
 
 function requireWholeStore({ paths: { jetStreamFolder: store }, out }: Context): void {

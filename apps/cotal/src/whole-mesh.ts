@@ -28,6 +28,7 @@ import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
 import { repairLostEnd } from './lost-end.ts';
+import { noteIfRevocationsLost, revokeAnew } from './lost-revocations.ts';
 import { requireSameMesh, wasStored } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
 import { onceFormed, onceReady } from './once-ready.ts';
@@ -71,8 +72,10 @@ export async function ensureMesh(
   ctx.out.step('starting the broker, which reads its store first');
   // Other replicas are recorded once they are there: what is refused or cut off has changed no record.
   const { replicas } = wanted;
-  const begin = () =>
-    ensureBroker(ctx, { ...wanted, replicas: before?.replicas ?? replicas }, trust);
+  let asBefore = { ...wanted, replicas: before?.replicas ?? replicas };
+  if (noteIfRevocationsLost(ctx, asBefore, trust))
+    asBefore = await revokeAnew(ctx, asBefore, trust);
+  const begin = () => ensureBroker(ctx, asBefore, trust);
   let begun = await begin();
   if (before !== undefined && !begun.started && (await stopIfWriteFailed(meshOf(ctx))))
     begun = await begin();

@@ -70,12 +70,15 @@ describe('a mesh on a broker elsewhere', () => {
     expect((await mesh.run('up')).stderr).not.toMatch(/error|repaired/);
   });
 
-  it('comes back from a backup into another folder', async () => {
+  it('comes back from a backup into another folder, also where its broker has another address now', async () => {
     const folder = path.join(mesh.root, 'backup');
     await mesh.ok('backup', folder);
     expect(await mesh.ok('down')).toMatchObject({ broker: 'not-ours' });
     const other = new Mesh();
-    const back = await other.run('restore', folder);
+    const restoreAt = (server: string) => other.run('restore', folder, '--server', server);
+    expect((await restoreAt(`tls://${address}`)).stderr).toContain('keeps its transport');
+    expect((await restoreAt('127.0.0.1:1')).stderr).toContain('cotal cluster-config');
+    const back = await restoreAt(address);
     expect([back.code, back.stderr]).toEqual([0, expect.not.stringContaining('error')]);
     await other.ok('up');
     await other.end();

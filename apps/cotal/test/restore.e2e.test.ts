@@ -1,12 +1,13 @@
 // Restores that are refused or cut off, and backups that were tampered with.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
 import { bucketStream, bucketSubject, historyDurable, type Plane3Error } from '@plane3/protocol';
 import {
+  COTAL_FOLDER,
   readBackupSet,
   readMeshRecord,
   spacePaths,
@@ -180,6 +181,25 @@ it('keys that come back beside newer rights let in nobody whom those have shut o
   for (const name of ['bob', 'eve']) await mesh.ok('join', 'b', '--as', name);
 });
 
+it('revocations that are lost beside their keys are made again before anybody is let in', async () => {
+  const { mesh, folder } = await meshes();
+  const mayEnter = await shutOutSince(mesh, folder);
+  const { revokedFolder, resolverFolder } = spacePaths(mesh.root, 'main');
+  for (const verb of [['up'], ['restore', folder, '--older']]) {
+    await mesh.ok('down');
+    for (const lost of [revokedFolder, resolverFolder]) rmSync(lost, { recursive: true });
+    await mesh.startAfter(DIES_AT_CONNECT, ...verb).exit();
+    expect(await mayEnter(mesh)).toEqual(['broker-unreachable', 'broker-unreachable']);
+    expect((await mesh.run(...verb)).stderr).toContain('revocations may be lost');
+    expect(await mesh.run('up')).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringContaining('revocations'),
+    });
+    expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
+    if (verb[0] === 'up') await mesh.ok('join', 'b', '--as', 'bob');
+  }
+});
+
 it('a root comes back that has kept only part of its vault and the file of a later namesake, on a port that is taken', async () => {
   const { mesh, folder } = await meshes();
   await mesh.ok('agent', 'add', 'bob', '--read', 'a');
@@ -201,9 +221,22 @@ it('a root comes back that has kept only part of its vault and the file of a lat
   const rights = streamFolder(store, trust.accountKey('vault'), bucketStream(names.buckets.acl));
   for (const lost of [authFolder, resolverFolder, meshRecord, ofAgents, rights])
     rmSync(lost, { recursive: true });
+  await mesh.startAfter(DIES_AT_CONNECT, 'restore', folder, '--older').exit();
+  expect((await mesh.run('history', 'b', '--as', 'bob')).stderr).toContain('broker-unreachable');
   await mesh.ok('restore', folder, '--older');
   await mesh.ok('up');
   await mesh.ok('join', 'a', '--as', 'bob');
+
+  // Of the two files the one written last counts, also behind the next restore.
+  await mesh.ok('backup', `${folder}-2`);
+  const filesIn = (backup: string) =>
+    readBackupSet(backup).files.flatMap((f) => (f.path.endsWith('.creds') ? f.path : []));
+  const [counts] = filesIn(folder);
+  const other = filesIn(`${folder}-2`).find((file) => file !== counts);
+  expect(filesIn(`${folder}-2`)).toEqual([counts, other]);
+  utimesSync(path.join(mesh.root, COTAL_FOLDER, String(counts)), 0, 0);
+  await mesh.ok('backup', `${folder}-3`);
+  expect(filesIn(`${folder}-3`)).toEqual([other, counts]);
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {

@@ -25,7 +25,14 @@ export {
   writePidRecord,
 } from './pid-record.ts';
 export type { PackagePin, Pins, ReleasePin } from './pins.ts';
-export { isAddressHere, isPortTaken, isReached, type Listener, listenerOf } from './port.ts';
+export {
+  freePort,
+  isAddressHere,
+  isPortTaken,
+  isReached,
+  type Listener,
+  listenerOf,
+} from './port.ts';
 export {
   awaitBroker,
   type BrokerFacts,

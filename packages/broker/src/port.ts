@@ -1,5 +1,5 @@
 import { readdir, readFile, readlink } from 'node:fs/promises';
-import { createConnection, createServer } from 'node:net';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
 
 const GREETING_TIMEOUT_MS = 1_000;
 /** A closed port says so at once. A first packet that is lost is sent again after a second. */
@@ -14,6 +14,17 @@ export const isPortTaken = async (host: string, port: number): Promise<boolean> 
 /** Whether this machine has that address, and not another one. */
 export const isAddressHere = async (host: string): Promise<boolean> =>
   (await whyNotThere(host, 0)) !== 'EADDRNOTAVAIL';
+
+/** One that nobody listens on just now. */
+export function freePort(host: string): Promise<number> {
+  return new Promise((ok, no) => {
+    const server = createServer().once('error', no);
+    server.listen({ host, port: 0, exclusive: true }, () => {
+      const { port } = server.address() as AddressInfo;
+      server.close(() => ok(port));
+    });
+  });
+}
 
 function whyNotThere(host: string, port: number): Promise<string | undefined> {
   return new Promise((ok) => {

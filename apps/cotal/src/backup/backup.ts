@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { takeStartLock } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
@@ -95,7 +95,8 @@ function keysOf({ root, paths }: MeshContext) {
   const files = [
     paths.trustFile,
     ...inFolder(paths.revokedFolder),
-    ...inFolder(paths.agentsFolder),
+    // The newest first, which a restore writes last: of an agent's files that one counts.
+    ...inFolder(paths.agentsFolder).sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs),
   ];
   return files.map((file) => ({
     path: path.relative(path.join(root, COTAL_FOLDER), file),

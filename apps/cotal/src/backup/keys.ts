@@ -105,7 +105,7 @@ export async function meetNewerRights(r: Restoring, found: Found): Promise<void>
   const mayBeLost = found.streams.size > 0 && mesh.record.broker === 'own';
   if (mayBeLost)
     mesh.out.warn(
-      'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not that of an eviction, nor of a key which was given and replaced since. If the $SYS key was changed since, change it again: cotal creds rotate-sys',
+      'revocations since the backup may be lost with the keys. Those that the rights tell of are made again; not that of an eviction, nor of a replaced key that its row has forgotten and that is in no file. If the $SYS key was changed since, change it again: cotal creds rotate-sys',
     );
   if (r.isDryRun) return;
   const rights = set.streams.find((s) => s.role === 'acl');
@@ -183,7 +183,7 @@ async function lackingCredentials(r: Restoring, areRightsPutBack: boolean) {
 }
 
 /** A row does not say which of its keys were revoked: all but the last may have had other rights. */
-const replacedKeys = ({ row }: Agent) =>
+export const replacedKeys = ({ row }: Agent) =>
   row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys;
 
 /** What the rights tell of the revocations that were lost with the keys. */

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { isAddressHere, isPortTaken, readPidFile, stillRunning } from '@plane3/broker';
+import { readPidFile, stillRunning } from '@plane3/broker';
 import { areRightsMissed, cursorsOf } from '@plane3/deliveryd';
 import { earlierLivesOf, incarnationOf, JetStreamApi, type Link, readBucket } from '@plane3/link';
 import {
@@ -12,10 +12,8 @@ import {
 } from '@plane3/protocol';
 import {
   type BackupSet,
-  type MeshRecord,
   RESTORING,
   readBackupSet,
-  readMeshRecord,
   replicasOf,
   type StreamCopy,
   serversOf,
@@ -23,9 +21,10 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
-import { ensureBroker, HOST } from '../broker-step.ts';
+import { ensureBroker } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
+import { noteIfRevocationsLost, revokeAnew } from '../lost-revocations.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ensureDurables } from '../missing-durables.ts';
 import { onceReady } from '../once-ready.ts';
@@ -64,6 +63,7 @@ import {
   takeKeysBack,
 } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
+import { recordFor, withWayToBrokers } from './place.ts';
 import {
   type Found,
   isForked,
@@ -86,6 +86,8 @@ export interface RestoreFlags {
   /** Newer posts stay, though nobody can tell whether memberships and rights had changed before them. */
   readonly keepPosts?: boolean;
   readonly dryRun?: boolean;
+  /** Where brokers elsewhere are now. */
+  readonly server?: string;
 }
 
 interface Restored {
@@ -117,16 +119,18 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
         f,
         set.streams.map((s) => told(s, 'would-restore')),
       );
+    let record = await recordFor(ctx, set.record, f.server);
     const wasCutOff = isRootMarked(ctx.paths);
     if (isNew) putKeys(ctx, set);
     requireSameKeys(ctx, set);
-    const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, set.record));
     const trust = new TrustStore(ctx.root).open(ctx.space);
     const needs = readNeeds(from, set.streams);
     const areKeysBack = hasOlderKeys(ctx.paths);
+    const areLost = noteIfRevocationsLost(ctx, record, trust);
+    if (areLost && !f.dryRun) record = await revokeAnew(ctx, record, trust);
     const broker = await ensureBroker(ctx, record, trust, {
       // Whoever was revoked since would be let in, until the rights have told of that.
-      isHidden: areKeysBack && storedAccounts(ctx).length > 0,
+      isHidden: areLost || (areKeysBack && storedAccounts(ctx).length > 0),
       agentsBytesMin: bytesNeeded(ctx.names, set.streams, 'space'),
       payloadBytesMax: payloadBytesFor(needs),
     }).catch((e: unknown) => {
@@ -141,7 +145,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     } catch (e) {
       const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
       if (isNew && isNoPlace) takeKeysBack(ctx);
-      throw e;
+      throw record.broker === 'external' ? withWayToBrokers(e) : e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
       if (broker.started) await stopOwnBroker(ctx);
@@ -309,19 +313,6 @@ async function requireFree(links: AdminLinks): Promise<void> {
       help: 'stop that daemon where it runs; the lease of a dead one ends by itself, then try again',
     });
   }
-}
-
-/** The one that was copied may still run on this very machine, or have run on another. */
-async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord> {
-  if (copied.broker === 'external') return copied; // perhaps several addresses
-  const { listen, ...loopback } = copied;
-  const isHere = listen === undefined || (await isAddressHere(listen));
-  if (!isHere)
-    ctx.out.note(`this machine has no address ${listen}; name another: cotal up --listen ADDRESS`);
-  const record = isHere ? copied : { ...loopback, server: `nats://${HOST}:${copied.ports.client}` };
-  const { hostname, port } = new URL(record.server);
-  const isTaken = await isPortTaken(hostname, Number(port));
-  return isTaken ? { ...record, server: `nats://${hostname}:0` } : record;
 }
 
 const apiOf = async (links: AdminLinks, account: StreamCopy['account']): Promise<JetStreamApi> =>

@@ -4,7 +4,7 @@ import { backup } from '../backup/backup.ts';
 import { type RestoreFlags, restore } from '../backup/restore.ts';
 import { evict, liveness } from '../connection-verbs.ts';
 import { listCreds, renewCreds, rotateSystem } from '../creds-verbs.ts';
-import type { Globals, Tools } from './verb.ts';
+import { type Globals, servers, type Tools } from './verb.ts';
 
 /** What the system says of a folder that somebody named is no defect of ours. */
 async function usable<T>(work: Promise<T>): Promise<T> {
@@ -39,6 +39,7 @@ export function hostVerbs(p: Command, { verb, context, mesh, setExit }: Tools): 
         'older',
       ),
     )
+    .option('--server <url>', 'where its brokers elsewhere are now', servers)
     .option('--dry-run', 'only compare')
     .action(async (folder: string, o: Globals & RestoreFlags) =>
       setExit(await usable(restore(context(o), folder, o))),

@@ -1,0 +1,48 @@
+import { isAddressHere, isPortTaken } from '@plane3/broker';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type MeshRecord, readMeshRecord } from '@plane3/space';
+import { HOST } from '../broker-step.ts';
+import type { Context } from '../context.ts';
+
+/** Where a restored mesh is: as its root says, else as its backup does. `server`: where its brokers elsewhere are now. */
+export async function recordFor(
+  ctx: Context,
+  copied: MeshRecord,
+  server: string | undefined,
+): Promise<MeshRecord> {
+  const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, copied));
+  if (server === undefined) return record;
+  if (record.broker === 'own')
+    throw new Plane3Error('settings-invalid', {
+      detail: 'this mesh starts its own broker',
+      help: 'leave --server away',
+    });
+  if (record.transport.kind === 'plain' && server.includes('tls://'))
+    throw new Plane3Error('settings-invalid', {
+      detail: 'this mesh has no TLS, and keeps its transport',
+      help: 'name its brokers as nats://HOST:PORT',
+    });
+  return { ...record, server };
+}
+
+/** The one that was copied may still run on this very machine, or have run on another. */
+async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord> {
+  if (copied.broker === 'external') return copied; // perhaps several addresses
+  const { listen, ...loopback } = copied;
+  const isHere = listen === undefined || (await isAddressHere(listen));
+  if (!isHere)
+    ctx.out.note(`this machine has no address ${listen}; name another: cotal up --listen ADDRESS`);
+  const record = isHere ? copied : { ...loopback, server: `nats://${HOST}:${copied.ports.client}` };
+  const { hostname, port } = new URL(record.server);
+  const isTaken = await isPortTaken(hostname, Number(port));
+  return isTaken ? { ...record, server: `nats://${hostname}:0` } : record;
+}
+
+/** `up`, which that error advises, starts no broker elsewhere, and is refused until the restore is finished. */
+export function withWayToBrokers(e: unknown): unknown {
+  if (!isPlane3Error(e) || e.code !== 'broker-unreachable') return e;
+  const help =
+    'start them; cotal cluster-config makes lost ones anew with the keys that are now in this root. Then again, with --server URLS if they have other addresses';
+  const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
+  return Object.assign(told, { message: e.message });
+}
