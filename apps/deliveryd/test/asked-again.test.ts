@@ -91,21 +91,11 @@ function bookOf() {
   return { book, told, store, ofOtherLetter };
 }
 
-test.each(['retry', 'drop'] as const)(
-  'a dead letter that the first try has put back is handed over after a %s, which says so',
-  async (act) => {
-    const { book, told } = bookOf();
-    expect((await book.retry(3, new Map())).kind).toBe('unknown');
-    expect(await book[act](3, new Map())).toMatchObject(done({ id: 3, result: 'retried' }));
-    expect([told, book.isWriting(BOB)]).toEqual([[FIRST_SEQ], false]);
-  },
-);
-
-test('a letter whose write may still arrive is not called dropped', async () => {
-  const { book, store } = bookOf();
-  await book.retry(3, new Map());
-  store.inStore.length = 0;
-  expect((await book.drop(3)).kind).toBe('unknown');
+test('a dead letter that the first try has put back is handed over after the second', async () => {
+  const { book, told } = bookOf();
+  expect((await book.retry(3, new Map())).kind).toBe('unknown');
+  expect(await book.retry(3, new Map())).toEqual(done({ id: 3, result: 'retried' }));
+  expect(told).toEqual([FIRST_SEQ]);
 });
 
 test.each([
@@ -115,7 +105,7 @@ test.each([
   'a letter that an unanswered %s has removed is %s, and not missed',
   async (act, result) => {
     const { book, store } = bookOf();
-    if (act === 'retry') await book.retry(3, new Map());
+    await book.retry(3, new Map());
     store.losesDeletes = true;
     expect((await book[act](3, new Map())).kind).toBe('unknown');
     expect(await book[act](3, new Map())).toEqual(done({ id: 3, result }));

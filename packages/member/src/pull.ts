@@ -81,6 +81,7 @@ export class PullConsumer {
       let count = 0;
       let bytes = 0;
       let due = o.batch;
+      let isGivenUp = false;
       if (!this.#link.connected) {
         resolve(refused('offline', 'not connected'));
         return;
@@ -88,7 +89,7 @@ export class PullConsumer {
       const sub = this.#link.nc.subscribe(inbox, {
         callback: (error, m) => {
           if (error !== null) end(unknown(error.message));
-          else if (m.subject === inbox && m.headers?.code === HEARTBEAT) waitAnew();
+          else if (m.subject === inbox && m.headers?.code === HEARTBEAT) onHeartbeat();
           else if (m.subject === inbox) {
             due = givenOut(m, o);
             if (count >= due) end(statusOf(m, count, o));
@@ -117,6 +118,7 @@ export class PullConsumer {
           timer = late;
           void this.#unanswered(o).then((outcome) => {
             if (timer !== late) return; // heard from meanwhile: it was this process that was slow
+            isGivenUp = true;
             resolve(outcome);
             // Else it would take what comes next, which wakes nobody.
             if (outcome === NOT_SERVED) void cancel();
@@ -124,6 +126,11 @@ export class PullConsumer {
         }, silenceMaxMs);
       };
       waitAnew();
+      const onHeartbeat = (): void => {
+        // It was only held up, and another stands by now. What it took would wake nobody.
+        if (isGivenUp) void cancel();
+        else waitAnew();
+      };
       const end = (outcome: Outcome<number, PullRefusal>): void => {
         clearTimeout(timer);
         offDenied();

@@ -37,11 +37,20 @@ test('a pull that a cluster has dropped is missed long before its end, and one t
   const pulls = new PullConsumer(link, 'S', 'c');
   const long = { batch: 1, waitMs: 600_000 };
   const stands = pulls.pull(long, () => {});
-  using _drops = vi.spyOn(link, 'publish').mockImplementationOnce(() => {});
+  using drops = vi.spyOn(link, 'publish').mockImplementationOnce(() => {});
   const dropped = pulls.pull(long, () => {});
   await link.flush();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6_500); // beyond a heartbeat and its grace
   expect(await dropped.answer).toEqual(unknown('no answer to a pull'));
   await publisher.publish('s', new Uint8Array(1), undefined);
   expect(await stands.answer).toEqual(done(1));
+
+  // It was only held up. Left standing, it would take a message that wakes nobody.
+  const [subject = '', body = new Uint8Array(), o] = drops.mock.calls[0] ?? [];
+  using ends = vi.spyOn(link, 'flush');
+  const sooner = { ...JSON.parse(Buffer.from(body).toString()), idle_heartbeat: 1e8 };
+  link.publish(subject, Buffer.from(JSON.stringify(sooner)), o);
+  const waiting = () => api.consumerInfo('S', 'c');
+  await expect.poll(() => ends).toHaveBeenCalled();
+  await expect.poll(waiting).toMatchObject({ value: { num_waiting: 0 } });
 });
