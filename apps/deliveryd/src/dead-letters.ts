@@ -145,18 +145,14 @@ export class DeadLetterBook {
     return done(o.value === undefined ? undefined : this.#letterOf(o.value));
   }
 
-  /** A retry whose write nobody answered for cannot be called back: it is finished instead. */
   drop(id: number): Promise<Outcome<LetterDone>> {
-    return this.#withLetter(id, async ({ entry }) => {
-      if (entry !== undefined && this.#writing.get(id)?.entryId === entry.entryId) {
-        const o = await this.#retry(id, entry, new Map());
-        if (o.kind !== 'done' || o.value.result === 'leaving') return o;
-        if (o.value.result === 'retried')
-          return done({ ...o.value, detail: 'by an earlier retry' });
-      }
-      const gone = await this.#remove({ id, result: 'dropped' });
+    return this.#withLetter(id, async () => {
+      // That write cannot be called back. To finish it could repeat a post that was confirmed since.
+      const doubt = this.#writing.has(id) && { detail: 'an earlier retry may have put it back' };
+      const dropped = { id, result: 'dropped', ...doubt } as const;
+      const gone = await this.#remove(dropped);
       if (gone.kind !== 'done') return gone;
-      return done({ id, result: gone.value ? 'dropped' : 'not-found' });
+      return done(gone.value ? dropped : { id, result: 'not-found' });
     });
   }
 

@@ -98,6 +98,17 @@ test('a dead letter that the first try has put back is handed over after the sec
   expect(told).toEqual([FIRST_SEQ]);
 });
 
+test('a drop behind an unanswered retry says so, and writes nothing: the member may have confirmed it since', async () => {
+  const { book, store } = bookOf();
+  await book.retry(3, new Map());
+  store.inStore.length = 0;
+  const detail = 'an earlier retry may have put it back';
+  expect([await book.drop(3), store.writes]).toEqual([
+    done({ id: 3, result: 'dropped', detail }),
+    1,
+  ]);
+});
+
 test.each([
   ['drop', 'dropped'],
   ['retry', 'retried'],
@@ -105,7 +116,7 @@ test.each([
   'a letter that an unanswered %s has removed is %s, and not missed',
   async (act, result) => {
     const { book, store } = bookOf();
-    await book.retry(3, new Map());
+    if (act === 'retry') await book.retry(3, new Map());
     store.losesDeletes = true;
     expect((await book[act](3, new Map())).kind).toBe('unknown');
     expect(await book[act](3, new Map())).toEqual(done({ id: 3, result }));
