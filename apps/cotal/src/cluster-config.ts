@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { readMeshRecord, serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
+import { isRootMarked } from './backup/cut-off.ts';
 import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
 
@@ -75,11 +76,12 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
   // With three replicas on five brokers the loss of two stops the streams that both have held.
   const replicas = nodes.length >= 5 ? 5 : 3;
   const value = { space: ctx.space, files, server, replicas };
+  const next = isRootMarked(ctx.paths) ? 'restore DIR' : `up --replicas ${replicas} --sync ${sync}`;
   ctx.out.data(value, () =>
     [
       ...files.map((f) => `written  ${f}`),
       'copy each folder to its host and run there, in the folder: nats-server -c nats-server.conf',
-      `then: cotal up --space ${ctx.space} --root ${ctx.root} --replicas ${replicas} --sync ${sync} --server ${server}`,
+      `then: cotal ${next} --space ${ctx.space} --root ${ctx.root} --server ${server}`,
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);

@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import path from 'node:path';
+import { Plane3Error } from '@plane3/protocol';
 import {
   type MeshRecord,
   readMeshRecord,
@@ -7,11 +8,12 @@ import {
   type Trust,
   writeSecretFile,
 } from '@plane3/space';
-import { Agents } from '@plane3/space/nats';
+import { type AdminLinks, Agents } from '@plane3/space/nats';
 import { hasOlderKeys } from './backup/cut-off.ts';
 import { replacedKeys, storedAccounts } from './backup/keys.ts';
 import { ensureBroker } from './broker-step.ts';
 import { type Context, meshOf, withAdmin } from './context.ts';
+import { wasStored } from './made-before.ts';
 import { isThere } from './names-in.ts';
 import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
@@ -26,32 +28,53 @@ export function noteIfRevocationsLost(ctx: Context, record: MeshRecord, trust: T
   // A restore sees to the keys that it has brought.
   if (record.broker !== 'own' || hasOlderKeys(ctx.paths)) return false;
   const areKept = isThere(ctx.paths.revokedFolder) || trust.toldBroker('space') !== '';
-  if (!areKept && storedAccounts(ctx).length > 0) writeSecretFile(markOf(ctx), '');
-  return isThere(markOf(ctx));
+  if (!areKept && (storedAccounts(ctx).length > 0 || wasStored(ctx.paths)))
+    writeSecretFile(markOf(ctx), '');
+  if (!isThere(markOf(ctx))) return false;
+  ctx.out.warn(
+    `revocations may be lost: a start has found neither ${ctx.paths.revokedFolder} nor the resolver of the broker, and noted that in ${markOf(ctx)}`,
+  );
+  return true;
 }
 
-/** Revokes what the rights tell of, at a hidden broker. The next one starts with that. Answers the record, which has a port by then. */
+/**
+ * Revokes what the rights tell of, at a hidden broker; the next one starts with that. Answers the record, which has a port by then.
+ * @param mayLackRights they are being brought back, or given up: the mark stays until there are some
+ */
 export async function revokeAnew(
   ctx: Context,
-  record: MeshRecord,
+  wanted: MeshRecord,
   trust: Trust,
+  mayLackRights: boolean,
 ): Promise<MeshRecord> {
-  const broker = await ensureBroker(ctx, record, trust, { isHidden: true });
+  // Another address is recorded by the start that proves it.
+  const before = readMeshRecord(ctx.root, ctx.space);
+  const broker = await ensureBroker(ctx, before ?? wanted, trust, { isHidden: true });
+  const hidden = { ...meshOf(ctx), servers: serversOf(broker.record) };
+  let hasRights: boolean;
   try {
-    await withAdmin({ ...meshOf(ctx), servers: serversOf(broker.record) }, async (links) => {
-      const vault = await links.get('operator-vault');
-      const listed = await onceReady(vault, () => new Agents(links).list());
-      // Lost rights are refused by whoever comes next.
-      if (listed.kind === 'refused' && listed.reason === 'not-found') return;
-      for (const k of proved(listed).flatMap(replacedKeys))
-        trust.revoke('space', k.key, k.expiresAt);
-    });
+    hasRights = await withAdmin(hidden, revokeReplaced);
   } finally {
     if (broker.started) await stopOwnBroker(ctx);
   }
-  ctx.out.warn(
-    'revocations may be lost: neither this root nor its broker has any record of them. All keys of retired agents are revoked, and of the others all but the last. Not revoked again: what an eviction had, and a replaced key that its row has forgotten. A backup has those of its time: cotal restore DIR',
-  );
-  rmSync(markOf(ctx));
-  return readMeshRecord(ctx.root, ctx.space) ?? record;
+  if (hasRights) {
+    ctx.out.warn(
+      'all keys of retired agents are revoked again, and of the others all but the last; not what an eviction had revoked, nor a replaced key that its row has forgotten. A backup has those of its time: cotal restore DIR',
+    );
+    rmSync(markOf(ctx));
+  } else if (!mayLackRights)
+    throw new Plane3Error('stream-missing', {
+      detail: `the broker has no rights that could tell who was revoked; see ${ctx.paths.brokerLog}`,
+      help: 'bring back the last backup: cotal restore DIR; or let in every key that was ever given out: cotal up --accept-recreated',
+    });
+  return before === undefined ? (readMeshRecord(ctx.root, ctx.space) ?? wanted) : wanted;
+}
+
+/** `false`: the broker has no rights. */
+async function revokeReplaced(links: AdminLinks): Promise<boolean> {
+  const listed = await onceReady(await links.get('operator-vault'), () => new Agents(links).list());
+  if (listed.kind === 'refused' && listed.reason === 'not-found') return false;
+  for (const k of proved(listed).flatMap(replacedKeys))
+    links.trust.revoke('space', k.key, k.expiresAt);
+  return true;
 }

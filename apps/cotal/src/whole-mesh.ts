@@ -74,7 +74,7 @@ export async function ensureMesh(
   const { replicas } = wanted;
   let asBefore = { ...wanted, replicas: before?.replicas ?? replicas };
   if (noteIfRevocationsLost(ctx, asBefore, trust))
-    asBefore = await revokeAnew(ctx, asBefore, trust);
+    asBefore = await revokeAnew(ctx, asBefore, trust, o.acceptRecreated);
   const begin = () => ensureBroker(ctx, asBefore, trust);
   let begun = await begin();
   if (before !== undefined && !begun.started && (await stopIfWriteFailed(meshOf(ctx))))

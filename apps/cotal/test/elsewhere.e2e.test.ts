@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
-import { spacePaths } from '@plane3/space';
+import { readMeshRecord, spacePaths } from '@plane3/space';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Mesh } from './cli.ts';
 
@@ -80,6 +80,15 @@ describe('a mesh on a broker elsewhere', () => {
     expect((await restoreAt('127.0.0.1:1')).stderr).toContain('cotal cluster-config');
     const back = await restoreAt(address);
     expect([back.code, back.stderr]).toEqual([0, expect.not.stringContaining('error')]);
+    await other.run('restore', folder, '--server', '127.0.0.1:1'); // is not recorded
+    await other.run(
+      'restore',
+      folder,
+      '--server',
+      `localhost:${address.split(':')[1]}`,
+      '--dry-run',
+    );
+    expect(readMeshRecord(other.root, 'main')?.server).toBe(`nats://${address}`);
     await other.ok('up');
     await other.end();
   });

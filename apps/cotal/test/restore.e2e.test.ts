@@ -1,7 +1,7 @@
 // Restores that are refused or cut off, and backups that were tampered with.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
@@ -200,6 +200,32 @@ it('revocations that are lost beside their keys are made again before anybody is
   }
 });
 
+it('that they are lost is remembered while store or rights are away, and not said of a mesh that had none', async () => {
+  const { mesh, folder } = await meshes();
+  const paths = spacePaths(mesh.root, 'main');
+  await mesh.ok('down');
+  rmSync(paths.resolverFolder, { recursive: true });
+  expect((await mesh.run('up')).stderr).not.toContain('revocations');
+  const mayEnter = await shutOutSince(mesh, folder);
+  await mesh.ok('down');
+  for (const lost of [paths.revokedFolder, paths.resolverFolder]) rmSync(lost, { recursive: true });
+  const without = async (what: string, ...verb: string[]): Promise<string> => {
+    renameSync(what, `${folder}-away`);
+    const { stderr } = await mesh.run(...verb);
+    expect(await mayEnter(mesh)).toEqual(['broker-unreachable', 'broker-unreachable']);
+    rmSync(what, { recursive: true, force: true });
+    renameSync(`${folder}-away`, what);
+    return stderr;
+  };
+  const store = paths.jetStreamFolder;
+  expect(await without(store, 'restore', folder, '--dry-run')).toContain('revocations may be lost');
+  const vault = new TrustStore(mesh.root).open('main').accountKey('vault');
+  const rights = streamFolder(store, vault, bucketStream(names.buckets.acl));
+  expect(await without(rights, 'up')).toContain('no rights that could tell');
+  await mesh.ok('up');
+  expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
+});
+
 it('a root comes back that has kept only part of its vault and the file of a later namesake, on a port that is taken', async () => {
   const { mesh, folder } = await meshes();
   await mesh.ok('agent', 'add', 'bob', '--read', 'a');
@@ -234,6 +260,11 @@ it('a root comes back that has kept only part of its vault and the file of a lat
   const [counts] = filesIn(folder);
   const other = filesIn(`${folder}-2`).find((file) => file !== counts);
   expect(filesIn(`${folder}-2`)).toEqual([counts, other]);
+  await mesh.ok('down');
+  rmSync(spacePaths(mesh.root, 'main').agentsFolder, { recursive: true });
+  await mesh.ok('restore', `${folder}-2`);
+  await mesh.ok('up');
+  await mesh.ok('join', 'a', '--as', 'bob');
   utimesSync(path.join(mesh.root, COTAL_FOLDER, String(counts)), 0, 0);
   await mesh.ok('backup', `${folder}-3`);
   expect(filesIn(`${folder}-3`)).toEqual([other, counts]);

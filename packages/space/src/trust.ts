@@ -7,6 +7,7 @@ import { Plane3Error, spaceNames } from '@plane3/protocol';
 import * as z from 'zod';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
 import {
+  ensureSecretFolder,
   isErrno,
   isOpenToOthers,
   readFileIfPresent,
@@ -92,6 +93,7 @@ export class TrustStore {
   async create(space: string, quota: AccountQuota = {}): Promise<Trust> {
     const paths = spacePaths(this.#root, space);
     if (readFileIfPresent(paths.trustFile) !== undefined) return this.open(space);
+    ensureSecretFolder(paths.revokedFolder); // none revoked is not the same as all lost (ADR 122)
     const draft = `${paths.trustFile}.${process.pid}.${Date.now()}.draft`;
     writeSecretFile(draft, JSON.stringify(await newTrustFile(space, quota)));
     try {

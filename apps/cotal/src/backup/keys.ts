@@ -6,6 +6,7 @@ import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import {
   type BackupSet,
   COTAL_FOLDER,
+  ensureSecretFolder,
   PROFILES,
   type StreamCopy,
   TrustStore,
@@ -60,6 +61,7 @@ export function putKeys(ctx: Context, set: BackupSet): void {
       `${ctx.root} has the store of another mesh, whose keys are in its own backup`,
     );
   markOlderKeys(ctx.paths);
+  ensureSecretFolder(ctx.paths.revokedFolder);
   // Of an agent that was retired and added again since, the file written last would count.
   const known = new Set<string | undefined>(knownAgents(ctx));
   for (const { target, bytes } of filesOf(ctx, set).toReversed())
@@ -130,7 +132,7 @@ export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Pro
   );
   if (!r.isDryRun) await tellingBroker(r, () => adoptRevocations(r));
   const lacking = await lackingCredentials(r, areRightsPutBack);
-  if (!r.isDryRun) for (const { file, bytes } of lacking) writeSecretFile(file, bytes);
+  if (!r.isDryRun) for (const { file, bytes } of lacking.toReversed()) writeSecretFile(file, bytes);
   return isLater || lacking.length > 0;
 }
 

@@ -4,14 +4,12 @@ import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { HOST } from '../broker-step.ts';
 import type { Context } from '../context.ts';
 
-/** Where a restored mesh is: as its root says, else as its backup does. `server`: where its brokers elsewhere are now. */
-export async function recordFor(
-  ctx: Context,
-  copied: MeshRecord,
-  server: string | undefined,
-): Promise<MeshRecord> {
-  const record = readMeshRecord(ctx.root, ctx.space) ?? (await atFreePlace(ctx, copied));
-  if (server === undefined) return record;
+/** Where a restored mesh is: as its root says, else as its backup does. */
+export const recordFor = async (ctx: Context, copied: MeshRecord): Promise<MeshRecord> =>
+  readMeshRecord(ctx.root, ctx.space) ?? atFreePlace(ctx, copied);
+
+/** `server`: where its brokers elsewhere are now. */
+export function movedTo(record: MeshRecord, server: string): MeshRecord {
   if (record.broker === 'own')
     throw new Plane3Error('settings-invalid', {
       detail: 'this mesh starts its own broker',
@@ -42,7 +40,7 @@ async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord
 export function withWayToBrokers(e: unknown): unknown {
   if (!isPlane3Error(e) || e.code !== 'broker-unreachable') return e;
   const help =
-    'start them; cotal cluster-config makes lost ones anew with the keys that are now in this root. Then again, with --server URLS if they have other addresses';
+    'start them, or make lost ones anew with the keys that are now in this root: cotal cluster-config FOLDER --node HOSTS; then: cotal restore DIR --server URLS';
   const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
   return Object.assign(told, { message: e.message });
 }

@@ -19,6 +19,7 @@ import {
   serversOf,
   streamsWithDurables,
   TrustStore,
+  writeMeshRecord,
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker } from '../broker-step.ts';
@@ -63,7 +64,7 @@ import {
   takeKeysBack,
 } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
-import { recordFor, withWayToBrokers } from './place.ts';
+import { movedTo, recordFor, withWayToBrokers } from './place.ts';
 import {
   type Found,
   isForked,
@@ -119,7 +120,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
         f,
         set.streams.map((s) => told(s, 'would-restore')),
       );
-    let record = await recordFor(ctx, set.record, f.server);
+    let record = await recordFor(ctx, set.record);
+    const moved = f.server === undefined ? undefined : movedTo(record, f.server);
     const wasCutOff = isRootMarked(ctx.paths);
     if (isNew) putKeys(ctx, set);
     requireSameKeys(ctx, set);
@@ -127,7 +129,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     const needs = readNeeds(from, set.streams);
     const areKeysBack = hasOlderKeys(ctx.paths);
     const areLost = noteIfRevocationsLost(ctx, record, trust);
-    if (areLost && !f.dryRun) record = await revokeAnew(ctx, record, trust);
+    if (areLost && !f.dryRun) record = await revokeAnew(ctx, record, trust, true);
     const broker = await ensureBroker(ctx, record, trust, {
       // Whoever was revoked since would be let in, until the rights have told of that.
       isHidden: areLost || (areKeysBack && storedAccounts(ctx).length > 0),
@@ -138,9 +140,11 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       throw e;
     });
     try {
-      const mesh = { ...openMeshContext(ctx), servers: serversOf(broker.record) };
+      const mesh = { ...openMeshContext(ctx), servers: serversOf(moved ?? broker.record) };
       sealIfNew(mesh);
       const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
+      // Only brokers that have taken the keys: a mistyped address would put the right ones out of the record.
+      if (moved !== undefined && !f.dryRun) writeMeshRecord(ctx.root, moved);
       return report(ctx, set, { ...f, wasCutOff }, back.streams, areKeysBack || back.hasKeys);
     } catch (e) {
       const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
