@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { credentialFacts } from '@plane3/link';
@@ -64,9 +64,21 @@ export function putKeys(ctx: Context, set: BackupSet): void {
   ensureSecretFolder(ctx.paths.revokedFolder);
   // Of an agent that was retired and added again since, the file written last would count.
   const known = new Set<string | undefined>(knownAgents(ctx));
-  for (const { target, bytes } of filesOf(ctx, set).toReversed())
-    if (!existsSync(target) && !known.has(lifecycleOfFile(target)?.actor))
-      writeSecretFile(target, bytes);
+  putFiles(
+    filesOf(ctx, set).filter(
+      ({ target }) => !existsSync(target) && !known.has(lifecycleOfFile(target)?.actor),
+    ),
+  );
+}
+
+/** The first is written last, and is the newest also where the file system's clock ticks rarely. */
+function putFiles(files: readonly { target: string; bytes: Buffer }[]): void {
+  const nowMs = Date.now();
+  for (const [place, { target, bytes }] of [...files.entries()].reverse()) {
+    writeSecretFile(target, bytes);
+    const at = new Date(nowMs - place);
+    utimesSync(target, at, at);
+  }
 }
 
 /** Of a restore that cannot be made in this root, and has changed no stream. */
@@ -132,7 +144,7 @@ export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Pro
   );
   if (!r.isDryRun) await tellingBroker(r, () => adoptRevocations(r));
   const lacking = await lackingCredentials(r, areRightsPutBack);
-  if (!r.isDryRun) for (const { file, bytes } of lacking.toReversed()) writeSecretFile(file, bytes);
+  if (!r.isDryRun) putFiles(lacking.map(({ file, bytes }) => ({ target: file, bytes })));
   return isLater || lacking.length > 0;
 }
 
