@@ -33,6 +33,7 @@ import {
   savedFolder,
 } from './kept-streams.ts';
 import { connectionsMax } from './open-files.ts';
+import { withHelp } from './other-help.ts';
 import { requireOwnMesh } from './spawn.ts';
 import { requireFitDisk, storeSettings } from './store-room.ts';
 import { removePlanted } from './stored-consumers.ts';
@@ -293,10 +294,7 @@ export async function ensureBroker(
     await requireNoneDeleted(ctx, 'ended');
     if (!isNew) writeMeshRecord(ctx.root, before);
     // Agents elsewhere know this port: another one is the last resort.
-    if (isNew || !isPlane3Error(e) || e.code !== 'port-in-use') throw e;
-    const help = 'see whose process that is: cotal doctor';
-    const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
-    throw Object.assign(told, { message: e.message });
+    throw isNew ? e : withHelp(e, 'port-in-use', 'see whose process that is: cotal doctor');
   });
   await requireNoneDeleted(ctx, 'ready');
   noteStoreRead(ctx.paths);

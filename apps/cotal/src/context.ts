@@ -271,12 +271,16 @@ export const lifecycleOfFile = (file: string): Lifecycle | undefined =>
 export const knownAgents = (ctx: Context): string[] =>
   [...new Set(agentFiles(ctx).map((a) => a.lifecycle.actor))].sort();
 
+/** Of the files of one agent the first counts. */
+export const newestFirst = (files: readonly string[]): string[] =>
+  files.toSorted((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs).reverse();
+
 /** The credential file of an agent of this root; of several lifecycles the one written last. */
 export function agentFile(mesh: MeshContext, name: string): string {
   const { actor } = localPrincipal(name);
   const own = agentFiles(mesh).filter((a) => a.lifecycle.actor === actor);
-  const newest = own.sort((a, b) => statSync(a.file).mtimeMs - statSync(b.file).mtimeMs).at(-1);
-  if (newest !== undefined) return newest.file;
+  const [newest] = newestFirst(own.map((a) => a.file));
+  if (newest !== undefined) return newest;
   throw new Plane3Error('agent-unknown', {
     detail: `no credential of ${name} in ${mesh.paths.agentsFolder}`,
     help: `add it: cotal agent add ${name} --read CH --write CH --space ${mesh.space} --root ${mesh.root}; if only its file is lost: cotal agent renew ${name}`,

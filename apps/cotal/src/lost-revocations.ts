@@ -10,7 +10,7 @@ import {
 } from '@plane3/space';
 import { type AdminLinks, Agents } from '@plane3/space/nats';
 import { hasOlderKeys } from './backup/cut-off.ts';
-import { replacedKeys, storedAccounts } from './backup/keys.ts';
+import { revokeReplacedKeys, storedAccounts } from './backup/keys.ts';
 import { ensureBroker } from './broker-step.ts';
 import { type Context, meshOf, withAdmin } from './context.ts';
 import { wasStored } from './made-before.ts';
@@ -53,7 +53,7 @@ export async function revokeAnew(
   const hidden = { ...meshOf(ctx), servers: serversOf(broker.record) };
   let hasRights: boolean;
   try {
-    hasRights = await withAdmin(hidden, revokeReplaced);
+    hasRights = await withAdmin(hidden, revokeByRights);
   } finally {
     if (broker.started) await stopOwnBroker(ctx);
   }
@@ -71,10 +71,9 @@ export async function revokeAnew(
 }
 
 /** `false`: the broker has no rights. */
-async function revokeReplaced(links: AdminLinks): Promise<boolean> {
+async function revokeByRights(links: AdminLinks): Promise<boolean> {
   const listed = await onceReady(await links.get('operator-vault'), () => new Agents(links).list());
   if (listed.kind === 'refused' && listed.reason === 'not-found') return false;
-  for (const k of proved(listed).flatMap(replacedKeys))
-    links.trust.revoke('space', k.key, k.expiresAt);
+  revokeReplacedKeys(links, proved(listed));
   return true;
 }

@@ -1,9 +1,9 @@
-import { existsSync, readFileSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { takeStartLock } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { COTAL_FOLDER, syncFolder, TrustStore, writeBackupSet } from '@plane3/space';
-import { type MeshContext, requireAuth, withAdmin } from '../context.ts';
+import { type MeshContext, newestFirst, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
 import { ensureDurables } from '../missing-durables.ts';
 import { namesIn } from '../names-in.ts';
@@ -95,8 +95,7 @@ function keysOf({ root, paths }: MeshContext) {
   const files = [
     paths.trustFile,
     ...inFolder(paths.revokedFolder),
-    // The newest first, which a restore writes last: of an agent's files that one counts.
-    ...inFolder(paths.agentsFolder).sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs),
+    ...newestFirst(inFolder(paths.agentsFolder)), // a restore keeps this order
   ];
   return files.map((file) => ({
     path: path.relative(path.join(root, COTAL_FOLDER), file),

@@ -197,8 +197,11 @@ async function lackingCredentials(r: Restoring, areRightsPutBack: boolean) {
 }
 
 /** A row does not say which of its keys were revoked: all but the last may have had other rights. */
-export const replacedKeys = ({ row }: Agent) =>
-  row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys;
+export function revokeReplacedKeys({ trust }: AdminLinks, agents: readonly Agent[]): void {
+  for (const { row } of agents)
+    for (const k of row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys)
+      trust.revoke('space', k.key, k.expiresAt);
+}
 
 /** What the rights tell of the revocations that were lost with the keys. */
 async function revokeReplaced(r: Restoring, rights: StreamCopy, found: Found): Promise<void> {
@@ -207,8 +210,8 @@ async function revokeReplaced(r: Restoring, rights: StreamCopy, found: Found): P
   if (!areOthers && !isAsNew(rights, found)) return; // the backup knows more
   const copiedRevision = areOthers ? 0 : rights.head.state.last_seq;
   const agents = proved(await new Agents(links).list());
-  for (const k of agents.filter((a) => a.revision > copiedRevision).flatMap(replacedKeys))
-    links.trust.revoke('space', k.key, k.expiresAt);
+  const changed = agents.filter((a) => a.revision > copiedRevision);
+  revokeReplacedKeys(links, changed);
   if (areOthers) return; // they need not know the agents of the backup
   const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
   // A row forgets a key that is revoked, which may have been renewed before.

@@ -1,8 +1,9 @@
 import { isAddressHere, isPortTaken } from '@plane3/broker';
-import { isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { HOST } from '../broker-step.ts';
 import type { Context } from '../context.ts';
+import { withHelp } from '../other-help.ts';
 
 /** Where a restored mesh is: as its root says, else as its backup does. */
 export const recordFor = async (ctx: Context, copied: MeshRecord): Promise<MeshRecord> =>
@@ -37,10 +38,9 @@ async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord
 }
 
 /** `up`, which that error advises, starts no broker elsewhere, and is refused until the restore is finished. */
-export function withWayToBrokers(e: unknown): unknown {
-  if (!isPlane3Error(e) || e.code !== 'broker-unreachable') return e;
-  const help =
-    'start them, or make lost ones anew with the keys that are now in this root: cotal cluster-config FOLDER --node HOSTS; then: cotal restore DIR --server URLS';
-  const told = new Plane3Error(e.code, { context: e.context, help, cause: e });
-  return Object.assign(told, { message: e.message });
-}
+export const withWayToBrokers = (e: unknown): unknown =>
+  withHelp(
+    e,
+    'broker-unreachable',
+    'start them, or make lost ones anew with the keys that are now in this root: cotal cluster-config FOLDER --node HOSTS; then: cotal restore DIR --server URLS',
+  );
