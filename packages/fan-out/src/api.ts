@@ -1,5 +1,6 @@
 import type { EntryKind, EntryRef, Outcome } from '@plane3/protocol';
-import type { Counters, Limits, Phase, Reason, Recreated, SoundPost } from './model.ts';
+import type { Counters, Limits, Phase, Reason, Recreated } from './model.ts';
+import type { SoundPost } from './plan.ts';
 import type {
   Clock,
   CopyStore,

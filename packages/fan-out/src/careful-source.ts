@@ -1,5 +1,5 @@
 import { CALM_AFTER_MS, done, isCareful, noteAfter, type Outcome, unknown } from '@plane3/protocol';
-import type { Post } from './model.ts';
+import type { Post } from './plan.ts';
 import type {
   ChannelPage,
   Clock,

@@ -10,7 +10,8 @@ import {
 import { entryOf, isOwn, postHeaders } from './copy.ts';
 import { judge } from './judge.ts';
 import type { Loss } from './losses.ts';
-import type { Answer, SoundPost } from './model.ts';
+import type { Answer } from './model.ts';
+import type { SoundPost } from './plan.ts';
 import type { CopyStore, CopyToStore, PostSource, ScannedCopy } from './ports.ts';
 import { ATTEMPTS_MAX } from './proving.ts';
 

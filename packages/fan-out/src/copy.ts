@@ -1,5 +1,6 @@
 import { entryId, HEADER, type LifecycleKey, MENTION_GENERATION } from '@plane3/protocol';
-import type { FoundCopy, Owed, SoundPost } from './model.ts';
+import type { FoundCopy } from './model.ts';
+import type { Owed, SoundPost } from './plan.ts';
 
 export type HeaderLines = readonly (readonly [string, string])[];
 

@@ -2,7 +2,7 @@ import { lifecycleKey, MENTION_GENERATION, parseChat } from '@plane3/protocol';
 import { isOwn } from './copy.ts';
 import { type Judged, judge } from './judge.ts';
 import type { MentionBudget } from './mention-budget.ts';
-import type { MentionOutcome, Owed, Plan, Post, SoundPost } from './model.ts';
+import type { MentionOutcome, Owed, Plan, Post, SoundPost } from './plan.ts';
 import type { Directory } from './ports.ts';
 
 /** Names of one post that are looked at; the rest counts as over budget. */

@@ -34,7 +34,6 @@ export {
 } from './mention-budget.ts';
 export type {
   Answer,
-  BurialReason,
   Copy,
   Counters,
   Decision,
@@ -42,22 +41,17 @@ export type {
   FanOutCursor,
   FoundCopy,
   Limits,
-  MentionOutcome,
-  Owed,
   Phase,
-  Plan,
-  Post,
   PostInWork,
   Reason,
   Recreated,
-  SoundPost,
   StartOptions,
   State,
   Stepped,
   StoreRefusal,
   Trouble,
-  Verdict,
 } from './model.ts';
+export type { BurialReason, MentionOutcome, Owed, Plan, Post, SoundPost, Verdict } from './plan.ts';
 export type {
   Burial,
   ChannelPage,

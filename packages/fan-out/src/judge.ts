@@ -1,5 +1,5 @@
 import { encodeFrame, judgePost, mentionedNames, principalId } from '@plane3/protocol';
-import type { BurialReason, Post, SoundPost } from './model.ts';
+import type { BurialReason, Post, SoundPost } from './plan.ts';
 
 export type Judged =
   | { readonly kind: 'sound'; readonly post: SoundPost }

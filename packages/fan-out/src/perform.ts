@@ -16,18 +16,8 @@ import { Listeners } from './listeners.ts';
 import { Measuring } from './measuring.ts';
 import { type MentionBudget, mentionBudget } from './mention-budget.ts';
 import { MentionReserve, RESERVE_UNTIL_PART } from './mention-reserve.ts';
-import type {
-  Copy,
-  Decision,
-  Event,
-  FanOutCursor,
-  Owed,
-  Post,
-  PostInWork,
-  Reason,
-  SoundPost,
-  Verdict,
-} from './model.ts';
+import type { Copy, Decision, Event, FanOutCursor, PostInWork, Reason } from './model.ts';
+import type { Owed, Post, SoundPost, Verdict } from './plan.ts';
 import type { PostRun, ReadRefusal } from './ports.ts';
 import { type Found, readForRecovery } from './recovery-reads.ts';
 import {

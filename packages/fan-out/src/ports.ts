@@ -1,16 +1,8 @@
 import type { DeliveryClass, EndNote, Lifecycle, LifecycleKey, Outcome } from '@plane3/protocol';
 import type { HeaderLines } from './copy.ts';
 import type { Loss } from './losses.ts';
-import type {
-  Answer,
-  BurialReason,
-  FanOutCursor,
-  FoundCopy,
-  Post,
-  PullEnd,
-  SoundPost,
-  SourceState,
-} from './model.ts';
+import type { Answer, FanOutCursor, FoundCopy, PullEnd, SourceState } from './model.ts';
+import type { BurialReason, Post, SoundPost } from './plan.ts';
 
 export type { SourceState } from './model.ts';
 

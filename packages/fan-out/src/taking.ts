@@ -3,18 +3,8 @@ import { entryOf, standsFor } from './copy.ts';
 import { advance } from './cursor.ts';
 import { hole, noteLosses } from './holes.ts';
 import type { Loss } from './losses.ts';
-import type {
-  Copy,
-  Decision,
-  Event,
-  FoundCopy,
-  OpenCopies,
-  Owed,
-  Plan,
-  PostInWork,
-  State,
-  Verdict,
-} from './model.ts';
+import type { Copy, Decision, Event, FoundCopy, OpenCopies, PostInWork, State } from './model.ts';
+import type { Owed, Plan, Verdict } from './plan.ts';
 
 /** How posts become written copies: law E of `machine.ts`. */
 

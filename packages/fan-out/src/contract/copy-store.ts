@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { copyMessageId } from '@plane3/protocol';
 import { entryOf, postHeaders } from '../copy.ts';
-import type { Answer, Owed } from '../model.ts';
+import type { Answer } from '../model.ts';
+import type { Owed } from '../plan.ts';
 import type { CopyStore, CopyToStore, ScannedCopy } from '../ports.ts';
 import { type Case, doneOf } from './case.ts';
 

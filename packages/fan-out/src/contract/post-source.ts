@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Post } from '../model.ts';
+import type { Post } from '../plan.ts';
 import type { PostRun, PostSink, PostSource } from '../ports.ts';
 import { type Case, doneOf, eventually } from './case.ts';
 

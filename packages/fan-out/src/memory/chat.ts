@@ -1,5 +1,5 @@
 import { done, type Outcome, parseChat, refused, unknown } from '@plane3/protocol';
-import type { Post } from '../model.ts';
+import type { Post } from '../plan.ts';
 import type {
   ChannelPage,
   PageRange,

@@ -15,7 +15,7 @@ import {
   parseChat,
   unknown,
 } from '@plane3/protocol';
-import type { Post } from '../model.ts';
+import type { Post } from '../plan.ts';
 import type { ChannelPage, PageRange } from '../ports.ts';
 import { PULL_BYTES } from './pull.ts';
 

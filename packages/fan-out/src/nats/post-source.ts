@@ -14,7 +14,7 @@ import {
   type SpaceNames,
   unknown,
 } from '@plane3/protocol';
-import type { Post } from '../model.ts';
+import type { Post } from '../plan.ts';
 import type {
   ChannelPage,
   PageRange,

@@ -1,6 +1,6 @@
 import { bearsBrokerHeader, type Link, type LinkSubscription, type Msg } from '@plane3/link';
 import { brokerHeadersIn, done, HEADER, type Outcome, refused } from '@plane3/protocol';
-import type { Post } from '../model.ts';
+import type { Post } from '../plan.ts';
 
 const NS_PER_MS = 1_000_000;
 const NS_DIGITS_IN_MS = 6;
