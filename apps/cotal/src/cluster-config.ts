@@ -45,9 +45,14 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
   const nodes = o.node.map(nodeOf);
   if (nodes.length < 3)
     throw new Plane3Error('usage', { detail: 'a cluster that survives a loss has three nodes' });
-  if (readMeshRecord(ctx.root, ctx.space)?.broker === 'own')
+  const record = readMeshRecord(ctx.root, ctx.space);
+  if (record?.broker === 'own')
     ctx.out.warn(
       'this mesh has a broker of its own, and cotal up will not move it: for a cluster name a new --root or --space',
+    );
+  else if (record?.transport.kind === 'tls')
+    ctx.out.warn(
+      'this mesh demands TLS: add a tls block with its certificate to each configuration',
     );
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   const route = ({ host, port }: Node): string => `${host}:${port + ROUTE_PORT_ABOVE}`;

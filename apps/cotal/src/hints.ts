@@ -5,6 +5,8 @@ export interface Place {
   /** Absent: the bare command finds it from where it is read. */
   readonly root?: string;
   readonly space?: string;
+  /** Of a restore that was told other brokers than the recorded ones; no other command names it. */
+  readonly server?: string;
 }
 
 /**
@@ -24,7 +26,10 @@ export function located(text: string, place: Place): string {
     .map(([name, value]) => ({ name: `--${name}`, text: `--${name} ${quoted(String(value))}` }));
   return text.replaceAll(COMMAND, (found) => {
     const command = found.trimEnd().replace(/[.:]$/, '');
-    const missing = options.filter((o) => !command.includes(o.name)).map((o) => ` ${o.text}`);
+    const missing = options
+      .filter((o) => o.name !== '--server' || command.startsWith('cotal restore'))
+      .filter((o) => !command.includes(o.name))
+      .map((o) => ` ${o.text}`);
     return command + missing.join('') + found.slice(command.length);
   });
 }

@@ -70,7 +70,15 @@ export async function requireRevoked(
   }
 }
 
-/** How many revoked keys the broker lets in. */
+/** Before a backup, which has what the root has recorded. It keeps none from being made. */
+export async function learnRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
+  await countMissed(links).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    out.warn(`the backup lacks revocations that only the broker knows of, if any: ${e.message}`);
+  });
+}
+
+/** How many revoked keys the broker lets in. Those that only it knows of are recorded. */
 async function countMissed(links: AdminLinks): Promise<number> {
   const link = await links.get('claims-pusher');
   const missed = await onceReady(link, () =>

@@ -27,12 +27,12 @@ const markOf = ({ paths }: Context): string => path.join(paths.brokerFolder, 're
 export function noteIfRevocationsLost(ctx: Context, record: MeshRecord, trust: Trust): boolean {
   // A restore sees to the keys that it has brought.
   if (record.broker !== 'own' || hasOlderKeys(ctx.paths)) return false;
-  const areKept = isThere(ctx.paths.revokedFolder) || trust.toldBroker('space') !== '';
+  const areKept = isThere(ctx.paths.revokedFolder) || trust.hasToldBroker('space');
   if (!areKept && (storedAccounts(ctx).length > 0 || wasStored(ctx.paths)))
     writeSecretFile(markOf(ctx), '');
   if (!isThere(markOf(ctx))) return false;
   ctx.out.warn(
-    `revocations may be lost: a start has found neither ${ctx.paths.revokedFolder} nor the resolver of the broker, and noted that in ${markOf(ctx)}`,
+    `revocations may be lost: a start has found neither ${ctx.paths.revokedFolder} nor a whole token in the resolver of the broker, and noted that in ${markOf(ctx)}`,
   );
   return true;
 }
@@ -68,6 +68,13 @@ export async function revokeAnew(
       help: 'bring back the last backup: cotal restore DIR; or let in every key that was ever given out: cotal up --accept-recreated',
     });
   return before === undefined ? (readMeshRecord(ctx.root, ctx.space) ?? wanted) : wanted;
+}
+
+/** Once rights are made anew: they will never tell of the keys of before. */
+export function giveUpLostRevocations(ctx: Context): void {
+  if (!isThere(markOf(ctx))) return;
+  ctx.out.warn('revocations and rights are given up: every key that was ever given out is let in');
+  rmSync(markOf(ctx));
 }
 
 /** `false`: the broker has no rights. */

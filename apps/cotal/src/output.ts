@@ -77,6 +77,11 @@ export class Output {
     this.#place = place;
   }
 
+  /** Advice that left it away would act on the recorded brokers, which were not looked at. */
+  restoresAt(server: string): void {
+    this.#place = { ...this.#place, server };
+  }
+
   /** The text with every command in it as it has to be typed here. */
   runnable(text: string): string {
     return located(named(text, this.#o.agent), this.#place);

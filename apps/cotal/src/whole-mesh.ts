@@ -28,7 +28,7 @@ import { stopIfWriteFailed } from './failed-writes.ts';
 import { endReadsOfRevoked } from './kept-revoked.ts';
 import { exitReason } from './last-words.ts';
 import { repairLostEnd } from './lost-end.ts';
-import { noteIfRevocationsLost, revokeAnew } from './lost-revocations.ts';
+import { giveUpLostRevocations, noteIfRevocationsLost, revokeAnew } from './lost-revocations.ts';
 import { requireSameMesh, wasStored } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
 import { onceFormed, onceReady } from './once-ready.ts';
@@ -105,7 +105,10 @@ export async function ensureMesh(
     });
   });
   if (replicas !== begun.record.replicas) writeMeshRecord(ctx.root, broker.record);
-  if (o.acceptRecreated) unmarkRoot(ctx.paths);
+  if (o.acceptRecreated) {
+    unmarkRoot(ctx.paths);
+    giveUpLostRevocations(ctx);
+  }
   await noteIfCopied(mesh, broker.started);
   syncStore(mesh); // before the credentials, by which the next start expects a store
   const signed = await renewStanding({

@@ -81,14 +81,14 @@ describe('a mesh on a broker elsewhere', () => {
     const back = await restoreAt(address);
     expect([back.code, back.stderr]).toEqual([0, expect.not.stringContaining('error')]);
     await other.run('restore', folder, '--server', '127.0.0.1:1'); // is not recorded
-    await other.run(
-      'restore',
-      folder,
-      '--server',
-      `localhost:${address.split(':')[1]}`,
-      '--dry-run',
-    );
+    const moved = `nats://localhost:${address.split(':')[1]}`;
+    const tried = await other.run('restore', folder, '--server', moved, '--dry-run');
+    expect(tried.stdout).toMatch(new RegExp(`--older .*--server ${moved}`));
     expect(readMeshRecord(other.root, 'main')?.server).toBe(`nats://${address}`);
+    expect(await restoreAt(moved)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(`now at ${moved}`),
+    });
     await other.ok('up');
     await other.end();
   });

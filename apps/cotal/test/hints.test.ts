@@ -23,6 +23,9 @@ test('S84 a printed command names the mesh that it is about, wherever it stands 
   ] as const)
     expect(located(text, place)).toBe(runnable);
   expect(located('cotal up', {})).toBe('cotal up');
+  expect(located('cotal down && cotal restore DIR --older', { server: 'nats://a,nats://b' })).toBe(
+    "cotal down && cotal restore DIR --older --server 'nats://a,nats://b'",
+  );
 });
 
 test('every command that the error catalogue names can be typed', () => {

@@ -1,7 +1,15 @@
 // Restores that are refused or cut off, and backups that were tampered with.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
@@ -134,6 +142,7 @@ it('a later backup brings its revocations and credentials into a root that has t
   const { mesh, other, folder } = await meshes();
   const mayEnter = await shutOutSince(mesh, folder);
   await mesh.ok('creds', 'rotate-sys');
+  rmSync(spacePaths(mesh.root, 'main').revokedFolder, { recursive: true }); // the broker knows them
   await mesh.ok('backup', `${folder}-later`);
   await mesh.ok('down');
   await other.ok('restore', folder);
@@ -187,7 +196,11 @@ it('revocations that are lost beside their keys are made again before anybody is
   const { revokedFolder, resolverFolder } = spacePaths(mesh.root, 'main');
   for (const verb of [['up'], ['restore', folder, '--older']]) {
     await mesh.ok('down');
-    for (const lost of [revokedFolder, resolverFolder]) rmSync(lost, { recursive: true });
+    rmSync(revokedFolder, { recursive: true });
+    if (verb[0] === 'restore') rmSync(resolverFolder, { recursive: true });
+    else
+      for (const token of readdirSync(resolverFolder))
+        truncateSync(`${resolverFolder}/${token}`, 99);
     await mesh.startAfter(DIES_AT_CONNECT, ...verb).exit();
     expect(await mayEnter(mesh)).toEqual(['broker-unreachable', 'broker-unreachable']);
     expect((await mesh.run(...verb)).stderr).toContain('revocations may be lost');
@@ -224,6 +237,12 @@ it('that they are lost is remembered while store or rights are away, and not sai
   expect(await without(rights, 'up')).toContain('no rights that could tell');
   await mesh.ok('up');
   expect(await mayEnter(mesh)).toEqual(BOTH_REFUSED);
+
+  await mesh.ok('down');
+  for (const lost of [paths.revokedFolder, paths.resolverFolder, rights])
+    rmSync(lost, { recursive: true });
+  expect((await mesh.run('up', '--accept-recreated')).stderr).toContain('every key');
+  expect((await mesh.run('up', '--accept-recreated')).stderr).not.toContain('revo');
 });
 
 it('a root comes back that has kept only part of its vault and the file of a later namesake, on a port that is taken', async () => {

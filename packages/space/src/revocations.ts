@@ -28,7 +28,7 @@ export function outranking(token: string, earlier: readonly string[], signer: Ke
   return `${signed}.${Buffer.from(signer.sign(Buffer.from(signed))).toString('base64url')}`;
 }
 
-function claimsOf(token: string): ClaimsData<Account> | undefined {
+export function claimsOf(token: string): ClaimsData<Account> | undefined {
   try {
     return decode<Account>(token);
   } catch {

@@ -16,7 +16,7 @@ import {
 } from './files.ts';
 import { type SpacePaths, spacePaths } from './layout.ts';
 import { circleExports, circleImports } from './own-services.ts';
-import { outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
+import { claimsOf, outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
 
@@ -368,6 +368,16 @@ export class Trust {
     this.#revoked.add(account, userKey, expiresAtMs);
   }
 
+  /**
+   * Records those that a broker's token for the agents' account has. A token replaces the one before, a root that came
+   * from a backup lacks who was revoked since, and the next backup has only what is recorded.
+   */
+  learn(token: string): void {
+    const recorded = this.#revoked.of('space');
+    for (const [key, untilS] of Object.entries(revocationsIn(token)))
+      if (untilS > (recorded[key] ?? 0)) this.revoke('space', key, untilS * 1000);
+  }
+
   /** The same by name and content of a file of the revocations, as a backup has it. */
   revokeAsRecorded(name: string, record: Uint8Array): void {
     this.#revoked.adopt(name, record);
@@ -402,6 +412,11 @@ export class Trust {
   /** Of all accounts. Unlike {@link revocations} it reads no record, and so throws for no unreadable one. */
   revokedKeys(): string[] {
     return this.#revoked.keys();
+  }
+
+  /** A token that is damaged tells of no revocation, just as one that is gone. */
+  hasToldBroker(account: Account): boolean {
+    return claimsOf(this.toldBroker(account)) !== undefined;
   }
 
   /** The token that an own broker holds; empty without one. */

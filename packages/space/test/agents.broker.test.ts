@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { Bucket, JetStreamApi, type Link, Publisher } from '@plane3/link';
 import {
   bucketStream,
@@ -209,6 +209,8 @@ test('who is kept out stays so when the folder of the revocations is lost', asyn
   value(await agents.add(ask('other')));
   value(await agents.retire(local('other'))); // tells the broker anew who is
   expect(await connects(eve.minted)).toBe(false);
+  // Else the resolver alone would know, and no backup.
+  expect(readdirSync(broker.paths.revokedFolder)).toContain(eve.minted.userKey);
 });
 
 test('who is kept out stays so when keys of an earlier time tell a broker that runs elsewhere', async () => {

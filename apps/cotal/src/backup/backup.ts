@@ -5,6 +5,7 @@ import { Plane3Error } from '@plane3/protocol';
 import { COTAL_FOLDER, syncFolder, TrustStore, writeBackupSet } from '@plane3/space';
 import { type MeshContext, newestFirst, requireAuth, withAdmin } from '../context.ts';
 import { makeGivenFolder } from '../given-folder.ts';
+import { learnRevoked } from '../kept-revoked.ts';
 import { ensureDurables } from '../missing-durables.ts';
 import { namesIn } from '../names-in.ts';
 import { roomBeside } from '../store-room.ts';
@@ -31,15 +32,17 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
     rmSync(draft, { recursive: true, force: true });
     makeGivenFolder(draft, { mode: 0o700 });
     const takenAt = Date.now();
-    const streams = await withAdmin(mesh, (links) =>
-      copyAll({
+    const streams = await withAdmin(mesh, async (links) => {
+      const copied = await copyAll({
         out: mesh.out,
         links,
         folder: draft,
         requireRoom: roomBeside(draft),
         mendDurables: () => ensureDurables(mesh, links, { makes: false }),
-      }),
-    );
+      });
+      await learnRevoked(mesh, links);
+      return copied;
+    });
     writeBackupSet(draft, {
       v: 1,
       space: mesh.space,

@@ -1,6 +1,6 @@
 import { isAddressHere, isPortTaken } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { type MeshRecord, readMeshRecord } from '@plane3/space';
+import { type MeshRecord, readMeshRecord, writeMeshRecord } from '@plane3/space';
 import { HOST } from '../broker-step.ts';
 import type { Context } from '../context.ts';
 import { withHelp } from '../other-help.ts';
@@ -22,6 +22,14 @@ export function movedTo(record: MeshRecord, server: string): MeshRecord {
       help: 'name its brokers as nats://HOST:PORT',
     });
   return { ...record, server };
+}
+
+/** Answers whether the address is another. */
+export function recordMove(ctx: Context, before: MeshRecord, moved: MeshRecord): boolean {
+  writeMeshRecord(ctx.root, moved);
+  if (moved.server === before.server) return false;
+  ctx.out.warn(`the mesh is now at ${moved.server}; what only ${before.server} has is left behind`);
+  return true;
 }
 
 /** The one that was copied may still run on this very machine, or have run on another. */

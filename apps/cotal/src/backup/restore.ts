@@ -19,7 +19,6 @@ import {
   serversOf,
   streamsWithDurables,
   TrustStore,
-  writeMeshRecord,
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker } from '../broker-step.ts';
@@ -64,7 +63,7 @@ import {
   takeKeysBack,
 } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
-import { movedTo, recordFor, withWayToBrokers } from './place.ts';
+import { movedTo, recordFor, recordMove, withWayToBrokers } from './place.ts';
 import {
   type Found,
   isForked,
@@ -110,6 +109,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       detail: `${from} is of space ${set.space}, not ${ctx.space}`,
       help: `name it: cotal restore ${folder} --space ${set.space}`,
     });
+  if (f.server !== undefined) ctx.out.restoresAt(f.server);
   return inTurn(ctx, async () => {
     await requireStill(ctx);
     const isNew = new TrustStore(ctx.root).state(ctx.space) === 'absent';
@@ -144,8 +144,10 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       sealIfNew(mesh);
       const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
       // Only brokers that have taken the keys: a mistyped address would put the right ones out of the record.
-      if (moved !== undefined && !f.dryRun) writeMeshRecord(ctx.root, moved);
-      return report(ctx, set, { ...f, wasCutOff }, back.streams, areKeysBack || back.hasKeys);
+      const isMoved = moved !== undefined && !f.dryRun && recordMove(ctx, record, moved);
+      const hasKeys = areKeysBack || back.hasKeys;
+      const code = report(ctx, set, { ...f, wasCutOff }, back.streams, hasKeys);
+      return isMoved ? 0 : code;
     } catch (e) {
       const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
       if (isNew && isNoPlace) takeKeysBack(ctx);

@@ -68,7 +68,7 @@ async function pushOver(
 ): Promise<Pushed> {
   const held = account === 'space' ? await heldToken(systemLink, trust, isOwnBroker) : done('');
   if (held.kind !== 'done') return held;
-  learnRevocations(trust, held.value);
+  trust.learn(held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
   // would, at each restart. That of another account cannot be looked up, and may be of this second.
   const preloadedS = account === 'space' ? preloadedAtS(held.value) : nowS();
@@ -112,7 +112,7 @@ export async function missedRevocations(
   const known = Object.entries(trust.revocations('space'));
   const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
-  if (o.learns) learnRevocations(trust, held.value);
+  if (o.learns) trust.learn(held.value);
   const told = revocationsIn(held.value);
   return done(known.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
 }
@@ -127,13 +127,6 @@ async function endOfSecond(atS: number): Promise<void> {
 
 const fingerprint = (trust: Trust, account: Account): string =>
   JSON.stringify(Object.entries(trust.revocations(account)).sort());
-
-/** A token replaces the one before, and a root that came from a backup lacks who was revoked since. */
-function learnRevocations(trust: Trust, token: string): void {
-  const known = trust.revocations('space');
-  for (const [key, untilS] of Object.entries(revocationsIn(token)))
-    if (untilS > (known[key] ?? 0)) trust.revoke('space', key, untilS * 1000);
-}
 
 const ask = (systemLink: Link, subject: string, body: string) =>
   asking(systemLink, subject, async () =>
