@@ -1,3 +1,4 @@
+import { Caller } from '@plane3/endpoint/nats';
 import { FanOut } from '@plane3/fan-out';
 import type { Member } from '@plane3/member';
 import type { IssuedAgent } from '@plane3/space/nats';
@@ -75,6 +76,8 @@ test.each([
 });
 
 test('a repeated leave holds off nothing that a later membership is owed', async () => {
+  await daemon.stop();
+  await world.daemon({ ackWaitMs: 600_000 });
   const eve = await world.agent('eve', { read: CHANNELS });
   const client = await world.member(eve);
   await member.join('team');
@@ -99,6 +102,52 @@ test('a leave that no daemon took is made up for: what is posted there holds up 
   await poster.post('talk', 'for bob', { mentions: ['bob'] });
   expect(await next()).toBe('for bob');
   await expect.poll(() => world.pending(bob)).toBe(0);
+});
+
+test.each(['direct', 'dlv'] as const)(
+  'what was dropped for a leave that no daemon took comes at once behind a new join: %s',
+  async (handOver) => {
+    await member.close();
+    await daemon.stop();
+    await world.daemon({ ackWaitMs: 600_000 });
+    member = await world.member(bob, { handOver });
+    await member.join('team');
+    await poster.post('team', 'owed');
+    await expect.poll(() => world.pending(bob)).toBe(1);
+    expect((await member.receive({ waitMs: 20_000 })).items).toHaveLength(1);
+    const { call } = Caller.prototype;
+    using _ = vi.spyOn(Caller.prototype, 'call').mockImplementation(async function (
+      this: Caller,
+      ...a
+    ) {
+      const away = {
+        code: 'unavailable',
+        outcome: 'not-executed',
+        message: 'away',
+        details: [],
+      } as const;
+      return a[0] === 'leave' ? { ok: false, ...away } : call.apply(this, a);
+    });
+    expect(await member.leave('team')).toMatchObject({ reason: 'not-serving' });
+    await member.join('team');
+    expect((await member.receive({ waitMs: 20_000 })).items).toMatchObject([{ text: 'owed' }]);
+  },
+);
+
+test('a join that a leave overtakes does not say that the member was closed', async () => {
+  const [joined] = await Promise.all([member.join('team'), member.leave('team')]);
+  expect(joined.text).toBe('not joined');
+});
+
+test('beside a daemon that hangs an aborted read does not wait for the others', async () => {
+  await member.receive();
+  daemon.relay.hold();
+  await member.receive({ waitMs: 1 });
+  const first = member.receive().then(() => 'the first');
+  const aborted = member.receive({ waitMs: 20_000, signal: AbortSignal.abort() });
+  expect(await Promise.race([first, aborted.then(() => 'the aborted')])).toBe('the aborted');
+  daemon.relay.release();
+  await first;
 });
 
 test('what is here of a channel that was left waits for nobody, read or not', async () => {

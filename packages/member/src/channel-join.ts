@@ -116,9 +116,14 @@ export class ChannelJoin {
   }
 
   close(): void {
-    this.#closed = true;
     const reason = { code: 'closed', text: CLOSED };
     this.#state = { ...initialJoin(this.#state.channel), reason };
+    this.end();
+  }
+
+  /** It keeps its report, which a join that waits has still to read. */
+  end(): void {
+    this.#closed = true;
     clearTimeout(this.#timer);
     this.#offDenied();
     this.#subscription?.unsubscribe();

@@ -19,6 +19,8 @@ export interface ChannelsPorts
   readonly mailbox: Mailbox;
   /** Nothing that is here of the channel surfaces any more. */
   readonly drop: (channel: string) => void;
+  /** What was dropped for a leave turns out to be owed: else it would come only after its ack wait. */
+  readonly anew: () => void;
   /** A daemon has answered that leave. */
   readonly leftUpTo: (channel: string, leaveCursor: number) => void;
 }
@@ -66,7 +68,7 @@ export class Channels {
     const leave = this.#leaves.get(channel);
     if (leave !== undefined)
       return leave.answered.then(() => (leave.isRepeated ? leave.of.report : this.join(channel)));
-    this.#p.mailbox.joined(channel);
+    if (this.#p.mailbox.joined(channel)) this.#p.anew();
     if (this.#timer === undefined) this.#look(LOOK_WITHIN_MS);
     return this.#of(channel).join();
   }
@@ -150,10 +152,12 @@ export class Channels {
     if (known !== undefined) return known;
     const { mailbox, names } = this.#p;
     const onLeft = (leaveCursor: number): void => this.#p.leftUpTo(channel, leaveCursor);
-    const onJoined = (joinCursor: number): void => mailbox.joinedAt(channel, joinCursor);
+    const onJoined = (joinCursor: number): void => {
+      if (mailbox.joinedAt(channel, joinCursor)) this.#p.anew();
+    };
     const onGone = (): void => {
       this.#joins.delete(channel);
-      fresh.close();
+      fresh.end();
     };
     const ports = { ...this.#p, prefix: names.prefix, onLeft, onJoined, onGone };
     const fresh: ChannelJoin = new ChannelJoin(channel, ports);

@@ -313,18 +313,20 @@ export class Mailbox {
     return heldOffSeq > upTo;
   }
 
-  /** What an answered leave has ended stays over; one without an answer has ended nothing. */
-  joined(channel: string): void {
+  /** What an answered leave has ended stays over; one without an answer has ended nothing. Answers whether there was such a one. */
+  joined(channel: string): boolean {
     const left = this.#left.get(channel);
     if (left === undefined || left.upTo === Number.POSITIVE_INFINITY) this.#left.delete(channel);
     else this.#left.set(channel, { ...left, isJoinedAgain: true });
+    return left?.upTo === Number.POSITIVE_INFINITY;
   }
 
-  /** A membership is confirmed: all behind its cursor is owed, whatever an earlier leave has answered. */
-  joinedAt(channel: string, joinCursor: number): void {
+  /** A membership is confirmed: all behind its cursor is owed, whatever an earlier leave has answered. Answers as {@link leftUpTo}. */
+  joinedAt(channel: string, joinCursor: number): boolean {
     const left = this.#left.get(channel);
-    if (left?.isJoinedAgain && left.upTo > joinCursor)
-      this.#left.set(channel, { ...left, upTo: joinCursor });
+    if (!left?.isJoinedAgain || left.upTo <= joinCursor) return false;
+    this.#left.set(channel, { ...left, upTo: joinCursor, heldOffSeq: 0 });
+    return left.heldOffSeq > joinCursor;
   }
 
   hasLeft(channel: string): boolean {

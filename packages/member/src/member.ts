@@ -158,6 +158,7 @@ export class Member {
       daemon,
       mailbox,
       drop: (c) => receiver.left(c, this.#handling?.idle ?? []),
+      anew: () => attachment.anew(),
       onListening: () => receiver.overtaking.listens(),
       leftUpTo: (c, cursor) => receiver.leftUpTo(c, cursor),
       list: () => listing.ask(),

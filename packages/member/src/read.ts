@@ -100,7 +100,7 @@ export class Read {
       if (told === undefined) continue;
       asked = told;
       if (sparedMs === 0 && (this.#isLastRound || isEnded())) break;
-      await this.#waitOutOfTurn(sparedMs);
+      await this.#waitForMail(sparedMs);
       if (mailbox.size > 0 && !looks.isDirect) await looks.look(max, { attach: false });
     }
     return asked;
@@ -116,24 +116,25 @@ export class Read {
     return this.#isLastRound || attachment.mode === 'none' ? 0 : backlog.freshMs(performance.now());
   }
 
-  async #waitOutOfTurn(sparedMs: number): Promise<void> {
+  async #waitForMail(sparedMs: number): Promise<void> {
     const leftMs = this.#wish.untilMs - performance.now();
     const standsMs = Math.min(leftMs, this.#p.isSeen ? PULL_WAIT_MAX_MS : UNSEEN_WAIT_MAX_MS);
-    this.#endTurn();
-    await this.#wait(Math.max(1, standsMs), sparedMs || standsMs);
-    this.#endTurn = await this.#p.turns.begin();
+    await this.#outOfTurn(Math.max(1, standsMs), sparedMs || standsMs);
   }
 
   /** The daemon may only be slow: a read that has nothing to give leaves it the time of one attach. */
   async #afterOneAttach(): Promise<Asked> {
     const { attachment, arrivals, looks } = this.#p;
     void attachment.attach().then(() => arrivals.wake());
-    await this.#wait(ATTACH_DEADLINE_MS);
+    await this.#outOfTurn(ATTACH_DEADLINE_MS);
     return looks.ask(this.#wish.max);
   }
 
   /** Until something arrives. Pulls stand for `standsMs`, also where the wait is shorter. */
-  #wait(standsMs: number, waitMs = standsMs): Promise<void> {
-    return this.#p.arrivals.wait(Math.min(this.#p.looks.stand(standsMs), waitMs));
+  async #outOfTurn(standsMs: number, waitMs = standsMs): Promise<void> {
+    const { arrivals, looks, turns } = this.#p;
+    this.#endTurn();
+    await arrivals.wait(Math.min(looks.stand(standsMs), waitMs));
+    this.#endTurn = await turns.begin();
   }
 }

@@ -1,10 +1,8 @@
 import type { ConsumerInfo } from '@plane3/link';
-import type { AckSubject } from '@plane3/protocol';
+import { type AckSubject, DURABLE_ACK_WAIT_MS } from '@plane3/protocol';
 
 /** Of the newest sequences that may be a stray's, so many are named. An older one comes after its ack wait. */
 const NAMED_MAX = 256;
-/** Looks in a row that the broker may leave unanswered, as in an election, before the ack wait is left to do it. */
-const UNANSWERED_MAX = 8;
 
 type Counts = Pick<ConsumerInfo, 'delivered' | 'ack_floor' | 'num_ack_pending'>;
 
@@ -21,7 +19,6 @@ export class Strays {
   #came = 0;
   /** Deliveries that went elsewhere, as of the last look that has dealt with them. */
   #missed: number | undefined = 0;
-  #unanswered = 0;
   /**
    * One for what was on its way, and one for each pull that may stand. What goes elsewhere beyond that is a second
    * process of the member at work, and two that take from each other handle everything twice.
@@ -72,9 +69,9 @@ export class Strays {
     if (tookBack) this.#roundsLeft--;
     else if (this.#hasNamed) this.#missed = undefined;
     this.#hasNamed = false;
-    this.#unanswered = isAnswered ? 0 : this.#unanswered + 1;
-    const isLast = isAnswered || this.#unanswered >= UNANSWERED_MAX;
-    if (this.#roundsLeft <= 0 || (isLast && beganMs > this.#untilMs)) this.#end();
+    // A broker that is cut off answers no look for as long. By then they have come again by themselves.
+    const lastMs = this.#untilMs + (isAnswered ? 0 : DURABLE_ACK_WAIT_MS);
+    if (this.#roundsLeft <= 0 || beganMs > lastMs) this.#end();
     return tookBack;
   }
 

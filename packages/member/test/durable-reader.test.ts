@@ -58,7 +58,8 @@ test('the zeros of a broker with an empty disk are no end of a durable that is a
 test('nor do they end the search for what went to a lost pull', async () => {
   const { reader, info, strays } = rig(unknown('the connection was lost'));
   await reader.now(1);
-  vi.spyOn(performance, 'now').mockReturnValue(Number.MAX_SAFE_INTEGER);
+  const behindPullMs = performance.now() + 30_000;
+  vi.spyOn(performance, 'now').mockReturnValue(behindPullMs);
   info.mockResolvedValueOnce(ZEROS).mockResolvedValue(infoOf(1, 0, 'a'));
   await reader.now(1);
   await reader.now(1);

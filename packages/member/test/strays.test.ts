@@ -57,12 +57,14 @@ test('names a bounded number, the newest', () => {
   expect([seqs.length, seqs.at(-1)]).toEqual([256, 1e9]);
 });
 
-test('is over with the first answer behind the end of the pull, or without any', () => {
+test('is over with the first answer behind the end of the pull, or without any once the ack wait has done it', () => {
   const [answered, silent] = [afterLoss(), afterLoss()];
   answered.looked(100, true);
   answered.looked(101, false);
   expect(answered.arePossible).toBe(true);
   answered.looked(102, true);
-  for (let n = 0; n < 8; n++) silent.looked(101, false);
+  for (let n = 0; n < 99; n++) silent.looked(60_000, false); // its broker is cut off
+  expect(silent.arePossible).toBe(true);
+  silent.looked(60_101, false);
   expect([answered.arePossible, silent.arePossible]).toEqual([false, false]);
 });
