@@ -1,7 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '@plane3/endpoint/nats';
-import { accountStorage, JetStreamApi, Link, type Msg, Publisher } from '@plane3/link';
+import {
+  accountStorage,
+  hasAbsentCandidate,
+  JetStreamApi,
+  Link,
+  type Msg,
+  Publisher,
+} from '@plane3/link';
 import { Member } from '@plane3/member';
 import {
   atLeast,
@@ -429,6 +436,27 @@ test('the broker that leads the member store is killed: nothing that was posted 
     await daemon?.close();
   }
 }, 240_000); // elections alone take up to half a minute on a busy machine
+
+test('ADR 123: behind a leave that dead broker lacks something of the durable, and can win no election', async () => {
+  const link = await cluster.daemonLinkAt('hub');
+  const handOver = new NatsHandOver({ link, publisher: new Publisher(link), names, ...LASTING });
+  onTestFinished(() => handOver.close());
+  const api = new JetStreamApi(link);
+  const wait = { timeoutMs: ELECTED.timeout };
+  const areOpen = () =>
+    Promise.all(
+      cluster.everybody.map((m) =>
+        answered(() => api.consumerInfo(names.streams.dlv, handOverDurable(m)), wait).then(
+          hasAbsentCandidate,
+        ),
+      ),
+    );
+  await expect.poll(areOpen, ELECTED).toContain(true); // those that it has led have elected by themselves
+  await Promise.all(
+    cluster.everybody.map((m) => answered(() => handOver.followed(lifecycleKey(m)), wait)),
+  );
+  await expect.poll(areOpen, ELECTED).not.toContain(true);
+}, 240_000);
 
 test('beside that dead broker one call makes a durable, and its walk fails no backup', async () => {
   const { dlv, timers } = names.streams;

@@ -334,6 +334,16 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
     return this.call(`CONSUMER.RESET.${c.stream_name}.${c.name}`, { seq });
   }
 
+  /** Has another broker lead it; the pulls that wait there end. */
+  consumerStepDown(
+    stream: string,
+    name: string,
+    preferred?: string,
+  ): Promise<Outcome<unknown, ApiRefusal>> {
+    const to = preferred === undefined ? undefined : { placement: { preferred } };
+    return this.call(`CONSUMER.LEADER.STEPDOWN.${stream}.${name}`, to);
+  }
+
   /** False: there was none. */
   async consumerDelete(stream: string, name: string): Promise<Outcome<boolean, ApiRefusal>> {
     const answer = await this.call<unknown>(`CONSUMER.DELETE.${stream}.${name}`);

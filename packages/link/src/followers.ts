@@ -13,6 +13,8 @@ interface Follower {
   /** The same whichever leader tells it. */
   readonly id: string;
   readonly silentNs: number;
+  /** Else it lacks at least what this leader has written at its election. */
+  readonly wasHeardByLeader: boolean;
 }
 
 /**
@@ -32,6 +34,7 @@ export function followersOf({ cluster, ts }: Led): Follower[] {
     name,
     id: peer ?? name,
     silentNs: active > 0 ? active : ledNs,
+    wasHeardByLeader: active > 0 && active < ledNs,
   }));
 }
 
@@ -40,6 +43,10 @@ export function heardOf(info: Led): string[] {
   const followers = followersOf(info).filter((f) => f.silentNs <= SILENT_AFTER_NS);
   return info.cluster?.leader ? [info.cluster.leader, ...followers.map((f) => f.name)] : [];
 }
+
+/** A follower is away that may lack nothing of this log: it can win the election that its return brings about. */
+export const hasAbsentCandidate = (info: Led): boolean =>
+  followersOf(info).some((f) => f.silentNs > SILENT_AFTER_NS && f.wasHeardByLeader);
 
 /** A consumer on `broker` reads a replica that no longer grows, as after a failed write (ADR 105). */
 export const isStrandedAt = (stream: Led, broker: string | undefined): boolean =>

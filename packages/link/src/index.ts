@@ -32,7 +32,7 @@ export { type CredentialFacts, type CredentialSource, credentialFacts } from './
 export { avoidCutOff, leaveIfCutOff } from './cut-off.ts';
 export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
-export { followersOf, heardOf, isStrandedAt } from './followers.ts';
+export { followersOf, hasAbsentCandidate, heardOf, isStrandedAt } from './followers.ts';
 export {
   batchFromOf,
   type GroupCommit,

@@ -1,4 +1,4 @@
-import { done, type Outcome, spaceNames, unknown } from '@plane3/protocol';
+import { done, type Outcome, refused, spaceNames, unknown } from '@plane3/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Barrier, type BarrierOptions } from '../src/nats/barrier.ts';
 
@@ -53,12 +53,14 @@ function brokers(groups: Groups) {
   const infoOf = (name: string) =>
     done({ cluster: { leader: sentinels.find((s) => s.inbox.endsWith(name))?.broker } });
   const sentinelInfo = vi.fn((name: string): Outcome<unknown, string> => infoOf(name));
+  const stepDown = vi.fn(async (): Promise<Outcome<unknown, string>> => done({}));
   const barrier = new Barrier({
     names,
     link: { subscribe },
     publisher: { publish },
     remove: () => {},
     api: {
+      consumerStepDown: stepDown,
       consumerInfo: async (_: string, name: string) =>
         name === 'durable' ? (groups.durable ?? unknown('timeout')) : sentinelInfo(name),
       consumerCreate: async (_: string, { name }: { name: string }) => infoOf(name),
@@ -69,6 +71,7 @@ function brokers(groups: Groups) {
   return {
     sentinels,
     sentinelInfo,
+    stepDown,
     /** Where all apply it but `late`. */
     async passes(late?: string): Promise<boolean> {
       lagging = late;
@@ -183,4 +186,32 @@ test('barriers that pass together ask each sentinel once', async () => {
   const passed = await Promise.all(Array.from({ length: 20 }, () => cluster.passes()));
   expect(passed).not.toContain(false);
   expect(cluster.sentinelInfo).toHaveBeenCalledTimes(3);
+});
+
+test.each([
+  { ledS: 60, heardS: 1, elections: 0 },
+  { ledS: 60, heardS: 3, elections: 1 },
+  { ledS: 60, heardS: 59, elections: 1 },
+  { ledS: 20, heardS: 30, elections: 0 },
+  { ledS: 20, heardS: NEVER, elections: 0 },
+])(
+  'ADR 123: a durable whose leader of $ledS s has heard a follower $heardS s ago elects $elections times',
+  async ({ ledS, heardS, elections }) => {
+    const stream = group('a', { b: 0.1, c: 60 });
+    const cluster = brokers({ stream, durable: group('a', { b: 0.1, c: heardS }, ledS) });
+    expect(await cluster.passes('b')).toBe(false);
+    expect(cluster.stepDown).not.toHaveBeenCalled(); // it would be led by one that lags
+    expect(await cluster.passes()).toBe(true);
+    expect(cluster.stepDown).toHaveBeenCalledTimes(elections);
+  },
+);
+
+test.each([
+  { answer: unknown('timeout'), isPassed: false },
+  { answer: refused('permission-denied', 'an older credential'), isPassed: true },
+])('ADR 123: where that is $answer.kind, passed is $isPassed', async ({ answer, isPassed }) => {
+  const led = group('a', { b: 0.1, c: 30 });
+  const cluster = brokers({ stream: led, durable: led });
+  cluster.stepDown.mockResolvedValue(answer);
+  expect(await cluster.passes()).toBe(isPassed);
 });

@@ -1,6 +1,7 @@
 import {
   followersOf,
   type HeaderList,
+  hasAbsentCandidate,
   heardOf,
   type JetStreamApi,
   type Link,
@@ -94,7 +95,18 @@ export class Barrier {
     const running = electable.length > 0 ? done(electable) : await this.#runningUnheard(info.value);
     if (running.kind !== 'done') return running;
     const brokers = new Set([...heardOf(info.value), ...running.value]);
-    return this.#passedAt(brokers, headers);
+    const passed = await this.#passedAt(brokers, headers);
+    const isOpen = passed.kind === 'done' && o.kind === 'done' && hasAbsentCandidate(o.value);
+    return isOpen ? this.#outdateAbsent(durable) : passed;
+  }
+
+  /**
+   * A broker that is away still has the copies, and their removal writes nothing to the durable's own log. An election
+   * does, so that one cannot win the next (ADR 123). No leave waits for a credential that lacks the right to it.
+   */
+  async #outdateAbsent(durable: string): Promise<Outcome<void, StoreRefusal>> {
+    const o = await this.#o.api.consumerStepDown(this.#o.names.streams.dlv, durable);
+    return o.kind === 'unknown' ? o : done(undefined);
   }
 
   /** For a durable that has no leader, which may last for as long as a broker is gone. */

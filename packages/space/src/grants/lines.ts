@@ -62,6 +62,8 @@ export const consumerInfo = (stream: string, name: string, reason: string): Gran
   api(`CONSUMER.INFO.${stream}.${name}`, reason);
 export const consumerRewind = (stream: string): GrantLine =>
   api(`CONSUMER.RESET.${stream}.*`, 'brings back a durable that stands beyond the end');
+export const consumerStepDown = (stream: string, reason: string): GrantLine =>
+  api(`CONSUMER.LEADER.STEPDOWN.${stream}.*`, reason);
 export const consumerDelete = (stream: string, name: string, reason: string): GrantLine =>
   api(`CONSUMER.DELETE.${stream}.${name}`, reason);
 

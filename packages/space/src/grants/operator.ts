@@ -20,6 +20,7 @@ import {
   consumerDelete,
   consumerInfo,
   consumerRewind,
+  consumerStepDown,
   type GrantLine,
   leaderRead,
   ownInbox,
@@ -282,7 +283,7 @@ export const durableMoverLines = (names: SpaceNames, userKey: string): GrantLine
     pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds the durables which that one leads'),
     pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
     consumerInfo(s, '*', 'finds the others then'),
-    pub(`$JS.API.CONSUMER.LEADER.STEPDOWN.${s}.*`, 'has another broker lead them'),
+    consumerStepDown(s, 'has another broker lead them'),
   ]),
 ];
 

@@ -53,8 +53,7 @@ async function moveOf(link: Link, stream: string): Promise<Stranded | undefined>
     if (cluster?.replicas?.length && brokers.includes(cluster.leader ?? '')) names.push(name);
   });
   // That one has applied whatever was taken back (ADR 52).
-  const to = { placement: { preferred: info.value.cluster?.leader } };
-  const move = (name: string) => api.call(`CONSUMER.LEADER.STEPDOWN.${stream}.${name}`, to);
+  const move = (name: string) => api.consumerStepDown(stream, name, info.value.cluster?.leader);
   let moved = 0;
   for (let i = 0; i < names.length; i += MOVES_AT_ONCE) {
     const answers = await Promise.all(names.slice(i, i + MOVES_AT_ONCE).map(move));
