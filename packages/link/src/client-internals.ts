@@ -2,6 +2,7 @@ import { createConnection, type Socket } from 'node:net';
 import {
   ConnectionError,
   type ConnectionOptions,
+  type Deferred,
   type Msg,
   type NatsConnection,
 } from '@nats-io/nats-core';
@@ -55,6 +56,16 @@ const { disconnected } = ProtocolHandler.prototype;
 ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: ProtocolHandler, error) {
   const isReconnecting = this.connectedOnce && this.connectPromise !== null;
   return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
+};
+
+/** A redial that is closed behind the greeting would end only by its time limit. */
+const handler = ProtocolHandler.prototype as unknown as { prepare(): Deferred<void> };
+const { prepare } = handler;
+handler.prepare = function prepareForClose(this: ProtocolHandler) {
+  const pong = prepare.call(this);
+  if (this.connectedOnce)
+    void this.transport.closed().then(() => pong.reject(new ConnectionError('the dial has ended')));
+  return pong;
 };
 
 /** The client times the pause between two dials by the wall clock: set back an hour, it would dial an hour later. */

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { openLink } from '@plane3/link';
 import { expect, onTestFinished, test } from 'vitest';
@@ -20,4 +21,31 @@ test('I50 a dial whose packets are dropped keeps no process alive', async () => 
     openLink({ name: 't', servers, transport: { kind: 'plain' }, connectTimeoutMs: 100 });
   await Promise.allSettled(Array.from({ length: 6 }, dial));
   await expect.poll(() => process.getActiveResourcesInfo()).not.toContain('ConnectWrap');
+});
+
+test('a redial that is closed in the middle of its handshake does not wait out its time', async () => {
+  let dials = 0;
+  const broker = createServer((socket) => {
+    const dial = ++dials;
+    socket
+      .on('error', () => {})
+      .write('INFO {"version":"2.15.1","headers":true,"max_payload":1024}\r\n');
+    socket.on('data', (said) => {
+      if (dial === 2 || said.includes('PUB bye')) socket.end();
+      else if (said.includes('PING')) socket.write('PONG\r\n');
+    });
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void broker.close());
+  await once(broker, 'listening');
+  const servers = [`127.0.0.1:${(broker.address() as AddressInfo).port}`];
+  const link = await openLink({
+    name: 't',
+    servers,
+    transport: { kind: 'plain' },
+    connectTimeoutMs: 600_000,
+  });
+  onTestFinished(() => link.close());
+  link.publish('bye', new Uint8Array());
+  await expect.poll(() => link.generation).toBe(2);
+  expect(dials).toBe(3);
 });
