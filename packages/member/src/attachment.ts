@@ -247,8 +247,11 @@ export class Attachment {
   async #attachDlv(): Promise<Asked> {
     // Only then: copies that nobody has pulled would come marked as repeats.
     const leftovers = this.#leftovers;
-    if (leftovers === 'certain' || (leftovers === 'possible' && (await this.#p.hasLeftovers())))
-      await this.#p.daemon.call('detach', { mode: 'dlv' }, { deadlineMs: ATTACH_DEADLINE_MS });
+    if (leftovers === 'certain' || (leftovers === 'possible' && (await this.#p.hasLeftovers()))) {
+      const { daemon } = this.#p;
+      const back = await daemon.call('detach', { mode: 'dlv' }, { deadlineMs: ATTACH_DEADLINE_MS });
+      if (!back.ok && !NOT_SERVED.has(back.code)) return this.#unanswered(back);
+    }
     const answer = await this.#call('dlv');
     if (!answer.ok) return this.#unanswered(answer);
     this.#leftovers = 'none';

@@ -80,6 +80,16 @@ test('a hand-over anew takes back once, although the counts of the durable show 
   expect(mesh.called).toEqual(['attach', 'detach', 'attach', 'attach']);
 });
 
+test('and again where that went unanswered', async () => {
+  const { mesh, attachment } = await attached();
+  mesh.silentTo = 'detach';
+  attachment.anew();
+  expect(await attachment.attach()).toMatchObject({ answered: false });
+  mesh.silentTo = '';
+  await attachment.attach();
+  expect(mesh.called).toEqual(['attach', 'detach', 'detach', 'attach']);
+});
+
 test('a read waits but a moment for a daemon that has left the last attach unanswered', async () => {
   const { mesh, attachment } = await attached();
   mesh.silentTo = 'attach';
