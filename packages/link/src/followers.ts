@@ -13,8 +13,8 @@ interface Follower {
   /** The same whichever leader tells it. */
   readonly id: string;
   readonly silentNs: number;
-  /** Else it lacks at least what this leader has written at its election. */
-  readonly wasHeardByLeader: boolean;
+  /** It may lack nothing of the log. One that this leader has never heard lacks what that wrote at its election. */
+  readonly mayBeLevel: boolean;
 }
 
 /**
@@ -30,12 +30,14 @@ export function followersOf({ cluster, ts }: Led): Follower[] {
     since === undefined || ts === undefined
       ? Number.POSITIVE_INFINITY
       : Math.abs(Date.parse(ts) - Date.parse(since)) * NS_PER_MS;
-  return (cluster?.replicas ?? []).map(({ name, peer, active }: PeerInfo & { peer?: string }) => ({
-    name,
-    id: peer ?? name,
-    silentNs: active > 0 ? active : ledNs,
-    wasHeardByLeader: active > 0 && active < ledNs,
-  }));
+  return (cluster?.replicas ?? []).map(
+    ({ name, peer, active, lag }: PeerInfo & { peer?: string }) => ({
+      name,
+      id: peer ?? name,
+      silentNs: active > 0 ? active : ledNs,
+      mayBeLevel: active > 0 && active < ledNs && !lag,
+    }),
+  );
 }
 
 /** Its leader, and the followers that this one hears. None where nobody leads. */
@@ -44,9 +46,9 @@ export function heardOf(info: Led): string[] {
   return info.cluster?.leader ? [info.cluster.leader, ...followers.map((f) => f.name)] : [];
 }
 
-/** A follower is away that may lack nothing of this log: it can win the election that its return brings about. */
+/** A follower is away that can win the election that its return brings about. */
 export const hasAbsentCandidate = (info: Led): boolean =>
-  followersOf(info).some((f) => f.silentNs > SILENT_AFTER_NS && f.wasHeardByLeader);
+  followersOf(info).some((f) => f.silentNs > SILENT_AFTER_NS && f.mayBeLevel);
 
 /** A consumer on `broker` reads a replica that no longer grows, as after a failed write (ADR 105). */
 export const isStrandedAt = (stream: Led, broker: string | undefined): boolean =>

@@ -206,6 +206,22 @@ test.each([
   },
 );
 
+test('ADR 123: none that is in use elects, and the absent broker is not the one to follow', async () => {
+  const stream = group('a', { c: 2.5, b: 0.1 });
+  const electionsOf = async (change: (info: typeof stream.value) => object) => {
+    const durable = done({ ...stream.value, ...change(stream.value) });
+    const cluster = brokers({ stream, durable });
+    await cluster.passes();
+    return cluster.stepDown.mock.calls;
+  };
+  expect(await electionsOf(() => ({}))).toEqual([[names.streams.dlv, 'durable', 'b']]);
+  expect(await electionsOf(() => ({ num_waiting: 1 }))).toEqual([]);
+  const lagging = ({ cluster }: typeof stream.value) => ({
+    cluster: { ...cluster, replicas: cluster.replicas.map((r) => ({ ...r, lag: 1 })) },
+  });
+  expect(await electionsOf(lagging)).toEqual([]);
+});
+
 test.each([
   { answer: unknown('timeout'), isPassed: false },
   { answer: refused('permission-denied', 'an older credential'), isPassed: true },

@@ -1,4 +1,5 @@
 import {
+  type ConsumerInfo,
   followersOf,
   type HeaderList,
   hasAbsentCandidate,
@@ -96,16 +97,20 @@ export class Barrier {
     if (running.kind !== 'done') return running;
     const brokers = new Set([...heardOf(info.value), ...running.value]);
     const passed = await this.#passedAt(brokers, headers);
-    const isOpen = passed.kind === 'done' && o.kind === 'done' && hasAbsentCandidate(o.value);
-    return isOpen ? this.#outdateAbsent(durable) : passed;
+    return passed.kind === 'done' && o.kind === 'done'
+      ? this.#outdateAbsent(durable, o.value)
+      : passed;
   }
 
   /**
    * A broker that is away still has the copies, and their removal writes nothing to the durable's own log. An election
    * does, so that one cannot win the next (ADR 123). No leave waits for a credential that lacks the right to it.
    */
-  async #outdateAbsent(durable: string): Promise<Outcome<void, StoreRefusal>> {
-    const o = await this.#o.api.consumerStepDown(this.#o.names.streams.dlv, durable);
+  async #outdateAbsent(durable: string, info: ConsumerInfo): Promise<Outcome<void, StoreRefusal>> {
+    // A pull that waits has taken the copies or passed them. An election would end it, and some clients pull again only after half a minute.
+    if (info.num_waiting > 0 || !hasAbsentCandidate(info)) return done(undefined);
+    const [, successor] = heardOf(info); // left to themselves the brokers may pick the absent one
+    const o = await this.#o.api.consumerStepDown(this.#o.names.streams.dlv, durable, successor);
     return o.kind === 'unknown' ? o : done(undefined);
   }
 
