@@ -1,6 +1,6 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { Bucket, brokerTimeOf, type JetStreamApi } from '@plane3/link';
-import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
+import { done, type LifecycleKey, MENTION_GENERATION, type Outcome } from '@plane3/protocol';
 import type { Disposing, Reader } from '@plane3/reader';
 import {
   decodeRow,
@@ -102,26 +102,34 @@ async function closeBoundary(
   b: Required<Omit<Disposing, 'reason'>>,
 ): Promise<Outcome<{ readonly disposed: number }>> {
   const { member, channel, mentionsThrough } = b;
+  const { incarnation, seq: end } = mentionsThrough;
+  const copiedThrough = (): number | undefined => {
+    const cursor = p.fanOut.cursor();
+    return cursor?.incarnation === incarnation ? cursor.seq : undefined;
+  };
+  const note = async (seq: number): Promise<Outcome<void>> => {
+    const store = await p.inbox.streamInfo(p.store);
+    if (store.kind !== 'done') return store;
+    // Its last entry is the later where a leader before had a clock that was ahead.
+    const at = Math.max(brokerTimeOf(store.value), Date.parse(store.value.state.last_ts));
+    return p.leaves.note(member, { channel, incarnation, seq, at });
+  };
   const decided = p.fanOut.decided() ?? 0;
+  // The answer calls all up to a membership's end over: fan-out is to copy no mention of that any more (ADR 123).
+  const hasEnd = b.generation !== MENTION_GENERATION && end < Number.MAX_SAFE_INTEGER;
+  if (hasEnd && (copiedThrough() ?? end) < end && p.rights.isLive(member)) {
+    const noted = await note(end);
+    if (noted.kind !== 'done') return noted;
+  }
   const settled = await p.fanOut.settle(member, channel);
   if (settled.kind !== 'done') return settled;
   const reason = p.rights.isLive(member) ? 'left' : 'retired';
   const disposed = await p.letters.dispose({ ...b, reason });
   if (disposed.kind !== 'done') return disposed;
-  const cursor = p.fanOut.cursor();
-  if (reason === 'left' && cursor?.incarnation === mentionsThrough.incarnation) {
-    // No further than the disposal has met them all: one that is copied later is owed.
-    const seq = Math.min(mentionsThrough.seq, decided, cursor.seq);
-    const store = await p.inbox.streamInfo(p.store);
-    if (store.kind !== 'done') return store;
-    // Its last entry is the later where a leader before had a clock that was ahead.
-    const at = Math.max(brokerTimeOf(store.value), Date.parse(store.value.state.last_ts));
-    const noted = await p.leaves.note(member, {
-      channel,
-      incarnation: cursor.incarnation,
-      seq,
-      at,
-    });
+  const copied = copiedThrough();
+  if (reason === 'left' && copied !== undefined) {
+    // Else no further than the disposal has met them all: one that is copied later is owed.
+    const noted = await note(hasEnd ? end : Math.min(end, decided, copied));
     if (noted.kind !== 'done') return noted;
   }
   return done({ disposed: disposed.value });

@@ -42,6 +42,29 @@ test('a leave does not call a mention over that a full store has not taken yet',
   expect((await own.callAs(y, 'leave', { channel: 'team' })).leaveCursor).toBeLessThan(seq);
 });
 
+test('a leave that ends a membership ends the mentions up to its cursor, also those that were not copied yet', async () => {
+  const own = await World.start();
+  onTestFinished(() => own.stop());
+  const y = await own.agent('y');
+  const sender = await own.foreign(await own.agent('poster'));
+  await own.daemon();
+  await own.joinAs(y, 'team');
+  await own.channel('team', 'live');
+  await expect
+    .poll(() => own.callAs(y, 'list', {}))
+    .toMatchObject({ channels: [{ channel: 'team', class: 'live' }] });
+  await own.limitInbox(0);
+  const seq = await sender.post('team', 'before', { mentions: ['y'] });
+  await expect
+    .poll(async () => JSON.stringify(await own.ask('status', {})))
+    .toContain('store-full');
+  // Its client holds off all up to there, and they would fill its window.
+  expect(await own.callAs(y, 'leave', { channel: 'team' })).toMatchObject({ leaveCursor: seq });
+  await own.limitInbox(undefined);
+  await sender.post('team', 'after', { mentions: ['y'] });
+  expect(await (await own.foreign(y)).take(1)).toMatchObject([{ text: 'after' }]);
+});
+
 test('a leave takes the mentions of its channel along, which stood for the membership’s own copies', async () => {
   const x = await world.agent('x', { read: CHANNELS });
   const mentions = ['x'];

@@ -294,8 +294,13 @@ export class Performer {
 
   private isStillOwed(copy: Copy): boolean {
     const { directory } = this.ports;
-    const channel = copy.work.plan.sound?.channel ?? '';
-    if (copy.kind === 'mention') return directory.mayRead(copy.member, channel);
+    const post = copy.work.plan.sound;
+    if (post === undefined) return false;
+    const { channel } = post;
+    if (copy.kind === 'mention')
+      return (
+        directory.mayRead(copy.member, channel) && directory.hasLeft?.(copy.member, post) !== true
+      );
     for (const m of directory.membersOf(channel, copy.work.seq)) {
       if (m.member === copy.member) return m.generation === copy.generation;
     }
