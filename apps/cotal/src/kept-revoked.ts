@@ -71,11 +71,18 @@ export async function requireRevoked(
 }
 
 /** Before a backup, which has what the root has recorded. It keeps none from being made. */
-export async function learnRevoked({ out }: MeshContext, links: AdminLinks): Promise<void> {
-  await countMissed(links).catch((e: unknown) => {
-    if (!isPlane3Error(e)) throw e;
-    out.warn(`the backup lacks revocations that only the broker knows of, if any: ${e.message}`);
-  });
+export async function learnRevoked({ out, paths }: MeshContext, links: AdminLinks): Promise<void> {
+  const { trust } = links;
+  const why = await countMissed(links).then(
+    () => {
+      const recorded = new Set(trust.revokedKeys());
+      const areAll = Object.keys(trust.revocations('space')).every((key) => recorded.has(key));
+      return areAll ? undefined : `${paths.revokedFolder} takes no file`;
+    },
+    (e: Error) => e.message,
+  );
+  if (why !== undefined)
+    out.warn(`the backup may lack revocations that only the broker knows of: ${why}`);
 }
 
 /** How many revoked keys the broker lets in. Those that only it knows of are recorded. */

@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   utimesSync,
   writeFileSync,
@@ -143,6 +144,8 @@ it('a later backup brings its revocations and credentials into a root that has t
   const mayEnter = await shutOutSince(mesh, folder);
   await mesh.ok('creds', 'rotate-sys');
   rmSync(spacePaths(mesh.root, 'main').revokedFolder, { recursive: true }); // the broker knows them
+  const draft = path.join(spacePaths(mesh.root, 'main').agentsFolder, 'renamed.creds.123');
+  symlinkSync('gone', draft);
   await mesh.ok('backup', `${folder}-later`);
   await mesh.ok('down');
   await other.ok('restore', folder);

@@ -375,7 +375,13 @@ export class Trust {
   learn(token: string): void {
     const recorded = this.#revoked.of('space');
     for (const [key, untilS] of Object.entries(revocationsIn(token)))
-      if (untilS > (recorded[key] ?? 0)) this.revoke('space', key, untilS * 1000);
+      try {
+        if (untilS > (recorded[key] ?? 0)) this.revoke('space', key, untilS * 1000);
+      } catch (e) {
+        // As on a full disk. What an own broker holds is in the next token all the same.
+        if (token !== this.toldBroker('space')) throw e;
+        return;
+      }
   }
 
   /** The same by name and content of a file of the revocations, as a backup has it. */

@@ -1,4 +1,12 @@
-import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { decode } from '@nats-io/jwt';
 import { createUser } from '@nats-io/nkeys';
 import { ACCOUNTS, type Account, ensureSecretFolder, spacePaths, TrustStore } from '@plane3/space';
@@ -151,6 +159,19 @@ test.each(['', '{', '\0\0', '{"account":"space"}'])(
       expect(trust.revocations(account)[key]).toBeGreaterThan(Date.UTC(3000, 0) / 1000);
   },
 );
+
+test('what cannot be recorded holds nothing up while the own broker knows it', async () => {
+  const trust = await new TrustStore(root).create('main');
+  const { revokedFolder, resolverFolder } = spacePaths(root, 'main');
+  trust.revoke('space', createUser().getPublicKey(), Date.now() + 60_000);
+  const token = await trust.accountJwt('space');
+  rmSync(revokedFolder, { recursive: true });
+  symlinkSync(`${root}/not/mounted`, revokedFolder);
+  expect(() => trust.learn(token)).toThrow(); // the next push would take it from the broker
+  mkdirSync(resolverFolder, { recursive: true });
+  writeFileSync(`${resolverFolder}/${trust.accountKey('space')}.jwt`, token);
+  expect(() => trust.learn(token)).not.toThrow();
+});
 
 test('an unreadable revocation is an error: ignoring it would let the credential in again', async () => {
   const trust = await new TrustStore(root).create('main');

@@ -12,6 +12,8 @@ import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
 
 const DRAFT_KEY_CHARACTERS = 8;
+/** A file has a number behind its name until it is whole, and is gone under that name a moment later. */
+const BEING_WRITTEN = /\.\d+$/;
 
 /**
  * Copies the streams and buckets that cannot be made anew, and the keys of the space, while the mesh runs.
@@ -94,7 +96,8 @@ function freePlace(target: string): void {
 
 /** What a store cannot be opened without, and the credentials of the agents of this root. */
 function keysOf({ root, paths }: MeshContext) {
-  const inFolder = (folder: string): string[] => namesIn(folder).map((f) => path.join(folder, f));
+  const inFolder = (folder: string): string[] =>
+    namesIn(folder).flatMap((f) => (BEING_WRITTEN.test(f) ? [] : path.join(folder, f)));
   const files = [
     paths.trustFile,
     ...inFolder(paths.revokedFolder),
