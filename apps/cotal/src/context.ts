@@ -271,9 +271,12 @@ export const lifecycleOfFile = (file: string): Lifecycle | undefined =>
 export const knownAgents = (ctx: Context): string[] =>
   [...new Set(agentFiles(ctx).map((a) => a.lifecycle.actor))].sort();
 
-/** Of the files of one agent the first counts. */
+const writtenAtMs = (file: string): number =>
+  statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? -1;
+
+/** Of the files of one agent the first counts. One that is gone by now comes last. */
 export const newestFirst = (files: readonly string[]): string[] =>
-  files.toSorted((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs).reverse();
+  files.toSorted((a, b) => writtenAtMs(a) - writtenAtMs(b)).reverse();
 
 /** The credential file of an agent of this root; of several lifecycles the one written last. */
 export function agentFile(mesh: MeshContext, name: string): string {

@@ -75,8 +75,9 @@ export async function learnRevoked({ out, paths }: MeshContext, links: AdminLink
   const { trust } = links;
   const why = await countMissed(links).then(
     () => {
+      const known = Object.keys(trust.revocations('space')); // first: another command may revoke in between
       const recorded = new Set(trust.revokedKeys());
-      const areAll = Object.keys(trust.revocations('space')).every((key) => recorded.has(key));
+      const areAll = known.every((key) => recorded.has(key));
       return areAll ? undefined : `${paths.revokedFolder} takes no file`;
     },
     (e: Error) => e.message,

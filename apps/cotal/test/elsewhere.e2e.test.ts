@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
-import { readMeshRecord, spacePaths } from '@plane3/space';
+import { readBackupSet, readMeshRecord, spacePaths, writeBackupSet } from '@plane3/space';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Mesh } from './cli.ts';
 
@@ -89,6 +89,15 @@ describe('a mesh on a broker elsewhere', () => {
       code: 0,
       stderr: expect.stringContaining(`now at ${moved}`),
     });
+
+    // What finishes a restore that is cut off goes to the brokers at which that began.
+    const [set, spoiled] = [readBackupSet(folder), readBackupSet(folder)];
+    for (const s of spoiled.streams) s.head.config['retention'] = 'unheard-of';
+    writeBackupSet(folder, spoiled);
+    expect((await other.run('restore', folder, '--older', '--server', address)).code).toBe(3);
+    expect(readMeshRecord(other.root, 'main')?.server).toBe(`nats://${address}`);
+    writeBackupSet(folder, set);
+    await other.ok('restore', folder);
     await other.ok('up');
     await other.end();
   });

@@ -24,6 +24,7 @@ import {
   writeBackupSet,
 } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
+import { markRoot } from '../src/backup/cut-off.ts';
 import { proved } from '../src/proved.ts';
 import { accountsFolder, streamFolder } from '../src/store-files.ts';
 import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
@@ -290,12 +291,24 @@ it('a root comes back that has kept only part of its vault and the file of a lat
   utimesSync(path.join(mesh.root, COTAL_FOLDER, String(counts)), 0, 0);
   await mesh.ok('backup', `${folder}-3`);
   expect(filesIn(`${folder}-3`)).toEqual([other, counts]);
+  // As of an agent that is retired meanwhile.
+  const listsOneMore = `const fs = require('node:fs'), { readdirSync } = fs;
+fs.readdirSync = (at, ...rest) => readdirSync(at, ...rest).concat(/agents$/.test(at) && !rest[0] ? 'gone.creds' : []);`;
+  const beside = mesh.startAfter(listsOneMore, 'backup', `${folder}-4`);
+  expect(await beside.exit(), beside.stderr).toMatchObject({ code: 0 });
+  expect(filesIn(`${folder}-4`)).toEqual([other, counts]);
 });
 
 it('nothing serves after a restore that ended before its first stream, until that is given up', async () => {
   const { mesh, other, folder } = await meshes();
   await mesh.ok('backup', folder);
   await mesh.ok('down');
+  // One that was to go back, and has deleted nothing yet: what finishes it has not gone back.
+  markRoot(spacePaths(mesh.root, 'main'));
+  expect(await mesh.run('restore', folder)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/as new or newer.*--older/),
+  });
   const set = readBackupSet(folder);
   for (const s of set.streams) s.head.config['retention'] = 'unheard-of';
   writeBackupSet(folder, set);

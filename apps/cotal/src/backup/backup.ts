@@ -7,7 +7,7 @@ import { type MeshContext, newestFirst, requireAuth, withAdmin } from '../contex
 import { makeGivenFolder } from '../given-folder.ts';
 import { learnRevoked } from '../kept-revoked.ts';
 import { ensureDurables } from '../missing-durables.ts';
-import { namesIn } from '../names-in.ts';
+import { isListed, namesIn } from '../names-in.ts';
 import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
 
@@ -103,8 +103,13 @@ function keysOf({ root, paths }: MeshContext) {
     ...inFolder(paths.revokedFolder),
     ...newestFirst(inFolder(paths.agentsFolder)), // a restore keeps this order
   ];
-  return files.map((file) => ({
-    path: path.relative(path.join(root, COTAL_FOLDER), file),
-    base64: readFileSync(file, 'base64'),
-  }));
+  return files.flatMap((file) => {
+    try {
+      const base64 = readFileSync(file, 'base64');
+      return { path: path.relative(path.join(root, COTAL_FOLDER), file), base64 };
+    } catch (e) {
+      if (file === paths.trustFile || isListed(file)) throw e;
+      return []; // its agent was retired, or its revocation has run out, a moment ago
+    }
+  });
 }

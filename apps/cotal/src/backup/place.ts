@@ -24,12 +24,10 @@ export function movedTo(record: MeshRecord, server: string): MeshRecord {
   return { ...record, server };
 }
 
-/** Answers whether the address is another. */
-export function recordMove(ctx: Context, before: MeshRecord, moved: MeshRecord): boolean {
+export function recordMove(ctx: Context, before: MeshRecord, moved: MeshRecord): void {
   writeMeshRecord(ctx.root, moved);
-  if (moved.server === before.server) return false;
+  if (moved.server === before.server) return;
   ctx.out.warn(`the mesh is now at ${moved.server}; what only ${before.server} has is left behind`);
-  return true;
 }
 
 /** The one that was copied may still run on this very machine, or have run on another. */

@@ -28,7 +28,6 @@ import { noteIfRevocationsLost, revokeAnew } from '../lost-revocations.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ensureDurables } from '../missing-durables.ts';
 import { onceReady } from '../once-ready.ts';
-import { ago } from '../output.ts';
 import { proved } from '../proved.ts';
 import { accountsFolder, syncBelow } from '../store-files.ts';
 import { moveUnloadedAside } from '../torn-store.ts';
@@ -74,11 +73,10 @@ import {
   warningsOf,
 } from './plan.ts';
 import { markFinished, putBack } from './put-back.ts';
+import { type Restored, report, told } from './report.ts';
 import { bytesNeeded, requireRoom } from './room.ts';
 
 const PROFILE = { space: 'restorer', vault: 'restorer-vault' } as const;
-/** Exit code: nothing of what was asked was needed. */
-const NOTHING_DONE = 1;
 
 export interface RestoreFlags {
   /** Back to the state of the backup, whatever came after it. */
@@ -88,13 +86,6 @@ export interface RestoreFlags {
   readonly dryRun?: boolean;
   /** Where brokers elsewhere are now. */
   readonly server?: string;
-}
-
-interface Restored {
-  readonly name: string;
-  readonly messages: number;
-  readonly last_seq: number;
-  readonly result: 'restored' | 'kept' | 'would-restore';
 }
 
 /**
@@ -142,9 +133,9 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     try {
       const mesh = { ...openMeshContext(ctx), servers: serversOf(moved ?? broker.record) };
       sealIfNew(mesh);
-      const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs }, f));
-      // Only brokers that have taken the keys: a mistyped address would put the right ones out of the record.
-      const isMoved = moved !== undefined && !f.dryRun && recordMove(ctx, record, moved);
+      const begin = (): void => moved && recordMove(ctx, record, moved);
+      const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs, begin }, f));
+      const isMoved = !f.dryRun && (moved ?? record).server !== record.server;
       const hasKeys = areKeysBack || back.hasKeys;
       const code = report(ctx, set, { ...f, wasCutOff }, back.streams, hasKeys);
       return isMoved ? 0 : code;
@@ -162,7 +153,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
 async function bringBack(
   ctx: MeshContext,
   links: AdminLinks,
-  { set, from, needs }: { set: BackupSet; from: string; needs: Needs },
+  { set, from, needs, begin }: { set: BackupSet; from: string; needs: Needs; begin: () => void },
   f: RestoreFlags,
 ): Promise<{ readonly streams: readonly Restored[]; readonly hasKeys: boolean }> {
   ctx.out.step('looking at what the mesh has');
@@ -212,6 +203,8 @@ async function bringBack(
   const hasKeys = await addLaterKeys(keys, areRightsPutBack);
   if (f.dryRun) return { streams: coming, hasKeys };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
+  // No sooner: a mistyped address would put the right brokers out of the record. No later: what finishes this goes by it.
+  begin();
   await clear(ctx, links, going);
   const done: Restored[] = [];
   for (const s of replace) {
@@ -255,37 +248,6 @@ async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy)
   const warning = await awaitRestoredDurables(listerOf(links), s);
   if (warning !== undefined) ctx.out.warn(warning);
 }
-
-function report(
-  ctx: Context,
-  set: BackupSet,
-  { dryRun, wasCutOff }: RestoreFlags & { readonly wasCutOff?: boolean },
-  streams: readonly Restored[],
-  withKeys = false,
-): number {
-  const value = { taken_at: new Date(set.takenAt).toISOString(), streams };
-  const changed = streams.filter((s) => s.result !== 'kept');
-  const names = [...(withKeys ? ['the keys'] : []), ...changed.map((s) => s.name)];
-  if (names.length === 0 && wasCutOff) names.push('the rest');
-  const what = changed.length === streams.length ? 'everything' : names.join(', ');
-  const when = `${value.taken_at}, ${ago(Date.now() - set.takenAt)} old`;
-  ctx.out.data(value, () =>
-    ctx.out.runnable(
-      names.length === 0
-        ? 'nothing to do: the mesh has all of it, as new or newer. To go back all the same: cotal restore DIR --older'
-        : `${dryRun ? 'would bring back' : 'brought back'} ${what} as of ${when}` +
-            (dryRun ? '' : '\neach was read back; now: cotal up'),
-    ),
-  );
-  return names.length === 0 ? NOTHING_DONE : 0;
-}
-
-const told = (s: StreamCopy, result: Restored['result']): Restored => ({
-  name: s.name,
-  messages: s.head.state.messages,
-  last_seq: s.head.state.last_seq,
-  result,
-});
 
 /** A daemon would go on with what it remembers of another store. */
 async function requireStill(ctx: Context): Promise<void> {
