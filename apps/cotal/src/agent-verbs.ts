@@ -156,9 +156,7 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   writeCredential(mesh, issued);
   warnOfStreamInfo(mesh, issued);
   await gone;
-  mesh.out.note(
-    `what runs as ${actor} was disconnected and has to be started again: its key is new`,
-  );
+  mesh.out.note(`what runs as ${actor} has to be started again: its key is new`);
   await settled;
   report(mesh, issued);
 }
