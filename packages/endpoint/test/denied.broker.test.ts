@@ -24,11 +24,11 @@ test('a caller without the grant learns the denied subject well before its deadl
   const opened = await Caller.open({ link: client, prefix: PREFIX, caller: ALICE });
   if (opened.kind !== 'done') throw new Error('not opened');
   const begin = performance.now();
-  const answer = await opened.value.call('join', { channel: 'team' }, { deadlineMs: 20_000 });
+  const answer = await opened.value.call('list', {}, { deadlineMs: 20_000 });
   expect(performance.now() - begin).toBeLessThan(15_000);
   expect(answer).toMatchObject({ code: 'permission-denied', outcome: 'not-executed' });
   if (answer.ok) throw new Error('executed');
-  expect(answer.message).toMatch(/^permission denied: cotal\.main\.ep\.one\.delivery\.join\./);
+  expect(answer.message).toMatch(/^permission denied: cotal\.main\.ep\.one\.delivery\.list\./);
   // A granted command on the same connection is not harmed.
   expect(await opened.value.call('health', {})).toMatchObject({ code: 'unavailable' });
   opened.value.close();

@@ -2,9 +2,9 @@ import { WORK_LIMITS } from '@plane3/endpoint';
 import { Caller, type EndpointServer, type ServeOptions, serve } from '@plane3/endpoint/nats';
 import type { Link } from '@plane3/link';
 import { type Lifecycle, lifecycleKey, replySubject } from '@plane3/protocol';
-import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
+import { eventually, liveObjects, type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import fc from 'fast-check';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { openTestLink } from './broker.ts';
 import { ALICE, BOB, EPOCH, INSTANCE, nonce, PREFIX, request, subjectOf } from './requests.ts';
 
@@ -487,6 +487,47 @@ describe('a caller', () => {
       outcome: 'unknown',
     });
   });
+
+  test.concurrent.for([
+    ['join', { channel: 'team' }, 'stalls'],
+    ['leave', { channel: 'team' }, 'stalls'],
+    ['hold', { member: 'local.bob' }, 'stalls'],
+    ['resume', { member: 'local.bob' }, 'is lost'],
+  ] as const)(
+    'gives no %s up that can still undo a later call',
+    async ([command, args, way], t) => {
+      const relay = await startRelay(broker.url);
+      const link = await openTestLink(relay.url, command);
+      t.onTestFinished(() => link.close().then(() => relay.stop()));
+      const prefix = `${PREFIX}${command}`;
+      const served = await serve({
+        link: serverLink,
+        prefix,
+        endpoint: 'delivery',
+        instanceId: INSTANCE,
+        epoch: EPOCH,
+        commands: {
+          health: () => {
+            relay.hold('toServer');
+            return Promise.resolve({ ok: true, data: { ...health, observedAt: Date.now() } });
+          },
+        },
+      });
+      const caller = await Caller.open({ link, prefix, caller: ALICE });
+      if (served.kind !== 'done' || caller.kind !== 'done') throw new Error('not opened');
+      t.onTestFinished(() => served.value.stop());
+      const published = vi.spyOn(link, 'publish');
+      const answer = caller.value.call(command, args as never, { deadlineMs: 3_000 });
+      const [subject, body] = await eventually(() =>
+        published.mock.calls.find(([to]) => to.includes(`.${command}.`)),
+      );
+      if (way === 'is lost') relay.cut();
+      t.expect(await answer).toMatchObject({ outcome: 'unknown' });
+      clientLink.publish(subject, body);
+      await t.expect.poll(() => served.value.stats().refusals).toEqual({ 'deadline-exceeded': 1 });
+      relay.release();
+    },
+  );
 
   test('never sends what its schema forbids', async () => {
     expect(await (await calling()).call('join', { channel: 7 } as never)).toMatchObject({

@@ -27,6 +27,7 @@ import {
   NatsDurables,
   NatsEntryStore,
   NatsHandOver,
+  type NatsHandOverOptions,
 } from '@plane3/reader/nats';
 import { type NatsProc, startNats } from '@plane3/testkit';
 
@@ -169,7 +170,11 @@ export class Space {
     };
   }
 
-  handOver(link = this.link, publisher = this.publisher): NatsHandOver {
+  handOver(
+    link = this.link,
+    publisher = this.publisher,
+    more: Partial<NatsHandOverOptions> = {},
+  ): NatsHandOver {
     const { names, ackWaitMs } = this;
     return new NatsHandOver({
       link,
@@ -179,6 +184,7 @@ export class Space {
       copyTtlMs: 2 * ackWaitMs,
       batchFrom: this.batchFrom,
       sign: (e) => e.signature ?? 'sig',
+      ...more,
     });
   }
 

@@ -1,3 +1,4 @@
+import { openLink, Publisher } from '@plane3/link';
 import { copyMessageId, done, entryId, HEADER, refused } from '@plane3/protocol';
 import type { HandOver, StoredEntry } from '@plane3/reader';
 import {
@@ -15,8 +16,8 @@ import {
   NatsDeadLetters,
   NatsEntryStore,
 } from '@plane3/reader/nats';
-import type { NatsProc } from '@plane3/testkit';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { eventually, type NatsProc, startRelay } from '@plane3/testkit';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { must, Space, startBroker } from './broker.ts';
 import { directRig } from './direct-rig.ts';
 import { memberKey } from './world.ts';
@@ -87,6 +88,41 @@ describe.each([
       ['done', 'unknown', 'done'].map((kind) => ({ kind })),
     );
     expect(must(await handOver.list())).toHaveLength(2);
+  });
+
+  test('the fence that an unanswered copy names is raised, and later copies wait for that', async () => {
+    const s = await fresh();
+    s.batchFrom = batchFrom;
+    const relay = await startRelay(s.nats.url);
+    const link = await openLink({
+      name: 'cut',
+      servers: [relay.url],
+      transport: { kind: 'plain' },
+    });
+    onTestFinished(() => link.close().then(() => relay.stop()));
+    const renewals: ((fence: number | undefined) => void)[] = [];
+    const handOver = s.handOver(link, new Publisher(link), {
+      renewFence: () => new Promise((ok) => renewals.push(ok)),
+      raiseAfterMs: 1,
+    });
+    handOver.useFence(await s.newFence());
+    must(await handOver.open());
+    const bob = memberKey('bob');
+    const [astray, later] = [await s.put(bob), await s.put(bob)];
+    relay.hold('toServer');
+    const unanswered = publish(handOver, astray);
+    await eventually(() => relay.heldBytes('toServer') > 0);
+    relay.cut();
+    relay.release();
+    expect(await unanswered).toMatchObject({ kind: 'unknown' });
+    await eventually(() => renewals.length === 1);
+    renewals[0]?.(undefined);
+    await eventually(() => renewals.length === 2 && link.connected);
+    const fence = await s.newFence();
+    const stored = publish(handOver, later);
+    renewals[1]?.(fence);
+    expect(await stored).toMatchObject({ kind: 'done' });
+    expect(renewals).toHaveLength(2);
   });
 });
 

@@ -39,6 +39,10 @@ const NONCE_BYTES = 18;
 const PIN_CHECK_MS = 2_000;
 const CALL_DEADLINE_MS = 5_000;
 const CLOSED = 'the caller was closed';
+/** Each undoes another: one that is held up on its way must not be executed behind a later call (ADR 124). */
+const DATED: readonly DeliveryCommand[] = ['join', 'leave', 'hold', 'resume'];
+/** Of its deadline, for so long a dated request counts: a timer may fire early. */
+const DATED_PART = 0.99;
 
 export type CallResult<T = unknown> =
   | { readonly ok: true; readonly data: T; readonly instanceId: string; readonly epoch: string }
@@ -74,6 +78,12 @@ export interface CallOptions {
   readonly instanceId?: string;
   /** Whoever answers proves itself as ever, and is not pinned: for a question to another shard than the caller's. */
   readonly keepsPin?: boolean;
+}
+
+interface Sending extends CallOptions {
+  readonly deadlineMs: number;
+  /** By the server's wall clock. */
+  readonly notAfterMs?: number;
 }
 
 /** Why messages on the reply rail were ignored. */
@@ -147,6 +157,7 @@ export class Caller {
     return { ignored: { ...this.#ignored } };
   }
 
+  /** A `join`, `leave`, `hold` or `resume` whose call has ended is not executed any more, unless `close` has ended it. */
   async call<C extends DeliveryCommand>(
     command: C,
     args: DeliveryCalls[C]['args'],
@@ -168,9 +179,28 @@ export class Caller {
     const check = command.checkInput(args ?? null);
     if (!check.ok)
       return Promise.resolve(fail('contract-invalid', `args: ${check.why}`, 'not-executed'));
+    const sending = { ...options, deadlineMs: options.deadlineMs ?? CALL_DEADLINE_MS };
+    const isDated = this.#table === DELIVERY_COMMANDS && DATED.some((dated) => dated === name);
+    return isDated ? this.#askDated(command, args, sending) : this.#ask(command, args, sending);
+  }
+
+  #ask(command: Command, args: unknown, options: Sending): Promise<CallResult> {
     if (this.#closed) return Promise.resolve(fail('cancelled', CLOSED, 'not-executed'));
-    const deadlineMs = options.deadlineMs ?? CALL_DEADLINE_MS;
-    return new Promise((resolve) => this.#send(command, args, { ...options, deadlineMs }, resolve));
+    return new Promise((resolve) => this.#send(command, args, options, resolve));
+  }
+
+  /** Asks for the server's time first: ours may be any. */
+  async #askDated(command: Command, args: unknown, options: Sending): Promise<CallResult> {
+    const beganMs = performance.now();
+    const health = await this.call('health', {}, { ...options, keepsPin: true });
+    if (!health.ok)
+      // A host's own server may have no `health`, and its own credentials no right to it.
+      return health.code === 'unimplemented' || health.code === 'permission-denied'
+        ? this.#ask(command, args, options)
+        : { ...health, outcome: 'not-executed' };
+    const deadlineMs = Math.max(1, Math.ceil(options.deadlineMs - (performance.now() - beganMs)));
+    const notAfterMs = health.data.observedAt + deadlineMs * DATED_PART;
+    return this.#ask(command, args, { ...options, deadlineMs, notAfterMs });
   }
 
   close(): void {
@@ -183,7 +213,7 @@ export class Caller {
   #send(
     command: Command,
     args: unknown,
-    options: CallOptions & { readonly deadlineMs: number },
+    options: Sending,
     resolve: (result: CallResult) => void,
   ): void {
     const nonce = randomBytes(NONCE_BYTES).toString('base64url');
@@ -208,16 +238,14 @@ export class Caller {
     this.#open.set(nonce, { command, requestId: nonce, options, end });
     const body = this.#body(command, args, options, nonce);
     // The reply subject only makes the broker say at once that nobody serves; servers ignore it.
-    stopListening = this.#inbox.publish(subject, body, (e) => this.#noticed(e, end));
+    stopListening = this.#inbox.publish(subject, body, (e) => {
+      // It may still be on its way, and is given up only when it counts no more.
+      if (e.kind !== 'lost' || options.notAfterMs === undefined) this.#noticed(e, end);
+    });
     if (!this.#open.has(nonce)) stopListening();
   }
 
-  #body(
-    command: Command,
-    args: unknown,
-    options: CallOptions & { readonly deadlineMs: number },
-    id: string,
-  ): Uint8Array {
+  #body(command: Command, args: unknown, options: Sending, id: string): Uint8Array {
     const { caller, name, role } = this.#o;
     return encodeEnvelope({
       v: 1,
@@ -237,7 +265,7 @@ export class Caller {
         name: name ?? caller.actor,
         ...(role === undefined ? {} : { role }),
       },
-      deadlineMs: Math.max(1, Math.ceil(options.deadlineMs)),
+      deadlineMs: Math.max(1, Math.ceil(options.notAfterMs ?? options.deadlineMs)),
     });
   }
 

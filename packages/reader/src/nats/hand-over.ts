@@ -40,6 +40,7 @@ import type {
 import { Barrier } from './barrier.ts';
 import { publishBlank } from './blanks.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
+import { FenceRaise } from './fence-raise.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { LastingPurges } from './lasting-purges.ts';
 import { MemberDurable } from './member-durable.ts';
@@ -80,6 +81,8 @@ export interface NatsHandOverOptions {
    * successor's doing; `undefined`: the refusal stands.
    */
   readonly renewFence?: (refused: number) => Promise<number | undefined>;
+  /** So long behind an unanswered copy the fence is renewed too; default 30 s. */
+  readonly raiseAfterMs?: number;
   /** For the log. */
   readonly onEndNews?: (news: EndNews) => void;
 }
@@ -108,7 +111,8 @@ export class NatsHandOver implements HandOver {
   readonly #purges: LastingPurges;
   readonly #guard: EndGuard;
   readonly #durable: MemberDurable;
-  /** They wait for the guard, in order; no more than the caller has publishes open. */
+  readonly #raise: FenceRaise;
+  /** They wait for the guard or the fence, in order; no more than the caller has publishes open. */
   readonly #held: Open[] = [];
   readonly #returns = new Set<() => void>();
   #fence = 0;
@@ -153,6 +157,10 @@ export class NatsHandOver implements HandOver {
         return this.#isProved();
       },
     });
+    this.#raise = new FenceRaise(
+      async () => this.#closed || (await this.#renewed(this.#fence)) !== undefined,
+      o.raiseAfterMs,
+    );
     this.#head = `${o.names.prefix}.dlv.`;
     const sink: StoredSink<Open> = {
       stored: ({ onAnswer }, _stream, copySeq, duplicate) => {
@@ -233,7 +241,7 @@ export class NatsHandOver implements HandOver {
       void this.#burn(id, open);
       return;
     }
-    if (this.#held.length > 0 || !this.#guard.isProved) {
+    if (this.#held.length > 0 || !this.#guard.isProved || this.#raise.running !== undefined) {
       if (this.#held.push(open) === 1) void this.#sendHeld();
       return;
     }
@@ -258,7 +266,8 @@ export class NatsHandOver implements HandOver {
   }
 
   async #sendHeld(): Promise<void> {
-    const isProved = await this.#isProved();
+    await this.#raise.running;
+    const isProved = this.#guard.isProved || (await this.#isProved());
     for (const open of this.#held.splice(0))
       if (isProved && !this.#closed) this.#send(open);
       else open.onAnswer(unknown('a durable may stand beyond the end of the stream'));
@@ -292,21 +301,22 @@ export class NatsHandOver implements HandOver {
 
   #notStored(open: Open, why: NotStored): void {
     const answer = answerOf(why);
-    const renew = this.#o.renewFence;
-    const fenced = answer.kind === 'refused' && answer.reason === 'fence-lost';
-    if (!fenced || renew === undefined) {
+    if (answer.kind === 'unknown') this.#raise.want();
+    if (answer.kind !== 'refused' || answer.reason !== 'fence-lost') {
       open.onAnswer(answer);
       return;
     }
-    void renew(open.fence).then((fence) => {
-      if (fence === undefined) {
-        open.onAnswer(answer);
-        return;
-      }
-      if (fence !== this.#fence) this.useFence(fence);
-      if (open.renewals > 0) this.#send({ ...open, fence, renewals: open.renewals - 1 });
+    void this.#renewed(open.fence).then((fence) => {
+      if (fence === undefined) open.onAnswer(answer);
+      else if (open.renewals > 0) this.#send({ ...open, fence, renewals: open.renewals - 1 });
       else open.onAnswer(unknown('the fence was renewed')); // somebody is as fast: tried again later
     });
+  }
+
+  async #renewed(before: number): Promise<number | undefined> {
+    const fence = await this.#o.renewFence?.(before);
+    if (fence !== undefined && fence !== this.#fence) this.useFence(fence);
+    return fence;
   }
 
   storedNs(copySeq: number): string | undefined {
