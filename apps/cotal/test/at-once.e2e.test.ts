@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
-import { historyDurable, type Plane3Error } from '@plane3/protocol';
-import { readBackupSet, readMeshRecord, spacePaths } from '@plane3/space';
+import { historyDurable, type Plane3Error, spaceNames } from '@plane3/protocol';
+import { mint, readBackupSet, readMeshRecord, spacePaths, TrustStore } from '@plane3/space';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { killRecorded, Mesh } from './cli.ts';
 
@@ -102,7 +102,20 @@ test('a rotation that is killed at its last push is named, and finished', async 
   await mesh.startAfter(at(PUSH, 'go', 'die'), 'creds', 'rotate-sys').exit();
   expect(await dial(old)).toBe('let in');
   expect((await mesh.run('doctor')).stdout).toContain('[rotation-cut-off]');
+  const trust = () => new TrustStore(mesh.root).open('main');
+  const ofBothKeys = trust().toldBroker('system');
   await mesh.ok('up');
+  expect(await dial(old)).toBe('credential-refused');
+
+  // Its first token was held up on its way, and lands now.
+  const names = spaceNames('main');
+  const { creds } = await mint({ trust: trust(), names, profile: 'claims-pusher', args: {} });
+  const pusher = await linkOf(Buffer.from(creds));
+  await pusher.nc.request('$SYS.REQ.CLAIMS.UPDATE', ofBothKeys, { timeout: 30_000 });
+  await pusher.close();
+  expect(await dial(old)).toBe('let in');
+  expect((await mesh.run('doctor')).stdout).toContain('[rotation-cut-off]');
+  await mesh.ok('creds', 'rotate-sys');
   expect(await dial(old)).toBe('credential-refused');
   expect((await mesh.run('doctor')).stdout).not.toContain('[rotation-cut-off]');
 });

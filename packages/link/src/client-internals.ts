@@ -177,11 +177,20 @@ ProtocolHandler.prototype.disconnect = function disconnectByReset(this: Protocol
   this.dispatchStatus({ type: 'staleConnection' });
   const transport = this.transport as NodeTransport;
   if (!transport.connected) return;
+  reset(transport);
+  void transport.close();
+};
+
+function reset(transport: NodeTransport): void {
   const socket = sockets.get(transport);
   // One that is being shut down refuses a reset, and would stay open.
   if (transport.socket?.writable && socket?.destroyed === false) socket.resetAndDestroy();
-  void transport.close();
-};
+}
+
+/** What the kernel has not sent yet is dropped: it would go on sending it after the process has ended. */
+export function dropUnsent(nc: NatsConnection): void {
+  reset((nc as unknown as { protocol: ProtocolHandler }).protocol.transport as NodeTransport);
+}
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
 const { parse } = Parser.prototype;

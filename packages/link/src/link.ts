@@ -7,7 +7,7 @@ import {
   type Status,
 } from '@nats-io/nats-core';
 import { done, type Outcome, Plane3Error, refused, shownSubject, unknown } from '@plane3/protocol';
-import { abandonDial, isGreetedUnproved } from './client-internals.ts';
+import { abandonDial, dropUnsent, isGreetedUnproved } from './client-internals.ts';
 import { type Dialler, dial, isRefusal } from './dial.ts';
 import type { Denial, LinkEvent, LinkOptions, LinkSubscription } from './link-types.ts';
 import { StrayDeliveries } from './stray-deliveries.ts';
@@ -280,7 +280,8 @@ export class Link {
 
   async #close(): Promise<void> {
     this.#dialler.closing = true;
-    if (this.#connected) await endWithin(DRAIN_MAX_MS, this.nc.drain());
+    if (this.#connected && (await endWithin(DRAIN_MAX_MS, this.nc.drain())) === 'late')
+      dropUnsent(this.nc);
     this.#setLost();
     const closed = endWithin(CLOSE_MAX_MS, this.nc.close());
     abandonDial(this.nc, 'closed'); // a dial under way would otherwise become a connection

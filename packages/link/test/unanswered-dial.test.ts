@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { openLink } from '@plane3/link';
+import { eventually } from '@plane3/testkit';
 import { expect, onTestFinished, test } from 'vitest';
 
 /** Accepts nobody: once its backlog is full, the system drops what comes, as a firewall does. */
@@ -48,4 +49,25 @@ test('a redial that is closed in the middle of its handshake does not wait out i
   link.publish('bye', new Uint8Array());
   await expect.poll(() => link.generation).toBe(2);
   expect(dials).toBe(3);
+});
+
+test('a close that the broker does not answer is a reset: the system sends nothing of it later', async () => {
+  let end: string | undefined;
+  const broker = createServer((socket) => {
+    socket.write('INFO {"version":"2.15.1","headers":true,"max_payload":1024}\r\n');
+    let isSilent = false;
+    socket.on('data', (said) => {
+      isSilent ||= said.includes('PUB late');
+      if (!isSilent && said.includes('PING')) socket.write('PONG\r\n');
+    });
+    socket.on('error', (e: NodeJS.ErrnoException) => (end ??= e.code));
+    socket.on('end', () => (end ??= 'orderly'));
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void broker.close());
+  await once(broker, 'listening');
+  const servers = [`127.0.0.1:${(broker.address() as AddressInfo).port}`];
+  const link = await openLink({ name: 't', servers, transport: { kind: 'plain' } });
+  link.publish('late', new Uint8Array());
+  await link.close();
+  expect(await eventually(() => end)).toBe('ECONNRESET');
 });

@@ -125,7 +125,7 @@ export interface Facts {
   /** The broker takes the other keys of this root, and not the one that signs for `$SYS`. */
   readonly systemKeyRefused: boolean;
   readonly evictor: 'present' | 'absent';
-  /** Two keys may sign the pair: their change is under way, or was cut off. */
+  /** Two keys may sign the pair: their change is under way, was cut off, or is undone at the broker. */
   readonly rotating: boolean;
   /** The root bears the mark of a restore, which is under way or was cut off. */
   readonly restoring: boolean;

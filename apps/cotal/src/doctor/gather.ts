@@ -21,6 +21,7 @@ import {
   Agents,
   hiddenReads,
   missedRevocations,
+  takesOtherSigner,
   verifyStreams,
 } from '@plane3/space/nats';
 import { absentPeer } from '../backup/cluster.ts';
@@ -100,7 +101,8 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       systemKeyRefused: isRefused,
       evictor: pair.ok ? pair.evictor : 'present',
-      rotating: trust.isRotating('system'),
+      rotating:
+        trust.isRotating('system') || (asked.streams !== undefined && (await takesOldKey(links))),
       restoring: isRootMarked(paths),
       streams: asked.streams,
       absent: asked.streams && (await absentBroker(links, asked.streams)),
@@ -136,6 +138,12 @@ const isSystemKeyRefused = (links: AdminLinks): Promise<boolean> =>
     () => false,
     (e: unknown) => isPlane3Error(e) && e.code === 'credential-refused',
   );
+
+async function takesOldKey(links: AdminLinks): Promise<boolean> {
+  const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
+  const takes = link && (await takesOtherSigner(link, links.trust, 'system'));
+  return takes?.kind === 'done' && takes.value;
+}
 
 async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
   if (Object.keys(links.trust.revocations('space')).length === 0) return 0;

@@ -17,7 +17,7 @@ export const connectionEvictorLines = (userKey: string): GrantLine[] => [
 /** The broker checks the operator's signature on what is pushed; the right alone forges nothing. */
 export const claimsPusherLines = (account: string, userKey: string): GrantLine[] => [
   ownInbox(userKey),
-  pub(`$SYS.REQ.ACCOUNT.${account}.CLAIMS.LOOKUP`, 'reads which agents are revoked already'),
+  pub('$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP', 'reads who is revoked already, and which keys sign'),
   pub('$SYS.REQ.CLAIMS.UPDATE', 'makes a revocation known'),
   pub(`$SYS.REQ.ACCOUNT.${account}.JSZ`, 'finds the reads of history that no list shows'),
 ];

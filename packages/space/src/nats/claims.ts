@@ -1,11 +1,11 @@
 import type { Link } from '@plane3/link';
 import { done, OneAtATime, type Outcome, refused, unknown } from '@plane3/protocol';
-import { preloadedAtS, revocationsIn } from '../revocations.ts';
+import { claimsOf, preloadedAtS, revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
 
 const UPDATE_SUBJECT = '$SYS.REQ.CLAIMS.UPDATE';
-const lookupSubject = (trust: Trust): string =>
-  `$SYS.REQ.ACCOUNT.${trust.accountKey('space')}.CLAIMS.LOOKUP`;
+const lookupSubject = (trust: Trust, account: Account = 'space'): string =>
+  `$SYS.REQ.ACCOUNT.${trust.accountKey(account)}.CLAIMS.LOOKUP`;
 const PUSH_TIMEOUT_MS = 5_000;
 /** Another revocation may come while one is pushed; beyond this somebody revokes in a loop. */
 const PUSH_ROUNDS_MAX = 10;
@@ -70,7 +70,7 @@ async function pushOver(
   if (held.kind !== 'done') return held;
   trust.learn(held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
-  // would, at each restart. That of another account cannot be looked up, and may be of this second.
+  // would, at each restart. That of another account is not looked up, and may be of this second.
   const preloadedS = account === 'space' ? preloadedAtS(held.value) : nowS();
   if (preloadedS !== undefined) await endOfSecond(preloadedS);
   // Repeated while other revocations were recorded meanwhile: of two pushes without a turn the last names them all.
@@ -115,6 +115,18 @@ export async function missedRevocations(
   if (o.learns) trust.learn(held.value);
   const told = revocationsIn(held.value);
   return done(known.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
+}
+
+/** Whether the broker takes a key for the account's users beside the one that signs here, as by a token that has landed late (ADR 124). */
+export async function takesOtherSigner(
+  systemLink: Link,
+  trust: Trust,
+  account: Account,
+): Promise<Outcome<boolean, PushRefusal>> {
+  const held = await ask(systemLink, lookupSubject(trust, account), '');
+  if (held.kind !== 'done') return held;
+  const ours = trust.signer(account).getPublicKey();
+  return done((claimsOf(held.value)?.nats.signing_keys ?? []).some((key) => key !== ours));
 }
 
 const nowS = (): number => Math.floor(Date.now() / 1000);

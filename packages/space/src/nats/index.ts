@@ -7,7 +7,13 @@ export {
   type IssuedAgent,
 } from './agents.ts';
 export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts';
-export { missedRevocations, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
+export {
+  missedRevocations,
+  type PushRefusal,
+  type PushTurn,
+  pushAccount,
+  takesOtherSigner,
+} from './claims.ts';
 export { type FailedWrite, failedReplica, failedWrites } from './failed-writes.ts';
 export { isHeard } from './followers.ts';
 export { endForbiddenReads, endListedReads } from './forbidden-reads.ts';
