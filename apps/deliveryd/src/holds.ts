@@ -22,6 +22,8 @@ export class HoldList {
   #holds: readonly Hold[] = [];
   /** Of whom the bucket may say otherwise. It is not in force, and the next write takes it back. */
   readonly #unanswered = new Set<LifecycleKey>();
+  /** Until this term has written the row, a write of an earlier one may land on it. */
+  #hasWritten = false;
   /** One change at a time: what one reads would take from memory what another has just stored. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -91,13 +93,15 @@ export class HoldList {
       const loaded = await this.load();
       if (loaded.kind !== 'done') return loaded;
       const changed = next(this.#holds);
-      if (changed === undefined && !this.#unanswered.has(member)) return done(false);
+      if (changed === undefined && this.#hasWritten && !this.#unanswered.has(member))
+        return done(false);
       const holds = changed ?? this.#holds;
       if (holds.length > HOLDS_MAX) return refused('full', `${HOLDS_MAX} pauses at most`);
       const bytes = new TextEncoder().encode(JSON.stringify({ v: 1, holds }));
       const written = await this.#bucket.put(HOLDS, bytes, loaded.value);
       if (written.kind === 'done') {
         this.#holds = holds;
+        this.#hasWritten = true;
         this.#unanswered.clear();
         return done(changed !== undefined);
       }

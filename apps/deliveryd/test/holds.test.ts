@@ -68,3 +68,18 @@ test.each([
       expect(list.isOnHold('local.bob', 'team')).toBe(who === 'local.bob' ? next : !first);
   },
 );
+
+test.each([true, false])(
+  'the first pause (%s) of a term is written though it changes nothing: a write of the last term may be on its way',
+  async (onHold) => {
+    const value = Buffer.from(JSON.stringify({ v: 1, holds: onHold ? [['local.bob', null]] : [] }));
+    vi.spyOn(Bucket.prototype, 'get').mockResolvedValue(
+      done({ key: 'holds', value, revision: 7, time: '' }),
+    );
+    const put = vi.spyOn(Bucket.prototype, 'put').mockResolvedValue(done(8));
+    const holds = holdList();
+    for (const _ of [1, 2])
+      expect(await holds.set('local.bob', undefined, onHold, () => true)).toEqual(done(false));
+    expect(put.mock.calls).toEqual([['holds', expect.anything(), 7]]);
+  },
+);

@@ -529,6 +529,14 @@ describe('a caller', () => {
     },
   );
 
+  test('sends a join to the one that has told it the time: on the class rail a stopped daemon could take it', async () => {
+    await serving();
+    const published = vi.spyOn(clientLink, 'publish');
+    expect(await (await calling()).call('join', { channel: 'team' })).toMatchObject({ ok: true });
+    expect(published.mock.lastCall?.[0]).toContain(`.ep.inst.delivery.${INSTANCE}.join.`);
+    published.mockRestore();
+  });
+
   test('never sends what its schema forbids', async () => {
     expect(await (await calling()).call('join', { channel: 7 } as never)).toMatchObject({
       code: 'contract-invalid',

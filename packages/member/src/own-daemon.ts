@@ -1,16 +1,13 @@
-import { type DeliveryCalls, type DeliveryCommand, OTHER_SHARD_KIND } from '@plane3/endpoint';
+import type { DeliveryCalls, DeliveryCommand } from '@plane3/endpoint';
 import {
   type Caller,
   type CallOptions,
   type CallResult,
   DENIED_KIND,
-  NO_RESPONDERS_KIND,
+  wrongRailOf,
 } from '@plane3/endpoint/nats';
 
 type Deadline = Pick<CallOptions, 'deadlineMs'>;
-
-/** Nothing was done, and the class rail may do: a host's own credentials may allow no other. */
-const WRONG_RAIL: readonly string[] = [NO_RESPONDERS_KIND, OTHER_SHARD_KIND, DENIED_KIND];
 
 /** A daemon that falls silent has no successor sooner, with the usual lease; an attachment is renewed more often. */
 const KNOWN_MS = 15_000;
@@ -56,7 +53,7 @@ export class OwnDaemon {
     const known = this.#known;
     let answer = await send(known === undefined ? {} : { instanceId: known.instanceId });
     if (!answer.ok && known !== undefined) {
-      const wrong = answer.details?.find((d) => WRONG_RAIL.includes(d.kind));
+      const wrong = wrongRailOf(answer);
       const isGone = wrong !== undefined || answer.code === 'deadline-exceeded';
       if (isGone && this.#known === known) this.#known = undefined;
       this.#isRailDenied ||= wrong?.kind === DENIED_KIND;

@@ -40,6 +40,7 @@ export function initial(writer: string, settings: Settings): State {
     phase: 'empty',
     incarnation: '',
     rows: new RowIndex(),
+    inheritedUpTo: 0,
     tasks: new Map(),
     seals: new Map(),
     removedAt: new Map(),

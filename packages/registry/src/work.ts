@@ -1,9 +1,15 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { carryOver, noteOfJoin, untoldLoss } from './carry-over.ts';
+import {
+  isJoinOfInherited,
+  isOtherGeneration,
+  isOtherThanSwept,
+  isToBeRechecked,
+} from './exceptions.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
-import type { LeaveCursor, MembershipRow, SeqRange, StoredRow } from './membership.ts';
+import type { LeaveCursor, MembershipRow, SeqRange } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { pastBehind } from './row.ts';
 import { NAME_MEAN_MAX } from './row-index.ts';
@@ -43,6 +49,10 @@ export function advance(s: State, t: Task, out: Out): void {
     else closeMentions(s, t, out);
     return;
   }
+  if (action === 'rest' && held !== undefined && isJoinOfInherited(s, t, held)) {
+    write(s, t, { ...held.row, writer: s.writer }, out);
+    return;
+  }
   if (action === 'rest' || isOtherThanSwept(t, held)) {
     finish(s, t, out);
     return;
@@ -73,23 +83,6 @@ export function advance(s: State, t: Task, out: Out): void {
       return;
   }
 }
-
-const isOtherGeneration = (t: Task, row: MembershipRow | undefined): boolean =>
-  t.asked?.goal === 'leave' &&
-  t.asked.generation !== undefined &&
-  row !== undefined &&
-  !t.wrote &&
-  row.generation !== t.asked.generation;
-
-/** Compaction is about one closed row as it was seen; whatever came between stays. */
-const isOtherThanSwept = (t: Task, held: StoredRow | undefined): boolean =>
-  t.goal === 'compact' && held?.revision !== t.compacting;
-
-const isToBeRechecked = (s: State, t: Task, row: MembershipRow): boolean =>
-  t.suspect &&
-  row.state === 'active' &&
-  row.writer !== s.writer &&
-  (t.goal === 'join' || t.goal === 'settle');
 
 function open(s: State, t: Task, before: MembershipRow | undefined, out: Out): void {
   if (t.asked?.goal !== 'join') {

@@ -60,3 +60,28 @@ describe('a leave that ends no membership', () => {
     expect(space.members.lastSeq).toBe(writes + 1);
   });
 });
+
+it('a join of a membership that an earlier term has left standing writes it, once: that one’s leave may be on its way', async () => {
+  const space = new Space();
+  let astray: (() => Promise<Outcome<number>>) | undefined;
+  let isCut = false;
+  const before = await started(space, {
+    store: writing((send) => {
+      if (!isCut) return send();
+      astray = send;
+      return new Promise(() => {});
+    }),
+  });
+  const joined = ok(await before.registry.join(team));
+  isCut = true;
+  void before.registry.leave(team);
+  await setImmediate();
+  const p = await started(space);
+  const { lastSeq } = space.members;
+  for (const _ of [1, 2]) expect(ok(await p.registry.join(team))).toEqual(joined);
+  expect(await astray?.()).toMatchObject({ kind: 'refused' });
+  expect([space.rowOf(alice, 'team')?.state, space.members.lastSeq]).toEqual([
+    'active',
+    lastSeq + 1,
+  ]);
+});

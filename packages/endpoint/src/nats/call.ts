@@ -25,6 +25,7 @@ import {
   type Effect,
   type EndpointCode,
   encodeEnvelope,
+  OTHER_SHARD_KIND,
   REPLY_BYTES_MAX,
   type Reply,
   replySchema,
@@ -104,6 +105,11 @@ interface Open {
 export const NO_RESPONDERS_KIND = 'no-responders';
 /** The same where the credential may not publish the `subject` of that detail. */
 export const DENIED_KIND = 'subject';
+
+const WRONG_RAIL: readonly string[] = [NO_RESPONDERS_KIND, OTHER_SHARD_KIND, DENIED_KIND];
+/** Why nothing was done at an instance, where the class rail may do: a host's own credentials may allow no other. */
+export const wrongRailOf = (answer: CallResult): Detail | undefined =>
+  answer.ok ? undefined : answer.details?.find((d) => WRONG_RAIL.includes(d.kind));
 
 const fail = (
   code: EndpointCode,
@@ -200,7 +206,11 @@ export class Caller {
         : { ...health, outcome: 'not-executed' };
     const deadlineMs = Math.max(1, Math.ceil(options.deadlineMs - (performance.now() - beganMs)));
     const notAfterMs = health.data.observedAt + deadlineMs * DATED_PART;
-    return this.#ask(command, args, { ...options, deadlineMs, notAfterMs });
+    const dated = { ...options, deadlineMs, notAfterMs };
+    // To the one that has answered: on the class rail a stopped daemon would get a second chance to take it.
+    const answer = await this.#ask(command, args, { ...dated, instanceId: health.instanceId });
+    const isRepeated = options.instanceId === undefined && wrongRailOf(answer) !== undefined;
+    return isRepeated ? this.#ask(command, args, dated) : answer;
   }
 
   close(): void {

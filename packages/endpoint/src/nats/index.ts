@@ -7,6 +7,7 @@ export {
   type CallResult,
   DENIED_KIND,
   NO_RESPONDERS_KIND,
+  wrongRailOf,
 } from './call.ts';
 export { type ConnectionListener, watchConnection } from './connection-watch.ts';
 export { Inbox, type InboxEvent } from './inbox.ts';
