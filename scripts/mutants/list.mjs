@@ -189,7 +189,10 @@ export const MUTANTS = [
       'if (t.caughtUp?.generation === row.generation) {',
       'if (true) {',
     ],
+  ]),
+  ...of('registry', 'exceptions.ts', [
     ['a leave of another membership', 'row.generation !== t.asked.generation', 'false'],
+    ['a late leave of an earlier term undoes a join', 'held.revision <= s.inheritedUpTo', 'false'],
   ]),
   ...of('lease', 'claim.ts', [
     ["another incarnation's row is mine", ' && seen.row.incarnation === id.incarnation', ''],

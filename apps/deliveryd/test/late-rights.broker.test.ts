@@ -79,7 +79,7 @@ test.each([
   ['list', {}],
   ['attach', { mode: 'dlv', window: 1, bytes: 1_024 }],
 ] as const)('a first %s that overtakes the rights is not refused', async (command, args) => {
-  const released = rightsComeBehind(`delivery.${command}.local.new_${command}.`);
+  const released = rightsComeBehind(`.${command}.local.new_${command}.`);
   const agent = await world.agent(`new_${command}`);
   await expect(world.callAs(agent, command, args)).resolves.toBeDefined();
   await released;
@@ -87,7 +87,7 @@ test.each([
 
 test('a join that overtakes a new right is not refused, and one without a right still is', async () => {
   const { lifecycle } = await known('widened', TALK);
-  const released = rightsComeBehind('delivery.join.local.widened.');
+  const released = rightsComeBehind('.join.local.widened.');
   const agent = must(await world.agents.set(lifecycle, { read: ['team'] }));
   expect(await world.joinAs(agent, 'team')).toMatchObject({ durable: true });
   await released;

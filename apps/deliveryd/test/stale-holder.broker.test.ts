@@ -47,7 +47,7 @@ test.each([
     const asks = isRemoved
       ? `STREAM.MSG.GET.${bucketStream(NAMES.buckets.members)}`
       : `STREAM.INFO.${NAMES.streams.chat}`;
-    relay.onceSeen('toClient', `.delivery.${command}.`, () =>
+    relay.onceSeen('toClient', `.${command}.local.mia.`, () =>
       relay.onceSeen('toServer', asks, () => {
         stoodMs = LEASE_TTL_MS;
       }),

@@ -2,6 +2,7 @@ import { bucketStream, bucketSubject, leaseKey, spaceNames } from '@plane3/proto
 import { expect, test } from 'vitest';
 import type { Stored } from '../src/broker/shelf.ts';
 import { Process } from '../src/host/process.ts';
+import { LeaseLedger } from '../src/world/lease-ledger.ts';
 import { Ledger } from '../src/world/ledger.ts';
 import { LossLedger } from '../src/world/loss-ledger.ts';
 
@@ -31,4 +32,16 @@ test.each([
   write(daemons.former, 'space', 3);
   ledger.acted(daemons[who], 'a membership', 4);
   expect(found).toHaveLength(violations);
+});
+
+test('a holder that a step of the broker’s clock has ousted is excused for one time to live', () => {
+  const leases = new LeaseLedger();
+  const former = new Process('former');
+  leases.mayEndEarly(1, 4_000);
+  for (const by of [former, new Process('holder')]) {
+    leases.writing(by, 2);
+    leases.stored(row.subject);
+  }
+  expect(leases.acted(former, 'a membership', 4_001)).toBeUndefined();
+  expect(leases.acted(former, 'a membership', 4_002)).toBeDefined();
 });

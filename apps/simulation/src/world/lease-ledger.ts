@@ -8,6 +8,12 @@ export class LeaseLedger {
   /** When another one last took a lease of this process. */
   readonly #oustedAtMs = new Map<Process, number>();
   #writing: { readonly by: Process; readonly atMs: number } | undefined;
+  #excusedUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** The broker's clock is set ahead: a lease may end before its holder has any reason to doubt it (seed 413). */
+  mayEndEarly(atMs: number, ttlMs: number): void {
+    this.#excusedUntilMs = atMs + ttlMs;
+  }
 
   /** The broker has a write of a lease row in hand; `by`: unknown where its connection has ended. */
   writing(by: Process | undefined, atMs: number): void {
@@ -26,6 +32,7 @@ export class LeaseLedger {
   /** A process sent a direct frame or a membership row at that moment. */
   acted(by: Process, subject: string, atMs: number): Violation | undefined {
     if (atMs <= (this.#oustedAtMs.get(by) ?? Number.POSITIVE_INFINITY)) return undefined;
+    if (atMs <= this.#excusedUntilMs) return undefined;
     if ([...this.#holders.values()].includes(by)) return undefined;
     return broken('only the holder acts', `${by.name} sent ${subject}`);
   }

@@ -86,6 +86,7 @@ export class World {
   readonly #trace: ((line: string) => void) | undefined;
   readonly #root: string;
   readonly #conductor: Process;
+  #leaseTtlMs = LEASE_TTL_MS;
 
   constructor(o: WorldOptions) {
     resetPids();
@@ -287,6 +288,7 @@ export class World {
 
   stepBrokerClock(skewMs: number): void {
     if (skewMs < this.brokerProcess.wallSkewMs) this.ledger.entries.wasClockSetBack = true;
+    else this.ledger.leases.mayEndEarly(this.agenda.nowMs, this.#leaseTtlMs);
     this.brokerProcess.wallSkewMs = skewMs;
     this.note(this.brokerProcess, `clock is off by ${Math.round(skewMs)} ms`);
   }
@@ -363,8 +365,8 @@ export class World {
     // So that a term can outlast a blackout.
     const isLong =
       this.hasMildBlackouts || (this.hasBlackouts && this.chanceOf('lease').often(0.5));
-    const leaseTtlMs = LEASE_TTL_MS * (isLong ? 4 : 1);
-    const settings = { leaseTtlMs, replicas: this.isClustered ? 3 : 1 };
+    if (isLong) this.#leaseTtlMs *= 4;
+    const settings = { leaseTtlMs: this.#leaseTtlMs, replicas: this.isClustered ? 3 : 1 };
     for (const { account, config } of streamSpecs(this.names, settings))
       this.account(account).jetstream.add(config as unknown as StreamConfig).stream.shelf.removed =
         [];
