@@ -185,6 +185,11 @@ export const MUTANTS = [
   ]),
   ...of('registry', 'work.ts', [
     [
+      'a late leave of an earlier term undoes a join',
+      "'join' && row?.leaveBegun",
+      "'join' && false",
+    ],
+    [
       'posts of a join are not caught up',
       'if (t.caughtUp?.generation === row.generation) {',
       'if (true) {',
@@ -192,7 +197,6 @@ export const MUTANTS = [
   ]),
   ...of('registry', 'exceptions.ts', [
     ['a leave of another membership', 'row.generation !== t.asked.generation', 'false'],
-    ['a late leave of an earlier term undoes a join', 'held.revision <= s.inheritedUpTo', 'false'],
   ]),
   ...of('lease', 'claim.ts', [
     ["another incarnation's row is mine", ' && seen.row.incarnation === id.incarnation', ''],

@@ -10,10 +10,6 @@ export const isOtherGeneration = (t: Task, row: MembershipRow | undefined): bool
   !t.wrote &&
   row.generation !== t.asked.generation;
 
-/** As with a leave that ends nothing: an earlier term's `leaving` may be on its way, and would land behind this join (ADR 124). */
-export const isJoinOfInherited = (s: State, t: Task, held: StoredRow): boolean =>
-  t.asked?.goal === 'join' && !t.wrote && held.revision <= s.inheritedUpTo;
-
 /** Compaction is about one closed row as it was seen; whatever came between stays. */
 export const isOtherThanSwept = (t: Task, held: StoredRow | undefined): boolean =>
   t.goal === 'compact' && held?.revision !== t.compacting;

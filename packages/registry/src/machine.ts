@@ -40,7 +40,6 @@ export function initial(writer: string, settings: Settings): State {
     phase: 'empty',
     incarnation: '',
     rows: new RowIndex(),
-    inheritedUpTo: 0,
     tasks: new Map(),
     seals: new Map(),
     removedAt: new Map(),

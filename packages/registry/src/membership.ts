@@ -56,6 +56,8 @@ export interface MembershipRow extends Interval {
   readonly channel: string;
   readonly member: LifecycleKey;
   readonly state: MembershipState;
+  /** Of an active row: a write that makes it `leaving` may be on its way, so a join has to write too (ADR 124). */
+  readonly leaveBegun?: true;
   /** Incarnation of the process that wrote the row. */
   readonly writer: string;
   /** Earlier intervals of which entries may still exist, oldest first. */

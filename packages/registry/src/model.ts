@@ -224,8 +224,6 @@ export interface State {
   /** Incarnation of the channel stream that cursors must count in. */
   incarnation: string;
   readonly rows: RowIndex;
-  /** Rows up to this revision are of earlier terms, whose next write may still be on its way. */
-  inheritedUpTo: number;
   readonly tasks: Map<string, Task>;
   /** Writes for leaves that ended no membership; one with a long name counts as several. */
   readonly seals: Map<LifecycleKey, number>;

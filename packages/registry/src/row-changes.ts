@@ -12,10 +12,7 @@ import { advance } from './work.ts';
 export function loaded(s: State, rows: Iterable<StoredRow>, incarnation: string, out: Out): void {
   s.phase = 'loaded';
   s.incarnation = incarnation;
-  for (const r of rows) {
-    s.rows.set(r);
-    s.inheritedUpTo = Math.max(s.inheritedUpTo, r.revision);
-  }
+  for (const r of rows) s.rows.set(r);
   const unsettled: MembershipRow[] = [];
   let astray = 0;
   for (const { row } of s.rows.values()) {

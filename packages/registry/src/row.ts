@@ -42,6 +42,7 @@ function rowText(row: MembershipRow): string {
     principal: row.member.slice(0, at),
     uid: row.member.slice(at + 1),
     state: row.state,
+    leaveBegun: row.leaveBegun,
     ...intervalJson(row),
     writer: row.writer,
     past: row.past.map(intervalJson),
@@ -109,7 +110,8 @@ export function decodeRow(key: string, bytes: Uint8Array): MembershipRow | undef
   }
   const left = state === 'leaving' || state === 'closed';
   if (left !== (interval.leaveCursor !== undefined)) return undefined;
-  return { state, ...at, ...interval, writer, past: intervals };
+  const begun = v['leaveBegun'] === true && ({ leaveBegun: true } as const);
+  return { state, ...begun, ...at, ...interval, writer, past: intervals };
 }
 
 function intervalOf(v: Record<string, unknown>): Interval | undefined {

@@ -1,11 +1,6 @@
 import { type ErrorCode, MENTION_GENERATION } from '@plane3/protocol';
 import { carryOver, noteOfJoin, untoldLoss } from './carry-over.ts';
-import {
-  isJoinOfInherited,
-  isOtherGeneration,
-  isOtherThanSwept,
-  isToBeRechecked,
-} from './exceptions.ts';
+import { isOtherGeneration, isOtherThanSwept, isToBeRechecked } from './exceptions.ts';
 import { enter, leave } from './gates.ts';
 import { nextAction, standingOf } from './goals.ts';
 import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './join-cursor.ts';
@@ -49,8 +44,8 @@ export function advance(s: State, t: Task, out: Out): void {
     else closeMentions(s, t, out);
     return;
   }
-  if (action === 'rest' && held !== undefined && isJoinOfInherited(s, t, held)) {
-    write(s, t, { ...held.row, writer: s.writer }, out);
+  if (action === 'rest' && t.asked?.goal === 'join' && row?.leaveBegun) {
+    write(s, t, { ...unbegun(row), writer: s.writer }, out);
     return;
   }
   if (action === 'rest' || isOtherThanSwept(t, held)) {
@@ -185,13 +180,19 @@ function catchUp(s: State, t: Task, row: MembershipRow, out: Out): void {
   out.push({ kind: 'read-decided', ...ask(s, t, 'decided') });
 }
 
+const unbegun = ({ leaveBegun: _, ...row }: MembershipRow): MembershipRow => row;
+
 function markLeaving(s: State, t: Task, row: MembershipRow, out: Out): void {
+  if (t.goal === 'leave' && row.state === 'active' && !row.leaveBegun) {
+    writeAside(s, t, { ...row, leaveBegun: true }, out);
+    return;
+  }
   if (t.positions === undefined) {
     readPositions(s, t, false, out);
     return;
   }
   const leaveCursor = leaveCursorOf(row, t.positions.frontier);
-  write(s, t, { ...row, state: 'leaving', leaveCursor, writer: s.writer }, out);
+  write(s, t, { ...unbegun(row), state: 'leaving', leaveCursor, writer: s.writer }, out);
 }
 
 /** The present interval and those that a recreated channel stream left behind. */
@@ -241,7 +242,11 @@ function seal(s: State, t: Task, row: MembershipRow | undefined, out: Out): void
   }
   s.seals.set(t.member, seals + Math.ceil(t.channel.length / NAME_MEAN_MAX));
   t.mentions = 'sealed';
-  // Not by `write`: it is still a leave that found nothing to end.
+  writeAside(s, t, row, out);
+}
+
+/** Not by `write`: it changes no membership, so the leave has ended none by it. */
+function writeAside(s: State, t: Task, row: MembershipRow | undefined, out: Out): void {
   t.write = { row: row && { ...row, writer: s.writer }, expected: rowOf(s, t)?.revision ?? 0 };
   advance(s, t, out);
 }

@@ -33,7 +33,7 @@ const ofStaleDaemon: MembershipRow = {
 };
 
 it('a leave whose write may still land is not called not executed when its repeat is refused', async () => {
-  let answers: Outcome<number>[] = [];
+  let answers: (Outcome<number> | undefined)[] = [];
   let land: (() => Promise<unknown>) | undefined;
   const p = await started(new Space(), {
     store: writing(async (write) => {
@@ -42,7 +42,7 @@ it('a leave whose write may still land is not called not executed when its repea
     }),
   });
   ok(await p.registry.join(team));
-  answers = [unknown('timeout'), refused('store-full')];
+  answers = [undefined, unknown('timeout'), refused('store-full')]; // the first says that it is begun
   const asked = p.registry.leave(team);
   await expect.poll(() => p.timers.size).toBe(2);
   p.timers.run(DEFAULT_SETTINGS.retryFirstMs);

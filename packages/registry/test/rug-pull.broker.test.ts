@@ -159,7 +159,7 @@ describe('writes whose fate nobody can tell', () => {
       { state: 'active', generation: joined.generation },
     ]);
     ok(await d.registry.leave(team));
-    expect(await bed.lastSeq()).toBe(4);
+    expect(await bed.lastSeq()).toBe(5); // begun, leaving, closed
   });
 
   it('are written again where they did not arrive', async () => {

@@ -61,24 +61,26 @@ describe('a leave that ends no membership', () => {
   });
 });
 
-it('a join of a membership that an earlier term has left standing writes it, once: that one’s leave may be on its way', async () => {
+it('a join of a standing membership writes it only where a leave was begun, whose write may be on its way', async () => {
   const space = new Space();
   let astray: (() => Promise<Outcome<number>>) | undefined;
-  let isCut = false;
+  let writesLeft = Number.POSITIVE_INFINITY;
   const before = await started(space, {
     store: writing((send) => {
-      if (!isCut) return send();
+      if (writesLeft-- > 0) return send();
       astray = send;
       return new Promise(() => {});
     }),
   });
   const joined = ok(await before.registry.join(team));
-  isCut = true;
+  ok(await before.registry.join({ ...team, lifecycle: bob }));
+  writesLeft = 1;
   void before.registry.leave(team);
   await setImmediate();
   const p = await started(space);
   const { lastSeq } = space.members;
   for (const _ of [1, 2]) expect(ok(await p.registry.join(team))).toEqual(joined);
+  ok(await p.registry.join({ ...team, lifecycle: bob }));
   expect(await astray?.()).toMatchObject({ kind: 'refused' });
   expect([space.rowOf(alice, 'team')?.state, space.members.lastSeq]).toEqual([
     'active',
