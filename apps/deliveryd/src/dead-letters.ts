@@ -180,8 +180,8 @@ export class DeadLetterBook {
       const unanswered = [...this.#writing].filter(([, entry]) => isLeft(entry));
       let early = 0;
       for (const [id, entry] of unanswered) {
-        if ((await this.#settle(entry, id)).kind === 'done') continue;
-        // It may wait for room that only this disposal makes.
+        if ((await this.#settle(entry, id, true)).kind === 'done') continue;
+        // It may wait for room that only this disposal makes, or would lie beside the entry of another letter.
         const made = await this.#p.reader.dispose(d);
         if (made.kind !== 'done') return made;
         early += made.value;
@@ -206,7 +206,7 @@ export class DeadLetterBook {
    * A write that nobody answered for could still arrive; once it is repeated it is a duplicate. But the broker
    * forgets ids, so one that has arrived is not repeated. The reader is not told, for it would hand it over.
    */
-  async #settle(entry: StoredEntry, id: number): Promise<Outcome<void>> {
+  async #settle(entry: StoredEntry, id: number, onlyAlone = false): Promise<Outcome<void>> {
     const { api, names, reader } = this.#p;
     const storeSeqs: number[] = [];
     const read = await reader.explain(entry.entry.member, (e) => {
@@ -215,14 +215,17 @@ export class DeadLetterBook {
     });
     if (read.kind !== 'done') return read;
     const own = putBackId(entry, id);
+    let isAlone = true;
     for (const storeSeq of storeSeqs) {
       // A replica that lags shows the one that died.
       const there = await api.atSeq(names.streams.inbox, storeSeq);
       if (there.kind !== 'done') return there;
+      if (there.value?.header(HEADER.entry) !== entry.entryId) continue;
       // Without an id: written after the one with the id had arrived.
-      const isOwn = (there.value?.header(HEADER.msgId) ?? own) === own;
-      if (isOwn && there.value?.header(HEADER.entry) === entry.entryId) return done(undefined);
+      if ((there.value.header(HEADER.msgId) ?? own) === own) return done(undefined);
+      isAlone = false;
     }
+    if (onlyAlone && !isAlone) return unknown('another entry has its id');
     const o = await this.#write(entry, id);
     if (o.kind === 'done' && !o.value.duplicate)
       this.#p.onPutBack({ ...entry, storeSeq: o.value.seq });

@@ -40,6 +40,8 @@ function bookOf() {
   });
   const inStore: HeaderList[] = [];
   const told: number[] = [];
+  /** Writes before each disposal. */
+  const writtenBefore: number[] = [];
   const store = { writes: 0, isAtLeader: true, inStore, isLetterGone: false, losesDeletes: false };
   const book = new DeadLetterBook({
     cursor: () => ({ incarnation: 'c', seq: Number.MAX_SAFE_INTEGER }),
@@ -79,7 +81,7 @@ function bookOf() {
         const facts = inStore.map((_, i) => ({ ...letter, storeSeq: FIRST_SEQ + i })).find(fits);
         return done(facts && { facts, state: { kind: 'pending' } });
       },
-      dispose: async () => done(1),
+      dispose: async () => done(writtenBefore.push(store.writes)),
       noteStored: (e: StoredEntry) => told.push(e.storeSeq),
     } as unknown as Reader,
     onPutBack: () => {},
@@ -88,7 +90,7 @@ function bookOf() {
     [HEADER.msgId, `${letter.entryId}~dead5`],
     ...entryHeaders(letter),
   ];
-  return { book, told, store, ofOtherLetter };
+  return { book, told, store, ofOtherLetter, writtenBefore };
 }
 
 test('a dead letter that the first try has put back is handed over after the second', async () => {
@@ -140,11 +142,12 @@ test.each([
   ['is repeated where only another letter has put the entry back', 1, 2],
   ['is not repeated where it lies behind what another letter has put back', 0, 1],
 ])('at a disposal its unanswered write %s', async (_, lost, writes) => {
-  const { book, store, ofOtherLetter } = bookOf();
+  const { book, store, ofOtherLetter, writtenBefore } = bookOf();
   await book.retry(3, new Map());
   store.inStore.splice(0, lost, ofOtherLetter);
   await book.dispose({ member: BOB, reason: 'retired' });
-  expect(store.writes).toBe(writes);
+  // Seed 100840674: not while that one still lies there.
+  expect([writtenBefore[0], store.writes]).toEqual([1, writes]);
 });
 
 test('a pause is answered when nothing that is paused lies within reach, also where it was noted before', async () => {

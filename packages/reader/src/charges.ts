@@ -77,7 +77,7 @@ export class Charges {
     for (const c of this.of(member).values()) {
       const delayMs = attemptDelayMs(settings, c.attempts);
       const leftMs = Math.min(delayMs, Math.max(0, c.lastAt + delayMs - wallMs));
-      const attempts = c.condemned ? Number.POSITIVE_INFINITY : c.attempts;
+      const attempts = c.condemned ? Math.max(c.attempts, settings.attemptsMax) : c.attempts;
       charges.set(c.entryId, {
         attempts,
         dueMs: nowMs + leftMs,

@@ -415,6 +415,18 @@ test.each([
   },
 );
 
+test('a condemned entry whose adopted copy is refused once more has a number of attempts (seed 100840874)', async () => {
+  await w.attach(bob);
+  const { entryId, storedAt } = w.post(bob);
+  await w.time.settle();
+  const failed = { attempts: 10, reason: 'refused', detail: '', firstAt: 0, lastAt: 0 } as const;
+  w.charges.rows.set(bob, [{ ...failed, entryId, condemned: true, storedAt }]);
+  await w.boot();
+  for (const c of w.handOver.of(bob)) w.handOver.ack(c, { payload: 'term' });
+  await w.time.advance(5_000);
+  expect(w.dead.of(bob)).toMatchObject([{ charge: { attempts: 11 } }]);
+});
+
 /** Bob answers each copy only when it has been renewed; `andNewer`: what he says of the new one then. */
 async function refuseLate(andNewer?: 'term' | 'ack', storedNs?: string): Promise<void> {
   const old = w.handOver.of(bob);
