@@ -29,6 +29,7 @@ test.for([
     await daemon.stop();
     await cut();
     const next = await world.daemon();
+    await world.leaveAs(ned, 'other'); // one write: with a join's two as many as the leave that is lost
     for (let n = 0; n < joinsSince; n++) await world.joinAs(ned, `other${n}`);
     await next.stop();
     await repair(world);

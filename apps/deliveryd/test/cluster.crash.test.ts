@@ -164,7 +164,9 @@ test('copies that expect the same fence are all stored, though a replicated stre
     );
   const kinds = (answers: readonly { kind: string; cause?: string }[]) =>
     new Set(answers.map((a) => a.cause ?? a.kind));
-  expect(kinds(await copies(learns))).not.toContain('refused');
+  // It learns from a refusal, and a busy broker may take a whole round without one.
+  for (let round = 0; round < 5; round++)
+    expect(kinds(await copies(learns))).not.toContain('refused');
   expect(kinds(await copies(learns))).toEqual(new Set(['done']));
   expect(kinds(await copies(knows))).toEqual(new Set(['done']));
   for (const p of [learns, knows]) p.close();

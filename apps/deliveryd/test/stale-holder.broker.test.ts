@@ -59,6 +59,7 @@ test.each([
     await caller.call(command, { channel: 'team' }, { deadlineMs: 3_000 });
     caller.close();
     await eventually(() => terms() > before.terms);
-    expect(rows()).toBe(before.rows + (isRemoved ? 1 : 0));
+    // Before it stood still: the refused write, or the note that a leave is begun.
+    expect(rows()).toBe(before.rows + (what === 'join' ? 0 : 1));
   },
 );
