@@ -24,6 +24,14 @@ beforeEach(async () => {
 });
 afterEach(() => world.stop());
 
+/** Daemon and member anew: what comes within a test has not come by its ack wait. */
+async function beginWithLongAckWait(handOver: 'direct' | 'dlv'): Promise<void> {
+  await member.close();
+  await daemon.stop();
+  await world.daemon({ ackWaitMs: 600_000 });
+  member = await world.member(bob, { handOver });
+}
+
 /** The first text that comes; whatever came is confirmed. */
 const next = (): Promise<string> =>
   eventually(async () => {
@@ -107,10 +115,7 @@ test('a leave that no daemon took is made up for: what is posted there holds up 
 test.each(['direct', 'dlv'] as const)(
   'what was dropped for a leave that no daemon took comes at once behind a new join: %s',
   async (handOver) => {
-    await member.close();
-    await daemon.stop();
-    await world.daemon({ ackWaitMs: 600_000 });
-    member = await world.member(bob, { handOver });
+    await beginWithLongAckWait(handOver);
     await member.join('team');
     await poster.post('team', 'owed');
     await expect.poll(() => world.pending(bob)).toBe(1);
@@ -194,10 +199,7 @@ test('what a handler has failed at before the member left is not tried again aft
 test.each(['direct', 'dlv'] as const)(
   'a mention that is posted while a leave is under way is owed, and does not wait for its ack wait: %s',
   async (handOver) => {
-    await member.close();
-    await daemon.stop();
-    await world.daemon({ ackWaitMs: 600_000 });
-    member = await world.member(bob, { handOver });
+    await beginWithLongAckWait(handOver);
     const settle = FanOut.prototype.settle;
     const held: (() => void)[] = [];
     using _ = vi.spyOn(FanOut.prototype, 'settle').mockImplementationOnce(async function (

@@ -58,6 +58,9 @@ ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: Protoco
   return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
 };
 
+const handlerOf = (nc: NatsConnection): ProtocolHandler =>
+  (nc as unknown as { protocol: ProtocolHandler }).protocol;
+
 /** A redial that is closed behind the greeting would end only by its time limit. */
 const handler = ProtocolHandler.prototype as unknown as { prepare(): Deferred<void> };
 const { prepare } = handler;
@@ -81,7 +84,7 @@ Servers.prototype.selectServer = function selectDialledBefore(this: Servers) {
  * it all again within TLS, right behind its first answer to a ping.
  */
 export const isGreetedUnproved = (nc: NatsConnection): boolean =>
-  greetsBeforeTls((nc as unknown as { protocol: ProtocolHandler }).protocol.options);
+  greetsBeforeTls(handlerOf(nc).options);
 const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
   tls !== null && tls !== undefined && tls.handshakeFirst !== true;
 
@@ -120,7 +123,7 @@ NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
 const dialWatchers = new WeakMap<ConnectionOptions, (why: unknown) => void>();
 /** The client tells nobody why a dial of a reconnect has failed. */
 export function onDialFailed(nc: NatsConnection, tell: (why: unknown) => void): void {
-  dialWatchers.set((nc as unknown as { protocol: ProtocolHandler }).protocol.options, tell);
+  dialWatchers.set(handlerOf(nc).options, tell);
 }
 
 /**
@@ -128,7 +131,7 @@ export function onDialFailed(nc: NatsConnection, tell: (why: unknown) => void): 
  * brokers that have refused back into its pool, and it would dial them without a pause until its time is over.
  */
 export function dialOnWhenRefused(nc: NatsConnection): void {
-  (nc as unknown as { protocol: ProtocolHandler }).protocol.options.ignoreAuthErrorAbort = true;
+  handlerOf(nc).options.ignoreAuthErrorAbort = true;
 }
 
 /** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
@@ -189,7 +192,7 @@ function reset(transport: NodeTransport): void {
 
 /** What the kernel has not sent yet is dropped: it would go on sending it after the process has ended. */
 export function dropUnsent(nc: NatsConnection): void {
-  reset((nc as unknown as { protocol: ProtocolHandler }).protocol.transport as NodeTransport);
+  reset(handlerOf(nc).transport as NodeTransport);
 }
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */
