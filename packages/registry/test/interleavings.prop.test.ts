@@ -137,8 +137,13 @@ function explore(weights: Partial<Record<Op, number>>, hardCases: readonly strin
     w.forgetAll();
     for (const [what, n] of w.met) if (n > 0) missed.delete(what);
   });
-  for (let round = 0; round < ROUNDS_MAX && missed.size > 0; round++)
-    fc.assert(property, { numRuns: Number(process.env['PROP_RUNS'] ?? 200), endOnFailure: false });
+  const numRuns = Number(process.env['PROP_RUNS'] ?? 200);
+  // A landing fixes the seed: under that alone each round would be the first again.
+  const { seed } = fc.readConfigureGlobal();
+  for (let round = 0; round < ROUNDS_MAX && missed.size > 0; round++) {
+    const ofRound = seed === undefined ? {} : { seed: seed + round };
+    fc.assert(property, { numRuns, endOnFailure: false, ...ofRound });
+  }
   expect([...missed]).toEqual([]);
 }
 
