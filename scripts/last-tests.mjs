@@ -13,6 +13,7 @@ export const LAST_FILES = [
   'apps/cotal/test/shard-repair.e2e.test.ts',
   'apps/cotal/test/elsewhere.e2e.test.ts',
   'apps/cotal/test/several-daemons.e2e.test.ts',
+  'apps/cotal/test/cluster-tls.e2e.test.ts',
   'apps/cotal/test/monitored.e2e.test.ts',
   'apps/deliveryd/test/doctor.e2e.test.ts',
 ];

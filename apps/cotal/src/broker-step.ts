@@ -65,6 +65,7 @@ export interface UpFlags {
 }
 
 export const HOST = '127.0.0.1';
+export const LOOPBACK = [HOST, 'localhost', '::1'];
 /** What a client of this machine checks the certificate for, unless the mesh says otherwise. */
 const TLS_NAME = 'localhost';
 /** Such a broker is reached by the loopback address too. */
@@ -77,7 +78,7 @@ const ANY_ADDRESS = ['0.0.0.0', '::'];
 export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
   const known = readMeshRecord(ctx.root, ctx.space);
   const transport = known?.transport ?? transportFlags(flags);
-  if (transport.kind === 'plain' && ![HOST, 'localhost', '::1'].includes(flags.listen ?? HOST))
+  if (transport.kind === 'plain' && !LOOPBACK.includes(flags.listen ?? HOST))
     ctx.out.warn(
       'other machines reach this broker in clear: a mesh gets TLS when it is made, by --tls-cert, --tls-key, --tls-ca',
     );

@@ -13,10 +13,13 @@ export interface BrokerCertificate {
   readonly caFile?: string | undefined;
   /** The name that clients check it for. */
   readonly name: string;
+  /** It is that of a node of a cluster: named as the node is, and shown to the brokers that it dials too. */
+  readonly isOfNode?: boolean;
 }
 
-/** The extended key usage `serverAuth` (RFC 5280, 4.2.1.12). */
+/** The extended key usages `serverAuth` and `clientAuth` (RFC 5280, 4.2.1.12). */
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
+const FOR_CLIENTS = '1.3.6.1.5.5.7.3.2';
 /** Codes of OpenSSL. */
 const OF_DATES = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
 const OF_STRANGERS = /^UNABLE_TO_|SELF_SIGNED|^CERT_SIGNATURE/;
@@ -33,12 +36,21 @@ export async function checkCertificate(c: BrokerCertificate): Promise<void> {
     refuse(
       c.certFile,
       `it is not for ${c.name} but for ${leaf.subjectAltName ?? leaf.subject}`,
-      'get one for that name, or say which one it has: --tls-name NAME',
+      c.isOfNode
+        ? 'get one for that name; several go in the order of --node'
+        : 'get one for that name, or say which one it has: --tls-name NAME',
     );
   if (!leaf.checkPrivateKey(readKey(c.keyFile)))
     refuse(c.certFile, `${c.keyFile} is the key of another certificate`);
   if (leaf.keyUsage?.includes(FOR_SERVERS) === false)
     refuse(c.certFile, 'it is not for servers: its extended key usage lacks serverAuth');
+  if (c.isOfNode && chain.some(({ keyUsage }) => keyUsage?.includes(FOR_CLIENTS) === false))
+    refuse(
+      c.certFile,
+      'brokers cannot dial each other with it: its extended key usage lacks clientAuth',
+    );
+  if (c.isOfNode && leaf.subjectAltName === undefined)
+    refuse(c.certFile, 'brokers go by its subject alternative names, and it has none');
   if (c.caFile === undefined) return checkDates(c.certFile, chain);
   const trusted = readCertificates(c.caFile);
   const code = await refusalOfClient(c, c.caFile);
@@ -84,16 +96,22 @@ async function refusalOfClient(c: BrokerCertificate, caFile: string): Promise<st
 }
 
 export interface CertificateTerm {
-  readonly file: string;
+  /** None: as a broker elsewhere shows it. */
+  readonly file?: string;
   readonly fromMs: number;
   readonly untilMs: number;
 }
+
+export const termOf = (c: X509Certificate): CertificateTerm => ({
+  fromMs: Date.parse(c.validFrom),
+  untilMs: Date.parse(c.validTo),
+});
 
 /** Of the one in the file that ends first. `undefined`: unreadable, which `up` tells. */
 export function certificateTerm(file: string): CertificateTerm | undefined {
   try {
     return readCertificates(file)
-      .map((c) => ({ file, fromMs: Date.parse(c.validFrom), untilMs: Date.parse(c.validTo) }))
+      .map((c) => ({ file, ...termOf(c) }))
       .sort((a, b) => a.untilMs - b.untilMs)[0];
   } catch {
     return undefined;

@@ -2,11 +2,14 @@ import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { readMeshRecord, serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
 import { isRootMarked } from './backup/cut-off.ts';
+import { LOOPBACK } from './broker-step.ts';
+import { type ClusterTlsFlags, nodesTls, placeTls } from './cluster-tls.ts';
 import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
+import { quoted } from './hints.ts';
 
 /** Brokers listen for each other this far above the port for clients. */
-const ROUTE_PORT_ABOVE = 2_000;
+export const ROUTE_PORT_ABOVE = 2_000;
 const CLIENT_PORT = 4_222;
 
 /** Until nats-server is mended (ADR 37). */
@@ -16,7 +19,7 @@ export const CLUSTER_WARNING =
 export const UNSYNCED_WARNING =
   'unless its brokers sync each write (--sync always), a power cut of one machine can lose posts, unnoticed';
 
-export interface ClusterFlags {
+export interface ClusterFlags extends ClusterTlsFlags {
   readonly node: readonly string[];
   /** Unset: `always`. A replica that a power cut has torn is not mended by the others (ADR 99). */
   readonly sync?: 'interval' | 'always';
@@ -50,10 +53,8 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     ctx.out.warn(
       'this mesh has a broker of its own, and cotal up will not move it: for a cluster name a new --root or --space',
     );
-  else if (record?.transport.kind === 'tls')
-    ctx.out.warn(
-      'this mesh demands TLS: add a tls block with its certificate to each configuration',
-    );
+  const hosts = nodes.map((n) => n.host);
+  const given = await nodesTls(hosts, o, record?.transport);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   const route = ({ host, port }: Node): string => `${host}:${port + ROUTE_PORT_ABOVE}`;
   const files: string[] = [];
@@ -61,18 +62,21 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     const home = path.join(path.resolve(folder), `node-${i + 1}`);
     // Where the broker runs: the folder is copied to its host and is the working directory there.
     const paths = { key: ctx.paths.key, jetStreamFolder: 'store', resolverFolder: 'resolver' };
+    makeGivenFolder(path.join(home, 'resolver'), { mode: 0o700 });
+    const tls = given[i] && placeTls(home, given[i]);
     const config = await serverConfig(paths, trust, {
       host: node.host,
       port: node.port,
       sync,
+      ...(tls && { tls }),
       node: {
         name: `node-${i + 1}`,
         listen: route(node),
         routes: nodes.filter((n) => n !== node).map(route),
         password: trust.routePassword,
+        ...(tls && { tls }),
       },
     });
-    makeGivenFolder(path.join(home, 'resolver'), { mode: 0o700 });
     const file = path.join(home, 'nats-server.conf');
     writeSecretFile(file, config);
     files.push(file);
@@ -81,14 +85,22 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
   // With three replicas on five brokers the loss of two stops the streams that both have held.
   const replicas = nodes.length >= 5 ? 5 : 3;
   const value = { space: ctx.space, files, server, replicas };
-  const next = isRootMarked(ctx.paths) ? 'restore DIR' : `up --replicas ${replicas} --sync ${sync}`;
+  const [tls] = given;
+  const first = tls?.handshakeFirst ? ' --tls-first' : '';
+  const transport = tls && record === undefined ? ` --tls-ca ${quoted(tls.caFile)}${first}` : '';
+  const up = `up --replicas ${replicas} --sync ${sync}${transport}`;
+  const next = isRootMarked(ctx.paths) ? 'restore DIR' : up;
   ctx.out.data(value, () =>
     [
       ...files.map((f) => `written  ${f}`),
       'copy each folder to its host and run there, in the folder: nats-server -c nats-server.conf',
-      `then: cotal ${next} --space ${ctx.space} --root ${ctx.root} --server ${server}`,
+      `then: cotal ${next} --space ${ctx.space} --root ${quoted(ctx.root)} --server ${server}`,
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);
+  if (tls === undefined && !hosts.every((host) => LOOPBACK.includes(host)))
+    ctx.out.warn(
+      'these brokers send all in clear, also the password that lets a broker join: a mesh gets TLS when it is made, by --tls-cert, --tls-key, --tls-ca',
+    );
   if (sync === 'interval') ctx.out.warn(UNSYNCED_WARNING);
 }

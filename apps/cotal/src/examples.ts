@@ -51,6 +51,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   inbox: ['cotal inbox --as bob --wait 2s', 'cotal inbox --as bob --follow --join team --json'],
   'cluster-config': [
     'cotal cluster-config brokers --node a.example.org,b.example.org,c.example.org',
+    'cotal cluster-config brokers --node a,b,c --tls-cert all.pem --tls-key all.key --tls-ca ca.pem',
   ],
   completion: ['cotal completion bash > ~/.local/share/bash-completion/completions/cotal'],
 };

@@ -49,9 +49,12 @@ export async function killRecorded(file: string): Promise<void> {
 /** Below those that a kernel lends out: one of them may be another test's when a mesh comes back. */
 const PORTS = { min: 10_000, max: 32_000 };
 
-async function lastingPort(): Promise<string> {
-  const port = randomInt(PORTS.min, PORTS.max);
-  return (await isPortTaken('127.0.0.1', port)) ? lastingPort() : String(port);
+/** `above`: the port so far above it is free too. */
+export async function lastingPort(above = 0): Promise<string> {
+  const port = randomInt(PORTS.min, PORTS.max - above);
+  for (const wanted of new Set([port, port + above]))
+    if (await isPortTaken('127.0.0.1', wanted)) return lastingPort(above);
+  return String(port);
 }
 
 /** A root of its own, with the built command line in front of it. */

@@ -576,6 +576,13 @@ test('a check says the same to each reader, in its own words and with its own ex
   );
 });
 
+test('no command here renews the certificate of a broker elsewhere', () => {
+  const certificate = { fromMs: NOW_MS - 23 * HOUR_MS, untilMs: NOW_MS + HOUR_MS };
+  expect(findingsOf({ ...WELL, certificate })).toMatchObject([
+    { id: 'certificate-ends', repair: null },
+  ]);
+});
+
 test('an expired certificate that the broker shows is named once, whatever lies in its file', () => {
   const refused = { code: 'transport-refused', detail: '', isExpired: true } as const;
   const found = (certificate: Facts['certificate']) =>

@@ -1,4 +1,6 @@
+import type { X509Certificate } from 'node:crypto';
 import { createConnection, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import {
   ConnectionError,
   type ConnectionOptions,
@@ -193,6 +195,12 @@ function reset(transport: NodeTransport): void {
 /** What the kernel has not sent yet is dropped: it would go on sending it after the process has ended. */
 export function dropUnsent(nc: NatsConnection): void {
   reset(handlerOf(nc).transport as NodeTransport);
+}
+
+/** What the broker has shown for this connection; none in clear, and while it is away. */
+export function shownCertificate(nc: NatsConnection): X509Certificate | undefined {
+  const { socket } = handlerOf(nc).transport as NodeTransport;
+  return socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
 }
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */

@@ -24,6 +24,7 @@ export {
   hasUnreadHeaders,
   headerBlockOf,
   pulledBytesOf,
+  shownCertificate,
   statusOf,
 } from './client-internals.ts';
 export type { ConsumerPage } from './consumer-page.ts';

@@ -47,6 +47,8 @@ export interface ClusterNode {
   readonly routes: readonly string[];
   /** Who does not know it cannot join: a broker of the cluster sees everything. */
   readonly password: string;
+  /** Both ends of a route show theirs, and verify the other's by `caFile`. Absent: routes are in clear. */
+  readonly tls?: { readonly certFile: string; readonly keyFile: string; readonly caFile: string };
 }
 
 /**
@@ -59,7 +61,7 @@ export async function serverConfig(
   trust: Trust | undefined,
   settings: ServerSettings,
 ): Promise<string> {
-  const { storeBytesMax, usedBytes } = settings;
+  const { storeBytesMax, usedBytes, tls } = settings;
   const ofAgents = storeBytesMax && agentsBytesMax(storeBytesMax, usedBytes);
   const lines = [
     `server_name: ${quoted(settings.node?.name ?? `cotal-${paths.key}`)}`,
@@ -82,7 +84,7 @@ export async function serverConfig(
     ...(settings.sync === 'always' ? ['  sync_interval: always'] : []),
     '}',
     ...(settings.node === undefined ? [] : clusterLines(settings.node, paths.key)),
-    ...(settings.tls === undefined ? [] : tlsLines(settings.tls)),
+    ...(tls ? tlsLines(tls, tls.handshakeFirst ? 'handshake_first: true' : undefined) : []),
     ...(trust === undefined
       ? []
       : await trustLines(trust, paths.resolverFolder, ofAgents, settings.node)),
@@ -90,23 +92,24 @@ export async function serverConfig(
   return `${lines.join('\n')}\n`;
 }
 
-function clusterLines({ listen, routes, password }: ClusterNode, key: string): string[] {
+function clusterLines({ listen, routes, password, tls }: ClusterNode, key: string): string[] {
   return [
     'cluster {',
     `  name: ${quoted(`cotal-${key}`)}`,
     `  listen: ${quoted(listen)}`,
     `  authorization { user: node, password: ${quoted(password)} }`,
     `  routes: [${routes.map((r) => quoted(`nats-route://node:${password}@${r}`)).join(', ')}]`,
+    ...(tls ? tlsLines(tls, `ca_file: ${quoted(tls.caFile)}`).map((line) => `  ${line}`) : []),
     '}',
   ];
 }
 
-function tlsLines(tls: ServerTls): string[] {
+function tlsLines(tls: ServerTls, further: string | undefined): string[] {
   return [
     'tls {',
     `  cert_file: ${quoted(tls.certFile)}`,
     `  key_file: ${quoted(tls.keyFile)}`,
-    ...(tls.handshakeFirst === true ? ['  handshake_first: true'] : []),
+    ...(further === undefined ? [] : [`  ${further}`]),
     '}',
   ];
 }

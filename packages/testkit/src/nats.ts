@@ -21,6 +21,8 @@ export interface NatsOptions {
   readonly config?: string;
   /** Default: the kernel picks one. */
   readonly port?: number;
+  /** Where the relative paths of the configuration begin. */
+  readonly cwd?: string;
 }
 
 /** One nats-server on 127.0.0.1, in a folder of its own. */
@@ -88,6 +90,7 @@ class Nats implements NatsProc {
     const ports = join(this.#dir, `ports-${this.#boots++}`); // the server writes its port there
     mkdirSync(ports);
     const child = spawn(natsBinary(), this.#arguments(ports), {
+      cwd: this.#options.cwd,
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     this.#child = child;

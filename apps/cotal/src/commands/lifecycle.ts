@@ -61,6 +61,10 @@ export function lifecycleVerbs(p: Command, tools: Tools): void {
         'always',
       ]),
     )
+    .option('--tls-cert <files>', 'certificate of all brokers, or one for each', list)
+    .option('--tls-key <files>', 'the key to each', list)
+    .option('--tls-ca <file>', 'CA that brokers and clients verify them with')
+    .option('--tls-first', 'TLS before a broker greets its clients')
     .action((folder: string, o: Globals & ClusterFlags) => clusterConfig(context(o), folder, o));
   verb(p, 'down', 'stop daemon, manager and broker, in this order')
     .option('--keep-broker', 'leave the broker running')

@@ -118,7 +118,7 @@ export interface Facts {
   readonly managerRuns: boolean;
   readonly renewal: RenewalReport | undefined;
   readonly credentials: readonly CredentialState[];
-  /** Of a broker that `up` starts with TLS. */
+  /** With TLS: of the broker that `up` starts, else of the one that was reached. */
   readonly certificate: CertificateTerm | undefined;
   /** What speaks against the `$SYS` pair. */
   readonly observer: { readonly code: ErrorCode; readonly detail: string } | undefined;

@@ -1,5 +1,5 @@
 import { isRepairWanted, judgePair, sendingRates, subscriptionCounts } from '@plane3/deliveryd';
-import { accountStorage, JetStreamApi } from '@plane3/link';
+import { accountStorage, JetStreamApi, shownCertificate } from '@plane3/link';
 import {
   directDurable,
   handOverDurable,
@@ -27,7 +27,7 @@ import {
 import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
-import { certificateTerm } from '../certificate.ts';
+import { certificateTerm, termOf } from '../certificate.ts';
 import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
@@ -97,7 +97,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),
       credentials,
-      certificate: mesh.record.tls && certificateTerm(mesh.record.tls.certFile),
+      certificate: mesh.record.tls ? certificateTerm(mesh.record.tls.certFile) : asked.certificate,
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       systemKeyRefused: isRefused,
       evictor: pair.ok ? pair.evictor : 'present',
@@ -228,6 +228,7 @@ type Asked = Partial<
     | 'revokedKeys'
     | 'replays'
     | 'rooms'
+    | 'certificate'
   >
 > & {
   readonly version?: string;
@@ -253,8 +254,10 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
       reports.push(...seen.value);
     }
     const isWhole = reports.every((r) => r.kind !== 'missing' && r.kind !== 'lost');
+    const shown = shownCertificate(space.nc);
     return {
       version: space.serverVersion,
+      certificate: shown && termOf(shown),
       streams: reports,
       ...(isWhole ? await askOfAgents(mesh, links) : {}),
       rooms: await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault)),
