@@ -3,7 +3,7 @@ import { isPlane3Error, Plane3Error, parseEntryId, parseJson } from '@plane3/pro
 import { localAgent, type MeshContext } from './context.ts';
 import { requireChannel } from './member-verbs.ts';
 import { ask, DAEMON } from './operator-verbs.ts';
-import { ago, isoOf, printable } from './output.ts';
+import { ago, isoOf, NOTHING_DONE, printable } from './output.ts';
 import { everyPage } from './shards.ts';
 import { table } from './table.ts';
 import { syncStore } from './unsynced.ts';
@@ -14,8 +14,7 @@ import { syncStore } from './unsynced.ts';
 const IDS_PER_CALL = 100;
 /** Beyond what a drain may wait, its answer has this long. */
 const DRAIN_SLACK_MS = 3_000;
-/** Exit codes: nothing of what was asked happened, or only a part of it. */
-const NOTHING_DONE = 1;
+/** Exit code: only a part of what was asked happened. */
 const DONE_IN_PART = 3;
 
 export interface LettersMeant {

@@ -4,6 +4,9 @@ import type { Ora } from 'ora';
 import pc from 'picocolors';
 import { located, named, type Place } from './hints.ts';
 
+/** Exit code: nothing of what was asked happened, or was needed. */
+export const NOTHING_DONE = 1;
+
 /**
  * The one way to the terminal: standard output is data, standard error is messages. With
  * `--json` data is one JSON value (or one a line, for streams of things) with snake_case keys.

@@ -112,11 +112,6 @@ export {
   TIMER_ROLES,
 } from './streams.ts';
 export { failureOf } from './system-refusal.ts';
-export {
-  ACCOUNTS,
-  type Account,
-  type AccountQuota,
-  Trust,
-  type TrustState,
-  TrustStore,
-} from './trust.ts';
+export { ACCOUNTS, type Account, Trust } from './trust.ts';
+export type { AccountQuota } from './trust-file.ts';
+export { type TrustState, TrustStore } from './trust-store.ts';

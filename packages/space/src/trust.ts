@@ -1,234 +1,20 @@
 import { createHmac } from 'node:crypto';
-import { linkSync, readdirSync, unlinkSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { decode, encodeAccount, encodeOperator, type Account as JwtAccount } from '@nats-io/jwt';
-import { createAccount, createOperator, fromSeed, type KeyPair } from '@nats-io/nkeys';
-import { Plane3Error, spaceNames } from '@plane3/protocol';
-import * as z from 'zod';
+import { join } from 'node:path';
+import { encodeAccount, type Account as JwtAccount } from '@nats-io/jwt';
+import { createAccount, type KeyPair } from '@nats-io/nkeys';
+import { spaceNames } from '@plane3/protocol';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
-import {
-  ensureSecretFolder,
-  isErrno,
-  isOpenToOthers,
-  readFileIfPresent,
-  syncFolder,
-  writeSecretFile,
-} from './files.ts';
-import { type SpacePaths, spacePaths } from './layout.ts';
+import { readFileIfPresent, writeSecretFile } from './files.ts';
+import type { SpacePaths } from './layout.ts';
 import { circleExports, circleImports } from './own-services.ts';
 import { claimsOf, outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
+import { type AccountKeys, keyOf, publicOf, seedOf, type TrustFile } from './trust-file.ts';
 
 /** `space`: agents live there. `vault`: what decides; no agent ever. `system`: the broker's own. */
 export type Account = 'space' | 'vault' | 'system';
 export const ACCOUNTS: readonly Account[] = ['space', 'vault', 'system'];
-
-/** JetStream limits of an account; -1 or absent is unlimited. */
-export interface AccountQuota {
-  readonly diskBytesMax?: number;
-  readonly memoryBytesMax?: number;
-  readonly connectionsMax?: number;
-}
-
-const accountKeysSchema = z.strictObject({
-  publicKey: z.string(),
-  /** Users are signed by this one only; the account's own seed is thrown away at creation. */
-  signingSeed: z.string(),
-  /** While the signing key is being changed the broker takes both. */
-  nextSigningSeed: z.string().optional(),
-});
-
-const trustFileSchema = z.strictObject({
-  v: z.literal(1),
-  space: z.string(),
-  created: z.number(),
-  operator: z.strictObject({ jwt: z.string(), seed: z.string(), signingSeed: z.string() }),
-  accounts: z.strictObject({
-    space: accountKeysSchema,
-    vault: accountKeysSchema,
-    system: accountKeysSchema,
-  }),
-  quota: z.strictObject({
-    diskBytesMax: z.number().optional(),
-    memoryBytesMax: z.number().optional(),
-    connectionsMax: z.number().optional(),
-  }),
-});
-type TrustFile = z.infer<typeof trustFileSchema>;
-
-/**
- * `unfinished`: a creation was cut off before its one atomic step. Nothing was ever issued from
- * it, so `create` simply finishes the work.
- */
-export type TrustState = 'absent' | 'unfinished' | 'ready' | 'damaged';
-
-/**
- * The trust chains of the spaces of one root. A chain is one file of mode 0600 that appears whole
- * or not at all, so there is no order of writes that a crash could tear.
- */
-export class TrustStore {
-  readonly #root: string;
-
-  constructor(root: string) {
-    this.#root = root;
-  }
-
-  state(space: string): TrustState {
-    const paths = spacePaths(this.#root, space);
-    if (readFileIfPresent(paths.trustFile) === undefined)
-      return leftovers(paths).length > 0 ? 'unfinished' : 'absent';
-    try {
-      this.open(space);
-      return 'ready';
-    } catch {
-      return 'damaged';
-    }
-  }
-
-  /**
-   * Makes the chain, or opens the one that is there: two creations at once end with the same one.
-   * @throws Plane3Error `credential-unreadable` if a damaged one stands in the way
-   */
-  async create(space: string, quota: AccountQuota = {}): Promise<Trust> {
-    const paths = spacePaths(this.#root, space);
-    if (readFileIfPresent(paths.trustFile) !== undefined) return this.open(space);
-    ensureSecretFolder(paths.revokedFolder); // none revoked is not the same as all lost (ADR 122)
-    const draft = `${paths.trustFile}.${process.pid}.${Date.now()}.draft`;
-    writeSecretFile(draft, JSON.stringify(await newTrustFile(space, quota)));
-    try {
-      linkSync(draft, paths.trustFile);
-    } catch (e) {
-      if (!isErrno(e, 'EEXIST')) throw e;
-    }
-    for (const leftover of leftovers(paths)) unlinkSync(leftover);
-    syncFolder(dirname(paths.trustFile));
-    return this.open(space);
-  }
-
-  /**
-   * First step of changing what signs the users of an account: a second key, which the broker takes
-   * beside the first once the account's token is pushed. Repeated it answers the same one.
-   */
-  beginRotation(space: string, account: Account): Trust {
-    const trust = this.open(space);
-    return trust.isRotating(account) ? trust : this.#keep(trust.withNextKey(account));
-  }
-
-  /**
-   * Last step: the second key is the only one, and whom the first has signed is refused. It counts as
-   * rotating until `tell` has made that known to the broker.
-   */
-  async finishRotation(
-    space: string,
-    account: Account,
-    tell: (trust: Trust) => Promise<void>,
-  ): Promise<Trust> {
-    await tell(this.#keep(this.open(space).withNextKeyOnly(account)));
-    return this.#keep(this.open(space).rotated(account));
-  }
-
-  #keep(trust: Trust): Trust {
-    trust.write();
-    return this.open(trust.space);
-  }
-
-  /**
-   * @throws Plane3Error `credential-missing` if there is none; `credential-unreadable` if it is damaged,
-   * of another space, or open to other users of this machine
-   */
-  open(space: string): Trust {
-    const paths = spacePaths(this.#root, space);
-    const text = readFileIfPresent(paths.trustFile);
-    if (text === undefined)
-      throw new Plane3Error('credential-missing', {
-        detail: `the keys of space ${space} are not here: ${paths.trustFile}`,
-        context: { space, path: paths.trustFile },
-        help: 'do it where the mesh was made; to renew an agent that acts from here: agent export NAME there, then cotal agent import FILE; if the keys were lost here: cotal restore DIR',
-      });
-    if (isOpenToOthers(paths.trustFile))
-      throw unreadable(paths, 'others may read it', `chmod 600 ${paths.trustFile}`);
-    return new Trust(paths, checkedTrustFile(paths, space, text));
-  }
-}
-
-/** Drafts that a creation cut off has left. */
-function leftovers(paths: SpacePaths): string[] {
-  const folder = dirname(paths.trustFile);
-  const prefix = `${paths.trustFile}.`;
-  try {
-    return readdirSync(folder)
-      .map((name) => join(folder, name))
-      .filter((path) => path.startsWith(prefix) && /\.draft(\.\d+)?$/.test(path));
-  } catch (e) {
-    if (isErrno(e, 'ENOENT')) return [];
-    throw e;
-  }
-}
-
-const unreadable = (paths: SpacePaths, detail: string, help?: string): Plane3Error =>
-  new Plane3Error('credential-unreadable', {
-    detail: `${paths.trustFile}: ${detail}`,
-    context: { path: paths.trustFile },
-    help: help ?? 'restore the file from a backup; without it the space cannot issue anything',
-  });
-
-function checkedTrustFile(paths: SpacePaths, space: string, text: string): TrustFile {
-  let file: TrustFile;
-  try {
-    file = trustFileSchema.parse(JSON.parse(text));
-  } catch {
-    // The parser's message may quote the content, and the content is secret.
-    throw unreadable(paths, 'it is not a whole trust file');
-  }
-  if (file.space !== space) throw unreadable(paths, 'it belongs to another space');
-  try {
-    const claim = decode<{ signing_keys?: string[]; system_account?: string }>(file.operator.jwt);
-    const signer = publicOf(file.operator.signingSeed);
-    const whole =
-      claim.sub === publicOf(file.operator.seed) &&
-      claim.iss === claim.sub &&
-      claim.nats.signing_keys?.includes(signer) === true &&
-      claim.nats.system_account === file.accounts.system.publicKey;
-    if (whole) return file;
-  } catch {
-    // Falls through to the one answer.
-  }
-  throw unreadable(paths, 'its keys and its operator token do not belong together');
-}
-
-const encoder = new TextEncoder();
-const keyOf = (seed: string): KeyPair => fromSeed(encoder.encode(seed));
-const publicOf = (seed: string): string => keyOf(seed).getPublicKey();
-const seedOf = (key: KeyPair): string => new TextDecoder().decode(key.getSeed());
-
-async function newTrustFile(space: string, quota: AccountQuota): Promise<TrustFile> {
-  const operator = createOperator();
-  const operatorSigner = createOperator();
-  const account = (): z.infer<typeof accountKeysSchema> => ({
-    publicKey: createAccount().getPublicKey(),
-    signingSeed: seedOf(createAccount()),
-  });
-  const accounts = { space: account(), vault: account(), system: account() };
-  // Strict: what the operator's or an account's own key signs is refused by the broker.
-  const claims = {
-    signing_keys: [operatorSigner.getPublicKey()],
-    system_account: accounts.system.publicKey,
-    strict_signing_key_usage: true,
-  };
-  return {
-    v: 1,
-    space,
-    created: Date.now(),
-    operator: {
-      jwt: await encodeOperator(`cotal ${space}`, operator, claims),
-      seed: seedOf(operator),
-      signingSeed: seedOf(operatorSigner),
-    },
-    accounts,
-    quota: { ...quota },
-  };
-}
 
 /** The opened chain of one space. Holds secrets: it belongs into no log and no daemon. */
 export class Trust {
@@ -275,7 +61,7 @@ export class Trust {
     writeSecretFile(this.#paths.trustFile, JSON.stringify(this.#file));
   }
 
-  #with(account: Account, change: Partial<z.infer<typeof accountKeysSchema>>): Trust {
+  #with(account: Account, change: Partial<AccountKeys>): Trust {
     const { accounts } = this.#file;
     const changed = { ...accounts, [account]: { ...accounts[account], ...change } };
     return new Trust(this.#paths, { ...this.#file, accounts: changed });

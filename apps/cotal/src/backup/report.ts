@@ -1,9 +1,6 @@
 import type { BackupSet, StreamCopy } from '@plane3/space';
 import type { Context } from '../context.ts';
-import { ago } from '../output.ts';
-
-/** Exit code: nothing of what was asked was needed. */
-const NOTHING_DONE = 1;
+import { ago, NOTHING_DONE } from '../output.ts';
 
 export interface Restored {
   readonly name: string;
