@@ -19,7 +19,8 @@ import { ReadsDue } from './reads-due.ts';
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
 
-const hasRevoked = (trust: Trust): boolean => Object.keys(trust.revocations('space')).length > 0;
+export const hasRevoked = (trust: Trust): boolean =>
+  Object.keys(trust.revocations('space')).length > 0;
 
 /** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
 export function unreadRevocations({ root, space }: MeshContext): string | undefined {
@@ -51,9 +52,8 @@ export async function requireRevoked(
 ): Promise<void> {
   if (record.broker === 'own' && !hasRevoked(links.trust)) return;
   try {
-    const missed = await countMissed(links);
+    const missed = await tellMissed(links);
     if (missed === 0) return;
-    proved(await links.push('space'));
     out.warn(
       record.broker === 'own'
         ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
@@ -84,6 +84,13 @@ export async function learnRevoked({ out, paths }: MeshContext, links: AdminLink
   );
   if (why !== undefined)
     out.warn(`the backup may lack revocations that only the broker knows of: ${why}`);
+}
+
+/** Answers how many revoked keys the broker had let in. */
+export async function tellMissed(links: AdminLinks): Promise<number> {
+  const missed = await countMissed(links);
+  if (missed > 0) proved(await links.push('space'));
+  return missed;
 }
 
 /** How many revoked keys the broker lets in. Those that only it knows of are recorded. */

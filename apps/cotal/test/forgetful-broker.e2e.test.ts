@@ -127,6 +127,25 @@ test('an empty store is not begun anew unasked', async () => {
   await mesh.ok('down');
 });
 
+async function restoredOntoNew(backup: string, since: () => Promise<unknown> = async () => {}) {
+  const folder = path.join(mesh.root, backup);
+  await mesh.ok('up');
+  await mesh.ok('backup', folder);
+  await since();
+  await mesh.ok('down');
+  await backWithout(ofBroker.resolverFolder);
+  await backWithout(ofBroker.jetStreamFolder);
+  return mesh.run('restore', folder);
+}
+
+test('a restore tells a new one of revoked keys, and names who was retired since', async () => {
+  await mesh.ok('up');
+  for (const name of ['gone', 'stays']) await mesh.ok('agent', 'add', name, '--read', 'team');
+  const { code, stderr } = await restoredOntoNew('first', () => mesh.ok('agent', 'retire', 'gone'));
+  expect([code, stderr]).toEqual([0, expect.stringContaining('stay revoked: gone.')]);
+  expect(await eveDials()).toBe('credential-refused');
+});
+
 async function anewWith(text: string): Promise<void> {
   await nats.stop();
   nats = await startNats({ config: text, jetstream: false, port: nats.port });
@@ -145,4 +164,11 @@ test('one that has lost the rotated $SYS key is warned of', async () => {
   await backWithout(ofBroker.resolverFolder);
   expect((await mesh.run('up')).stderr).toContain('may let revoked keys in');
   await mesh.ok('down');
+});
+
+test('a new one that cannot be told gets no backup', async () => {
+  expect(await restoredOntoNew('second')).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('could not be told of revoked keys'),
+  });
 });

@@ -1,8 +1,7 @@
 import { existsSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import path from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { credentialFacts } from '@plane3/link';
-import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
+import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
   type BackupSet,
   COTAL_FOLDER,
@@ -21,6 +20,7 @@ import {
   type MeshContext,
 } from '../context.ts';
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
+import { hasRevoked, tellMissed } from '../kept-revoked.ts';
 import { namesIn } from '../names-in.ts';
 import { proved } from '../proved.ts';
 import { accountsFolder, hasStreams } from '../store-files.ts';
@@ -123,15 +123,18 @@ export async function meetNewerRights(r: Restoring, found: Found): Promise<void>
     );
   if (r.isDryRun) return;
   const rights = set.streams.find((s) => s.role === 'acl');
-  await tellingBroker(r, async () => {
-    adoptRevocations(r); // it may be a later backup than the one that was cut off
-    if (mayBeLost && rights !== undefined) await revokeReplaced(r, rights, found);
-  });
+  adoptRevocations(r); // it may be a later backup than the one that was cut off
+  if (mayBeLost && rights !== undefined) await revokeReplaced(r, rights, found);
+  await tellBroker(r, false);
   markRoot(mesh.paths);
 }
 
 /** What a backup has that is later than the root's keys; before a post is back. Answers whether there is any. */
-export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Promise<boolean> {
+export async function addLaterKeys(
+  r: Restoring,
+  found: Found,
+  areRightsPutBack: boolean,
+): Promise<boolean> {
   const { mesh, links, set } = r;
   const { trustFile, revokedFolder } = mesh.paths;
   // Nothing but a rotation changes that file, and it does not say when.
@@ -142,7 +145,10 @@ export async function addLaterKeys(r: Restoring, areRightsPutBack: boolean): Pro
   const isLater = filesIn(mesh, set, revokedFolder).some(({ target, bytes }) =>
     links.trust.lacksRecorded(path.basename(target), bytes),
   );
-  if (!r.isDryRun) await tellingBroker(r, () => adoptRevocations(r));
+  if (!r.isDryRun) {
+    adoptRevocations(r);
+    await tellBroker(r, found.streams.size === 0);
+  }
   const lacking = await lackingCredentials(r, areRightsPutBack);
   if (!r.isDryRun) putFiles(lacking.map(({ file, bytes }) => ({ target: file, bytes })));
   return isLater || lacking.length > 0;
@@ -153,17 +159,41 @@ function adoptRevocations({ mesh, links, set }: Restoring): void {
     links.trust.revokeAsRecorded(path.basename(target), bytes);
 }
 
-async function tellingBroker({ mesh, links }: Restoring, revoke: () => Promise<void> | void) {
-  const before = links.trust.revocations('space');
-  await revoke();
-  if (isDeepStrictEqual(before, links.trust.revocations('space'))) return;
-  // A restore needs no `$SYS` key, and `up` tells the broker too.
-  const told = await links.push('space').catch((e: unknown) => {
+/**
+ * By what the broker holds, not by what this call has added: a new one has the token of its configuration, and the call
+ * before may have been killed ahead of its push (ADR 126).
+ * @param isEmpty it has no stream, so a refusal keeps all content from whom it lets in
+ */
+async function tellBroker({ mesh, links }: Restoring, isEmpty: boolean): Promise<void> {
+  const isOwn = mesh.record.broker === 'own';
+  if (isOwn && !hasRevoked(links.trust)) return;
+  try {
+    await tellMissed(links);
+  } catch (e) {
     if (!isPlane3Error(e)) throw e;
-    return unknown(e.message);
-  });
-  if (told.kind !== 'done')
-    mesh.out.warn(`the broker may let revoked keys in until cotal up: ${causeOf(told)}`);
+    if (!hasRevoked(links.trust)) return;
+    if (isEmpty && !isOwn)
+      throw new Plane3Error('failed-precondition', {
+        detail: `the broker could not be told of revoked keys, which would read all that is put back: ${e.message}`,
+        help: 'try again; or give it a configuration with the keys of this root: cotal cluster-config FOLDER --node HOSTS',
+      });
+    // Beside its streams a restore needs no `$SYS` key.
+    mesh.out.warn(`the broker may let revoked keys in, and could not be told: ${e.message}`);
+  }
+}
+
+/** Behind rights that were put back. A new key of such an agent would have what was taken from it. */
+export async function nameShutOut({ mesh, links }: Restoring): Promise<void> {
+  const revoked = links.trust.revocations('space');
+  if (Object.keys(revoked).length === 0) return;
+  const agents = await new Agents(links).list();
+  const names = (agents.kind === 'done' ? agents.value : [])
+    .filter(({ row }) => row.retiredAt === undefined && row.keys.every((k) => k.key in revoked))
+    .map((a) => a.lifecycle.actor);
+  if (names.length > 0)
+    mesh.out.warn(
+      `these have the rights of the backup, and their keys stay revoked: ${names.join(', ')}. Who was retired or narrowed since has to be so again, before it gets a new credential`,
+    );
 }
 
 /** The credentials of agents that a backup has. */

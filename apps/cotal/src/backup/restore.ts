@@ -56,6 +56,7 @@ import { forksOf } from './forks.ts';
 import {
   addLaterKeys,
   meetNewerRights,
+  nameShutOut,
   putKeys,
   requireSameKeys,
   storedAccounts,
@@ -200,7 +201,7 @@ async function bringBack(
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
   const areRightsPutBack = replace.some((s) => s.role === 'acl');
-  const hasKeys = await addLaterKeys(keys, areRightsPutBack);
+  const hasKeys = await addLaterKeys(keys, found, areRightsPutBack);
   if (f.dryRun) return { streams: coming, hasKeys };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   // No sooner: a mistyped address would put the right brokers out of the record. No later: what finishes this goes by it.
@@ -238,6 +239,7 @@ async function bringBack(
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   sync();
   unmarkRoot(ctx.paths);
+  if (areRightsPutBack) await nameShutOut(keys);
   await requireCursorsWithin(links, ctx.names);
   return { streams: [...keep, ...done], hasKeys };
 }
