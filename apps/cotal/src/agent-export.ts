@@ -21,7 +21,8 @@ import {
   writeSecretFile,
 } from '@plane3/space';
 import { renewed, writeCredential } from './agent-verbs.ts';
-import { certificatesIn } from './certificate.ts';
+import { LOOPBACK } from './broker-step.ts';
+import { certificatesAlone, certificatesIn } from './certificate.ts';
 import { agentFiles, type Context, type MeshContext } from './context.ts';
 import { isOfAgent } from './credentials.ts';
 import { quoted } from './hints.ts';
@@ -46,7 +47,6 @@ interface AgentFile {
 }
 
 const ANY_ADDRESS = ['0.0.0.0', '::'];
-const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 
 const importOf = (file: string, space: string): string =>
   `cotal agent import ${quoted(file)} --space ${quoted(space)}`;
@@ -95,9 +95,7 @@ export async function exportAgent(
       transport.kind === 'plain'
         ? null
         : {
-            ...(transport.caFile === undefined
-              ? {}
-              : { ca: readFileSync(transport.caFile, 'utf8') }),
+            ...(transport.caFile === undefined ? {} : { ca: certificatesAlone(transport.caFile) }),
             ...(transport.serverName === undefined ? {} : { server_name: transport.serverName }),
             ...(transport.handshakeFirst === true ? { handshake_first: true } : {}),
           },

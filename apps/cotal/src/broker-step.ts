@@ -65,7 +65,7 @@ export interface UpFlags {
 }
 
 export const HOST = '127.0.0.1';
-export const LOOPBACK = [HOST, 'localhost', '::1'];
+export const LOOPBACK = [HOST, 'localhost', '::1', '[::1]'];
 /** What a client of this machine checks the certificate for, unless the mesh says otherwise. */
 const TLS_NAME = 'localhost';
 /** Such a broker is reached by the loopback address too. */

@@ -20,6 +20,9 @@ export interface BrokerCertificate {
 /** The extended key usages `serverAuth` and `clientAuth` (RFC 5280, 4.2.1.12). */
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
 const FOR_CLIENTS = '1.3.6.1.5.5.7.3.2';
+/** Brokers take less than OpenSSL does. */
+const AS_BROKERS_MATCH = { subject: 'never', partialWildcards: false } as const;
+const KEYS_OF_BROKERS = ['rsa', 'ec', 'ed25519'];
 /** Codes of OpenSSL. */
 const OF_DATES = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
 const OF_STRANGERS = /^UNABLE_TO_|SELF_SIGNED|^CERT_SIGNATURE/;
@@ -31,7 +34,8 @@ const OF_STRANGERS = /^UNABLE_TO_|SELF_SIGNED|^CERT_SIGNATURE/;
 export async function checkCertificate(c: BrokerCertificate): Promise<void> {
   const chain = readCertificates(c.certFile);
   const leaf = chain[0] as X509Certificate;
-  const matches = isIP(c.name) === 0 ? leaf.checkHost(c.name) : leaf.checkIP(c.name);
+  const rules = c.isOfNode ? AS_BROKERS_MATCH : {};
+  const matches = isIP(c.name) === 0 ? leaf.checkHost(c.name, rules) : leaf.checkIP(c.name);
   if (matches === undefined)
     refuse(
       c.certFile,
@@ -44,17 +48,14 @@ export async function checkCertificate(c: BrokerCertificate): Promise<void> {
     refuse(c.certFile, `${c.keyFile} is the key of another certificate`);
   if (leaf.keyUsage?.includes(FOR_SERVERS) === false)
     refuse(c.certFile, 'it is not for servers: its extended key usage lacks serverAuth');
-  if (c.isOfNode && chain.some(({ keyUsage }) => keyUsage?.includes(FOR_CLIENTS) === false))
-    refuse(
-      c.certFile,
-      'brokers cannot dial each other with it: its extended key usage lacks clientAuth',
-    );
-  if (c.isOfNode && leaf.subjectAltName === undefined)
-    refuse(c.certFile, 'brokers go by its subject alternative names, and it has none');
+  const { asymmetricKeyType = '' } = leaf.publicKey;
+  if (!KEYS_OF_BROKERS.includes(asymmetricKeyType))
+    refuse(c.certFile, `a broker takes no key of the type ${asymmetricKeyType}`);
   if (c.caFile === undefined) return checkDates(c.certFile, chain);
   const trusted = readCertificates(c.caFile);
   const code = await refusalOfClient(c, c.caFile);
-  if (code === undefined) return;
+  if (code === undefined)
+    return c.isOfNode ? checkForClients(c, [...chain, ...trusted]) : undefined;
   if (OF_DATES.test(code)) {
     checkDates(c.certFile, chain);
     checkDates(c.caFile, trusted);
@@ -69,6 +70,20 @@ export async function checkCertificate(c: BrokerCertificate): Promise<void> {
     ? `no authority in ${c.caFile} has signed it`
     : 'clients refuse it';
   refuse(c.certFile, `${why} (${code})`);
+}
+
+/** `known`: its own first. What an authority may not be used for, none below it may. */
+function checkForClients(c: BrokerCertificate, known: readonly X509Certificate[]): void {
+  const path = new Set(known.slice(0, 1));
+  for (const cert of path) {
+    if (cert.keyUsage?.includes(FOR_CLIENTS) === false)
+      refuse(
+        c.certFile,
+        `brokers cannot dial each other with it: the extended key usage of ${cert.subject} lacks clientAuth`,
+      );
+    const issuer = known.find((other) => cert.checkIssued(other) && cert.verify(other.publicKey));
+    if (issuer !== undefined) path.add(issuer);
+  }
 }
 
 /** By a handshake in memory: no rules of our own judge a chain as a client does. Answers its error's code. */
@@ -96,23 +111,25 @@ async function refusalOfClient(c: BrokerCertificate, caFile: string): Promise<st
 }
 
 export interface CertificateTerm {
-  /** None: as a broker elsewhere shows it. */
+  /** Of our own broker. */
   readonly file?: string;
+  /** Else the broker that shows it. */
+  readonly server?: string;
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-export const termOf = (c: X509Certificate): CertificateTerm => ({
-  fromMs: Date.parse(c.validFrom),
-  untilMs: Date.parse(c.validTo),
-});
+/** The term of one of them; there is at least one. */
+export function firstToEnd(certs: readonly X509Certificate[]): CertificateTerm {
+  return certs
+    .map((c) => ({ fromMs: Date.parse(c.validFrom), untilMs: Date.parse(c.validTo) }))
+    .reduce((a, b) => (b.untilMs < a.untilMs ? b : a));
+}
 
 /** Of the one in the file that ends first. `undefined`: unreadable, which `up` tells. */
 export function certificateTerm(file: string): CertificateTerm | undefined {
   try {
-    return readCertificates(file)
-      .map((c) => ({ file, ...termOf(c) }))
-      .sort((a, b) => a.untilMs - b.untilMs)[0];
+    return { file, ...firstToEnd(readCertificates(file)) };
   } catch {
     return undefined;
   }
@@ -133,6 +150,9 @@ export const certificatesIn = (pem: string): X509Certificate[] =>
     pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
     (block) => new X509Certificate(block),
   );
+
+/** For others to have: without a key that may lie in the same file. */
+export const certificatesAlone = (file: string): string => readCertificates(file).join('');
 
 function readCertificates(file: string): X509Certificate[] {
   const pem = read(file);

@@ -26,18 +26,21 @@ export interface ClusterFlags extends ClusterTlsFlags {
 }
 
 interface Node {
+  /** One of IPv6 without its brackets. */
   readonly host: string;
   readonly port: number;
 }
 
 function nodeOf(text: string): Node {
-  const at = text.lastIndexOf(':');
-  const [host, port] =
-    at < 0 ? [text, CLIENT_PORT] : [text.slice(0, at), Number(text.slice(at + 1))];
-  if (host === '' || !Number.isInteger(port) || port < 1 || port + ROUTE_PORT_ABOVE > 65_535)
+  const [, ipv6, other, digits] = /^(?:\[([\w:.]+)]|([^:[\]]+))(?::(\d+))?$/.exec(text) ?? [];
+  const [host, port] = [ipv6 ?? other, Number(digits ?? CLIENT_PORT)];
+  if (host === undefined || port < 1 || port + ROUTE_PORT_ABOVE > 65_535)
     throw new Plane3Error('usage', { detail: `not HOST or HOST:PORT: ${text}` });
   return { host, port };
 }
+
+const addressOf = ({ host, port }: Node, above = 0): string =>
+  `${host.includes(':') ? `[${host}]` : host}:${port + above}`;
 
 /**
  * Writes one folder for each broker of a cluster: its configuration, with the trust of this mesh
@@ -56,7 +59,7 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
   const hosts = nodes.map((n) => n.host);
   const given = await nodesTls(hosts, o, record?.transport);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
-  const route = ({ host, port }: Node): string => `${host}:${port + ROUTE_PORT_ABOVE}`;
+  const route = (node: Node): string => addressOf(node, ROUTE_PORT_ABOVE);
   const files: string[] = [];
   for (const [i, node] of nodes.entries()) {
     const home = path.join(path.resolve(folder), `node-${i + 1}`);
@@ -81,7 +84,7 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     writeSecretFile(file, config);
     files.push(file);
   }
-  const server = nodes.map((n) => `nats://${n.host}:${n.port}`).join(',');
+  const server = nodes.map((n) => `nats://${addressOf(n)}`).join(',');
   // With three replicas on five brokers the loss of two stops the streams that both have held.
   const replicas = nodes.length >= 5 ? 5 : 3;
   const value = { space: ctx.space, files, server, replicas };
@@ -94,7 +97,7 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     [
       ...files.map((f) => `written  ${f}`),
       'copy each folder to its host and run there, in the folder: nats-server -c nats-server.conf',
-      `then: cotal ${next} --space ${ctx.space} --root ${quoted(ctx.root)} --server ${server}`,
+      `then: cotal ${next} --space ${ctx.space} --root ${quoted(ctx.root)} --server ${quoted(server)}`,
     ].join('\n'),
   );
   ctx.out.warn(CLUSTER_WARNING);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, writeSecretFile } from '@plane3/space';
-import { checkCertificate } from './certificate.ts';
+import { certificatesAlone, checkCertificate } from './certificate.ts';
 
 export interface ClusterTlsFlags {
   /** One for all nodes, or one for each in their order. So too the keys. */
@@ -46,7 +46,7 @@ export async function nodesTls(
   if (tlsFirst && !handshakeFirst) throw clash('has no --tls-first', 'leave it away');
 
   const nodes: NodeTls[] = [];
-  for (const [i, host] of hosts.entries()) {
+  for (const [i, name] of hosts.entries()) {
     const own = (files: readonly string[]): string => {
       if (files.length === 1 || files.length === hosts.length) return files[i % files.length] ?? '';
       throw new Plane3Error('usage', {
@@ -54,12 +54,11 @@ export async function nodesTls(
       });
     };
     const files = { certFile: own(tlsCert), keyFile: own(tlsKey), caFile: path.resolve(tlsCa) };
-    const name = host.replace(/^\[(.*)]$/, '$1');
     await checkCertificate({ ...files, name, isOfNode: true });
     // As the clients of the mesh will.
     if (ofMesh) {
       const { caFile, serverName = name } = ofMesh;
-      await checkCertificate({ ...files, caFile, name: serverName, isOfNode: true });
+      await checkCertificate({ ...files, caFile, name: serverName });
     }
     nodes.push({ ...files, handshakeFirst });
   }
@@ -74,7 +73,8 @@ const clash = (what: string, help: string): Plane3Error =>
 
 /** Copies the files into the folder of a node, and answers them as its configuration names them. */
 export function placeTls(home: string, tls: NodeTls): NodeTls {
-  for (const which of ['certFile', 'keyFile', 'caFile'] as const)
-    writeSecretFile(path.join(home, FILES[which]), readFileSync(tls[which]));
+  writeSecretFile(path.join(home, FILES.keyFile), readFileSync(tls.keyFile));
+  for (const which of ['certFile', 'caFile'] as const)
+    writeSecretFile(path.join(home, FILES[which]), certificatesAlone(tls[which]));
   return { ...tls, ...FILES };
 }

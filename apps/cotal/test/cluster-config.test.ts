@@ -64,6 +64,16 @@ it.each([
   expect(warn.mock.calls.join().includes('power cut')).toBe(!syncs);
 });
 
+it('takes addresses of IPv6', async () => {
+  const data = vi.fn();
+  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn: () => {} });
+  const node = ['[::1]', '[::1]:4223', '[::1]:4224'];
+  await clusterConfig(openContext({ root, space: 'main' }, out), root, { node });
+  const config = readFileSync(path.join(root, 'node-1', 'nats-server.conf'), 'utf8');
+  expect(config).toMatch(/host: "::1".*listen: "\[::1]:6222"/s);
+  expect(data.mock.lastCall?.[0].server).toContain('nats://[::1]:4222,');
+});
+
 describe('with TLS', () => {
   const node = ['a.example.org', 'b.example.org', 'c.example.org'];
   const all = makeCertificates({ host: '*.example.org' });
@@ -99,6 +109,16 @@ describe('with TLS', () => {
       'one for servers alone',
       () => flagsOf(makeCertificates({ host: '*.example.org', purpose: 'serverAuth' })),
       /clientAuth/,
+    ],
+    [
+      'an authority for servers alone',
+      () => flagsOf(makeCertificates({ host: '*.example.org', rootPurpose: 'serverAuth' })),
+      /CN=test lacks clientAuth/,
+    ],
+    [
+      'a part of a name',
+      () => flagsOf(makeCertificates({ host: 'a*.example.org' })),
+      /not for a\./,
     ],
     ['another authority', () => ({ ...flagsOf(), tlsCa: makeCertificates().caFile }), /authority/],
     ['no authority', () => ({ tlsCert: [all.certFile], tlsKey: [all.keyFile] }), /go together/],

@@ -355,7 +355,7 @@ describe('S156: what the record says and what the broker does', () => {
         const isServed = SERVED.has(cell);
         expect(end.code, `${cell}: ${end.text}`).toBe(isServed ? 0 : 8);
         if (!isServed) {
-          expect(end.text, cell).toContain('the transport does not match the mesh record');
+          expect(end.text, cell).toContain('the transport is not as the mesh demands it');
           expect(end.tookMs, cell).toBeLessThan(REFUSED_MAX_MS);
         }
         const said = inClear(relay.capturedApart('toServer'));

@@ -1,12 +1,13 @@
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { createConnection, type Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
+import { checkServerIdentity, type PeerCertificate, TLSSocket } from 'node:tls';
 import {
   ConnectionError,
   type ConnectionOptions,
   type Deferred,
   type Msg,
   type NatsConnection,
+  type Server,
 } from '@nats-io/nats-core';
 import {
   Kind,
@@ -139,7 +140,15 @@ export function dialOnWhenRefused(nc: NatsConnection): void {
 /** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
 const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
-  const tls = { host: to.hostname, ...options.tls };
+  // It checks an address that a broker has named for that broker's name. The certificate may be for the address.
+  const orAddress = (name: string, cert: PeerCertificate) =>
+    checkServerIdentity(name, cert) && checkServerIdentity(to.hostname, cert);
+  const isGuessed = (to as Partial<Server>).gossiped && !('servername' in (options.tls ?? {}));
+  const tls = {
+    host: to.hostname,
+    ...(isGuessed && { checkServerIdentity: orAddress }),
+    ...options.tls,
+  };
   const connecting = connect.call(this, to, options.tls ? { ...options, tls } : options);
   connecting.catch((e: unknown) => dialWatchers.get(options)?.(e));
   return connecting;
@@ -197,10 +206,13 @@ export function dropUnsent(nc: NatsConnection): void {
   reset(handlerOf(nc).transport as NodeTransport);
 }
 
-/** What the broker has shown for this connection; none in clear, and while it is away. */
-export function shownCertificate(nc: NatsConnection): X509Certificate | undefined {
+/** The broker's for this connection, and those that vouch for it; none in clear, and while it is away. */
+export function shownCertificates(nc: NatsConnection): X509Certificate[] {
   const { socket } = handlerOf(nc).transport as NodeTransport;
-  return socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+  if (!(socket instanceof TLSSocket)) return [];
+  const chain = new Set([socket.getPeerCertificate(true)]);
+  for (const cert of chain) if (cert?.issuerCertificate) chain.add(cert.issuerCertificate);
+  return [...chain].flatMap((cert) => (cert?.raw ? [new X509Certificate(cert.raw)] : []));
 }
 
 /** The client's parser would take what a peer has put into a subject for messages of the broker's. */

@@ -24,7 +24,7 @@ export {
   hasUnreadHeaders,
   headerBlockOf,
   pulledBytesOf,
-  shownCertificate,
+  shownCertificates,
   statusOf,
 } from './client-internals.ts';
 export type { ConsumerPage } from './consumer-page.ts';

@@ -1,7 +1,7 @@
-import { copyFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, readFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Link, openLink, type Transport } from '@plane3/link';
-import { eventually, makeCertificates } from '@plane3/testkit';
+import { eventually, makeCertificates, startNats } from '@plane3/testkit';
 import { expect, test } from 'vitest';
 import { later } from './support/cleanup.ts';
 import { link, mesh, relayTo } from './support/links.ts';
@@ -50,6 +50,27 @@ test('TLS is served with the right authority, through a reconnect too', async ()
   await m.nats.restart();
   await eventually(() => l.generation === 2 && l.connected);
   expect(relay.captured('toServer')).not.toContain(token);
+});
+
+test('a broker that another one has named by its address may have a certificate for that', async () => {
+  const other = makeCertificates({ host: '127.0.0.1' });
+  appendFileSync(other.caFile, readFileSync(certificates.caFile));
+  const start = async (tls: string, routes = '') => {
+    const config = `${tls}\ncluster { name: c, listen: "127.0.0.1:-1", routes: [${routes}] }`;
+    return later(await startNats({ config, jetstream: false }), (nats) => nats.stop());
+  };
+  const first = await start(serverTls());
+  const line = await first.waitForLine(/Listening for route connections on .*:\d+/);
+  const second = await start(
+    `tls: { cert_file: "${other.certFile}", key_file: "${other.keyFile}" }`,
+    `"nats://127.0.0.1:${/\d+$/.exec(line)?.[0]}"`,
+  );
+  const l = await link(`localhost:${first.port}`, {
+    transport: { kind: 'tls', caFile: other.caFile },
+  });
+  await eventually(() => l.nc.getServers().some((s) => s.port === second.port));
+  await first.kill();
+  await eventually(() => l.generation === 2 && l.connected);
 });
 
 /** Somebody on the way, who has no key: it changes the greeting, and passes the rest on unread. */

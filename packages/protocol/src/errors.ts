@@ -315,7 +315,7 @@ export const ERRORS = {
     'broker',
     'refuse',
     8,
-    'the transport does not match the mesh record',
+    'the transport is not as the mesh demands it',
     'compare the mesh record with the broker',
   ),
   'stream-missing': e(

@@ -18,13 +18,15 @@ export interface CertificateWishes {
   readonly days?: number;
   /** Its extended key usage, as OpenSSL names it. */
   readonly purpose?: string;
+  /** The same of its root. */
+  readonly rootPurpose?: string;
   /** An intermediate authority signs it and is in its file; which of the two are in the CA file. */
   readonly trusted?: readonly ('root' | 'intermediate')[];
 }
 
 /** An authority of its own and a certificate for `host`. */
 export function makeCertificates(o: CertificateWishes = {}): Certificates {
-  const { host = 'localhost', days = 1, purpose, trusted } = o;
+  const { host = 'localhost', days = 1, purpose, rootPurpose, trusted } = o;
   const dir = makeDir('tls');
   const at = (name: string): string => join(dir, name);
   const openssl = (...args: string[]) => execFileSync(OPENSSL, args, { cwd: dir, stdio: 'pipe' });
@@ -51,6 +53,7 @@ export function makeCertificates(o: CertificateWishes = {}): Certificates {
   };
   const pem = (name: string): string => readFileSync(at(`${name}.pem`), 'utf8');
   const root = ['-subj', '/CN=test', '-keyout', 'root.key', '-out', 'root.pem'];
+  if (rootPurpose !== undefined) root.push('-addext', `extendedKeyUsage=${rootPurpose}`);
   openssl('req', '-x509', ...key, '-days', '1', ...root);
   const san = `subjectAltName=${isIP(host) ? 'IP' : 'DNS'}:${host}`;
   const extensions = purpose === undefined ? san : `${san}\nextendedKeyUsage=${purpose}`;

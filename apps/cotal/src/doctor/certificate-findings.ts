@@ -10,7 +10,7 @@ const RENEW_ELSEWHERE = 'renew it wherever a broker runs, and have each read it 
 /** By its file or a connection, unless the broker has shown an expired one. */
 export function certificateFindings({ certificate, refused, nowMs }: Facts): Finding[] {
   if (certificate === undefined || refused?.isExpired === true) return [];
-  const { file, fromMs, untilMs } = certificate;
+  const { file, server = 'the broker', fromMs, untilMs } = certificate;
   const leftMs = untilMs - nowMs;
   if (leftMs > Math.min((untilMs - fromMs) * CERTIFICATE_LEFT.share, CERTIFICATE_LEFT.ms))
     return [];
@@ -20,10 +20,10 @@ export function certificateFindings({ certificate, refused, nowMs }: Facts): Fin
       : ['cotal up', `first put a renewed one into ${file}`];
   return [
     leftMs < 0
-      ? fault('certificate-expired', 'the certificate of the broker has expired', ...repair)
+      ? fault('certificate-expired', `the certificate of ${server} has expired`, ...repair)
       : warning(
           'certificate-ends',
-          `the certificate of the broker ends in ${ago(leftMs)}`,
+          `the certificate of ${server} ends in ${ago(leftMs)}`,
           ...repair,
         ),
   ];

@@ -118,7 +118,7 @@ export interface Facts {
   readonly managerRuns: boolean;
   readonly renewal: RenewalReport | undefined;
   readonly credentials: readonly CredentialState[];
-  /** With TLS: of the broker that `up` starts, else of the one that was reached. */
+  /** With TLS: of the broker that `up` starts, else the first to end of those elsewhere. */
   readonly certificate: CertificateTerm | undefined;
   /** What speaks against the `$SYS` pair. */
   readonly observer: { readonly code: ErrorCode; readonly detail: string } | undefined;

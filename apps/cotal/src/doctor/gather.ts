@@ -1,5 +1,5 @@
 import { isRepairWanted, judgePair, sendingRates, subscriptionCounts } from '@plane3/deliveryd';
-import { accountStorage, JetStreamApi, shownCertificate } from '@plane3/link';
+import { accountStorage, JetStreamApi } from '@plane3/link';
 import {
   directDurable,
   handOverDurable,
@@ -27,7 +27,6 @@ import {
 import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
-import { certificateTerm, termOf } from '../certificate.ts';
 import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
@@ -43,6 +42,7 @@ import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
 import { damagedIn, unreadIn } from './broker-log.ts';
+import { endingCertificate } from './certificates.ts';
 import type { BrokerFacts, Facts, Suspect, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 import { replaysOf } from './replays.ts';
@@ -60,7 +60,10 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     const { trust } = links;
     const { paths } = mesh;
     const broker = await brokerFacts(mesh);
-    const asked = broker.kind === 'down' ? {} : await askBroker(mesh, links);
+    const [asked, certificate] = await Promise.all([
+      broker.kind === 'down' ? ({} as Asked) : askBroker(mesh, links),
+      endingCertificate(mesh, trust),
+    ]);
     const version = asked.version ?? null;
     const isDown = broker.kind === 'down' || asked.refused !== undefined;
     const [answer, process, manager, credentials, pair, supervised, isRefused] = await Promise.all([
@@ -97,7 +100,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),
       credentials,
-      certificate: mesh.record.tls ? certificateTerm(mesh.record.tls.certFile) : asked.certificate,
+      certificate,
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       systemKeyRefused: isRefused,
       evictor: pair.ok ? pair.evictor : 'present',
@@ -228,7 +231,6 @@ type Asked = Partial<
     | 'revokedKeys'
     | 'replays'
     | 'rooms'
-    | 'certificate'
   >
 > & {
   readonly version?: string;
@@ -254,10 +256,8 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
       reports.push(...seen.value);
     }
     const isWhole = reports.every((r) => r.kind !== 'missing' && r.kind !== 'lost');
-    const shown = shownCertificate(space.nc);
     return {
       version: space.serverVersion,
-      certificate: shown && termOf(shown),
       streams: reports,
       ...(isWhole ? await askOfAgents(mesh, links) : {}),
       rooms: await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault)),
