@@ -24,7 +24,7 @@ export interface Leave {
 /** A leave, with a digest for its channel, whose name may have 4,096 characters. */
 type Note = readonly [digest: string, incarnation: string, seq: number, at: number];
 
-type StateBucket = Pick<Bucket, 'name' | 'get' | 'put' | 'remove'>;
+type StateBucket = Pick<Bucket, 'name' | 'get' | 'replace' | 'remove'>;
 
 const rowSchema = z.looseObject({
   v: z.literal(1),
@@ -113,7 +113,7 @@ export class LeftChannels {
       const notes = withLeave(this.#notes.get(member) ?? [], leave);
       this.#notes.set(member, notes);
       const row = Buffer.from(JSON.stringify({ v: 1, notes }));
-      const o = await this.#bucket.put(LEFT_PREFIX + member, row);
+      const o = await this.#bucket.replace(LEFT_PREFIX + member, row);
       return o.kind === 'unknown' && !(await this.#isBucketMissing(member)) ? o : done(undefined);
     });
   }

@@ -235,7 +235,7 @@ export class Witness {
   }
 
   async #write(seen: Seen): Promise<Outcome<void, string>> {
-    const o = await this.#bucket.put(KEY, Buffer.from(JSON.stringify(seen)));
+    const o = await this.#bucket.replace(KEY, Buffer.from(JSON.stringify(seen)));
     if (o.kind !== 'done') return o;
     this.#noted = seen;
     return done(undefined);

@@ -3,6 +3,7 @@ import { Bucket, NO_STREAM } from '@plane3/link';
 import { bucketStream, lifecycleKey, type NotDone, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { holdFirstTry } from './held-write.ts';
 import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
 
 // No post follows the changes here, so no cursor of fan-out tells of them.
@@ -42,6 +43,18 @@ test.each(INDEXES_AFTER_CUT)(
     expect((await world.daemon()).delivery.status().state).toBe('serving');
   },
 );
+
+test('also where an earlier note has landed late', async () => {
+  const daemon = await world.daemon();
+  const land = holdFirstTry('seen');
+  await world.settled(must(await world.agents.renew(mia.lifecycle)).revision);
+  const cutPower = world.synced(ACL);
+  await takeRightAway();
+  await land();
+  await daemon.stop();
+  await cutPower();
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
 
 test('nobody accepts it who was not told of it, and who is told hears of other losses too', async () => {
   const daemon = await world.daemon();
@@ -120,7 +133,7 @@ test.each([
 
 /** The first such call about the note goes unanswered, after `meanwhile`. */
 function loseAnswer(
-  method: 'get' | 'put',
+  method: 'get' | 'replace',
   meanwhile: (send: () => unknown) => unknown,
   answer: NotDone<never> = unknown('timeout'),
 ): void {
@@ -129,7 +142,8 @@ function loseAnswer(
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(async function (this: Bucket, ...args: unknown[]) {
     const call = () => Reflect.apply(send, this, args);
-    if (args[0] !== 'seen' || (method === 'put' && !`${args[1]}`.includes('"lost"'))) return call();
+    if (args[0] !== 'seen' || (method === 'replace' && !`${args[1]}`.includes('"lost"')))
+      return call();
     spy.mockRestore();
     await meanwhile(call);
     return answer;
@@ -138,8 +152,8 @@ function loseAnswer(
 
 test.each([
   ['get', unknown('timeout')],
-  ['put', unknown('timeout')],
-  ['put', NO_STREAM],
+  ['replace', unknown('timeout')],
+  ['replace', NO_STREAM],
 ] as const)(
   'and does not end before the broker has its note of that, though a %s fails (%j) and the sign is written over',
   async (method, answer) => {
@@ -163,7 +177,7 @@ test.each([
 
 test('a start tells of the loss also where its note is not answered: the next one may accept it', async () => {
   await loseRevocation();
-  loseAnswer('put', (send) => send());
+  loseAnswer('replace', (send) => send());
   await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
 });
 

@@ -15,11 +15,11 @@ let read: Outcome<undefined, 'not-found'>;
 let rowBytes: number;
 beforeEach(() => {
   [present, earlier, answer, read] = [LEAVE.incarnation, [], done(1), done(undefined)];
-  const put = async (_key: string, row: Uint8Array) => {
+  const replace = async (_key: string, row: Uint8Array) => {
     rowBytes = row.length;
     return answer;
   };
-  const bucket = { name: 'state', put, get: async () => read, remove: async () => answer };
+  const bucket = { name: 'state', replace, get: async () => read, remove: async () => answer };
   leaves = new LeftChannels({ link: {} as Link, bucket, lives: () => [present, ...earlier] });
 });
 

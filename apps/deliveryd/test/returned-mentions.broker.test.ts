@@ -4,6 +4,7 @@ import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
+import { holdFirstTry } from './held-write.ts';
 import { retireWhile } from './retiring.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
@@ -152,10 +153,10 @@ test.each([
 test('a leave is not answered without its note where the bucket elects a leader', async () => {
   await aloneInABlock('inbox', () => mention('before'));
   await mention('elsewhere', 'other');
-  const { put } = Bucket.prototype;
-  const puts = vi.spyOn(Bucket.prototype, 'put');
+  const { replace } = Bucket.prototype;
+  const puts = vi.spyOn(Bucket.prototype, 'replace');
   puts.mockImplementation(async function (this: Bucket, ...a) {
-    if (!a[0].startsWith('left.')) return put.apply(this, a);
+    if (!a[0].startsWith('left.')) return replace.apply(this, a);
     return NO_STREAM;
   });
   const isAnswered = await leave().then(Boolean, () => false);
@@ -166,4 +167,18 @@ test('a leave is not answered without its note where the bucket elects a leader'
   expect(await entriesOf(world, bob), 'the broker has brought it back').toBe(3);
   await world.daemon();
   expect((await next(2)).map((f) => f.text)).toEqual(['elsewhere', 'after']);
+});
+
+test('the note of an earlier leave that lands late erases none', async () => {
+  const land = holdFirstTry('left.');
+  await aloneInABlock('inbox', () => mention('before'));
+  await mention('elsewhere', 'other');
+  await world.callAs(bob, 'leave', { channel: 'other' });
+  await leave();
+  await land();
+  await mention('after');
+  await killBroker();
+  expect(await entriesOf(world, bob), 'the broker has brought it back').toBeGreaterThan(1);
+  await world.daemon();
+  expect((await next(1)).map((f) => f.text)).toEqual(['after']);
 });

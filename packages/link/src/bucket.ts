@@ -27,6 +27,8 @@ const MARKER_REASON = 'Nats-Marker-Reason';
 type WithHeaders = Pick<StoredMessage, 'header'>;
 /** A creation over a marker that changes under it is tried this often. */
 const CREATE_ATTEMPTS_MAX = 3;
+/** So often a row is looked at that is to be replaced. */
+const REPLACE_LOOKS_MAX = 2;
 
 /** A row that stands for nothing: a KV delete or purge, or the broker's mark of an expiry. */
 export const isMarker = (m: WithHeaders): boolean =>
@@ -99,6 +101,22 @@ export class Bucket {
     o: { readonly ttlSeconds?: number } = {},
   ): Promise<Outcome<number, PublishRefusal>> {
     return this.#writeOver(key, value, expectedRevision, ttlOf(o.ttlSeconds));
+  }
+
+  /**
+   * Writes over what is there now, and nothing later: held up on its way, it fits no more behind the next write (ADR 126).
+   * A row that the broker fails to read is written over without that.
+   */
+  async replace(key: string, value: Uint8Array): Promise<Outcome<number, PublishRefusal>> {
+    for (let look = 1; look <= REPLACE_LOOKS_MAX; look++) {
+      // The write proves it.
+      const last = await this.#api.lastOf(this.stream, bucketSubject(this.name, key));
+      if (last.kind === 'unknown') return last;
+      if (last.kind === 'refused') break;
+      const o = await this.#write(key, value, last.value?.seq ?? 0, []);
+      if (o.kind !== 'refused' || o.reason !== 'wrong-sequence') return o;
+    }
+    return this.put(key, value);
   }
 
   /**

@@ -11,7 +11,7 @@ import {
 } from '@plane3/link';
 import { done } from '@plane3/protocol';
 import { failReads } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { broker, createBucket, createStream, link, text, utf8 } from './support/links.ts';
 
 const PAGE = { entries: 10, bytes: 1 << 20 };
@@ -81,4 +81,14 @@ test('a damaged message, which is counted and not given either, holds up nobody'
   const page = await readPage(api, { stream: 'S', subject: 's.b', seq: 1 }, PAGE);
   expect(page).toMatchObject(done({ complete: true }));
   expect(await api.deleteSeq('S', 3)).toEqual(done(false));
+});
+
+test('a row that reads as absent, and is not, is replaced all the same', async () => {
+  const l = await link((await broker()).url);
+  await createBucket(l, 'b');
+  const bucket = new Bucket(l, undefined, 'b');
+  await bucket.put('x', utf8('old'));
+  const reads = vi.spyOn(JetStreamApi.prototype, 'lastOf').mockResolvedValue(done(undefined));
+  onTestFinished(() => reads.mockRestore());
+  expect(await bucket.replace('x', utf8('new'))).toEqual(done(2));
 });
