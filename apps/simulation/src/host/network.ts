@@ -97,6 +97,7 @@ const ALL = Number.POSITIVE_INFINITY;
 const SENT_MAX = 2_000;
 /** A connection that is about to break takes what is sent for so long at most. */
 const LINGERS_OPEN_MS = 300;
+const PUBLISH = /^H?PUB (\S+)/gm;
 const DELAY_MS = { low: 0.05, high: 0.6 };
 
 /** Connects simulated processes to the simulated broker. */
@@ -110,9 +111,22 @@ export class Network {
   /** One message in so many takes `slowMs` longer. */
   slow = { oneIn: 0, maxMs: 0 };
   readonly #o: NetworkOptions;
+  readonly #waylayers = new Set<{ readonly at: RegExp; run(line: Line): void }>();
 
   constructor(o: NetworkOptions) {
     this.#o = o;
+  }
+
+  /** Runs when a process is next about to send on such a subject: what it does to the line meets that message. */
+  waylay(at: RegExp, run: (line: Line) => void): void {
+    this.#waylayers.add({ at, run });
+  }
+
+  #sending(line: Line, bytes: Uint8Array): void {
+    if (this.#waylayers.size === 0) return;
+    for (const [, subject = ''] of Buffer.from(bytes).toString('latin1').matchAll(PUBLISH))
+      for (const w of this.#waylayers)
+        if (w.at.test(subject) && this.#waylayers.delete(w)) w.run(line);
   }
 
   /** `undefined` once it has ended, though its last words may still arrive. */
@@ -188,7 +202,10 @@ export class Network {
     this.lines.add(line);
     process.onEnd(() => end(chance.often(0.5) ? ALL : chance.below(SENT_MAX), 0));
     socket.attach({
-      send: (bytes) => outward.send(bytes),
+      send: (bytes) => {
+        this.#sending(line, bytes);
+        outward.send(bytes);
+      },
       close: () => end(ALL, 0),
     });
     client = broker.accept({ write: (b) => inward.send(b), close: () => end(0, ALL) });

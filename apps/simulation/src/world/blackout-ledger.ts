@@ -69,6 +69,7 @@ export class BlackoutLedger extends Ledger {
   }
 
   override joining(member: LifecycleKey, channel: string, lies = false): void {
+    super.joining(member, channel);
     const key = pair(member, channel);
     const after = this.#leftBehind.get(key);
     this.#leftBehind.delete(key);

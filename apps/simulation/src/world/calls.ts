@@ -23,6 +23,16 @@ interface Reply {
   readonly error?: { readonly code: string; readonly outcome: string };
 }
 
+/** So long an answer is waited for. */
+export const CALL_MS = 3_000;
+
+interface Sending {
+  readonly instanceId?: string | undefined;
+  readonly notAfterMs?: number;
+  /** With that the subject of the request ends. */
+  readonly onSent?: (nonce: string) => void;
+}
+
 /** Calls the delivery endpoint by the wire contract alone. */
 export class Calls {
   readonly #client: WireClient;
@@ -30,8 +40,6 @@ export class Calls {
   readonly #prefix: string;
   readonly #instanceToAsk: (() => string | undefined) | undefined;
   readonly #open = new Map<string, (r: Reply) => void>();
-  /** With which the subject of the last call ends. */
-  lastNonce = '';
 
   /** `instanceToAsk`: for each call that names none; `undefined` is the class rail. */
   constructor(
@@ -50,15 +58,25 @@ export class Calls {
     });
   }
 
+  /** With a deadline by the daemon's clock: once this has answered, it is not begun any more. */
+  async dated<C extends DeliveryCommand>(
+    command: C,
+    args: DeliveryCalls[C]['args'],
+    o: Pick<Sending, 'onSent'> = {},
+  ): Promise<Answered<DeliveryCalls[C]['data']>> {
+    const health = await this.call('health', {});
+    if (health.kind !== 'yes') return health;
+    return this.call(command, args, { ...o, notAfterMs: health.data.observedAt + CALL_MS });
+  }
+
   call<C extends DeliveryCommand>(
     command: C,
     args: DeliveryCalls[C]['args'],
-    deadlineMs = 3_000,
-    instanceId = this.#instanceToAsk?.(),
+    { instanceId = this.#instanceToAsk?.(), notAfterMs, onSent }: Sending = {},
   ): Promise<Answered<DeliveryCalls[C]['data']>> {
     const known = DELIVERY_COMMANDS.get(command);
     const nonce = randomBytes(18).toString('base64url');
-    this.lastNonce = nonce;
+    onSent?.(nonce);
     const { actor } = this.#caller;
     const body = encodeEnvelope({
       v: 1,
@@ -73,7 +91,7 @@ export class Calls {
       replyExpected: true,
       args,
       from: { id: principalId(this.#caller), name: actor },
-      deadlineMs,
+      deadlineMs: notAfterMs ?? CALL_MS,
     });
     const address = {
       endpoint: DELIVERY_ENDPOINT,
@@ -88,7 +106,7 @@ export class Calls {
         this.#open.delete(nonce);
         ok(a);
       };
-      const timer = setTimeout(() => end({ kind: 'silence' }), deadlineMs);
+      const timer = setTimeout(() => end({ kind: 'silence' }), CALL_MS);
       this.#open.set(nonce, (r) => {
         if (r.ok) end({ kind: 'yes', data: r.data as DeliveryCalls[C]['data'] });
         else end({ kind: 'no', code: r.error?.code ?? '', outcome: r.error?.outcome ?? '' });

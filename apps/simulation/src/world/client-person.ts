@@ -2,7 +2,8 @@ import { type Item, Member } from '@plane3/member';
 import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import type { Inhabitant } from './person.ts';
+import { LastWord } from './last-word.ts';
+import type { Inhabitant, Whims } from './person.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, BROKER_URL, DURABLE, SPACE } from './stage.ts';
 import { broken } from './violation.ts';
@@ -10,6 +11,8 @@ import type { World } from './world.ts';
 
 /** A host may take so long over a direct message, while it reads on: longer than a broker is away. */
 const DIRECT_HELD_MS_MAX = 10_000;
+/** So long a join or a leave of our client counts, also behind its process. */
+const REQUEST_COUNTS_MS = 10_000;
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
@@ -19,6 +22,8 @@ export class ClientPerson implements Inhabitant {
   readonly #actor: Actor;
   readonly #chance: Chance;
   readonly #refuses: (seq: number) => boolean;
+  readonly #turnsBack: () => boolean;
+  readonly #lastWord: LastWord;
   readonly #wishes = new Set<string>(DURABLE);
   readonly #open = new Set<string>();
   #wake: () => void = () => {};
@@ -27,12 +32,14 @@ export class ClientPerson implements Inhabitant {
   #client: Member | undefined;
   #isRetired = false;
 
-  constructor(world: World, actor: Actor, refuses: (seq: number) => boolean) {
+  constructor(world: World, actor: Actor, { refuses, turnsBack }: Whims) {
+    this.#turnsBack = turnsBack;
     this.#refuses = refuses;
     this.#world = world;
     this.#actor = actor;
     this.#chance = world.chanceOf(`${actor.lifecycle.actor} itself`);
     this.member = lifecycleKey(actor.lifecycle);
+    this.#lastWord = new LastWord(world, this.member);
   }
 
   get process(): Process | undefined {
@@ -54,6 +61,9 @@ export class ClientPerson implements Inhabitant {
     const [process, member] = [this.#process, this.#client];
     if (process === undefined) return;
     this.#client = undefined;
+    for (const channel of this.#open)
+      for (const wish of ['join', 'leave'] as const)
+        this.#lastWord.asking(wish, channel, REQUEST_COUNTS_MS);
     if (member === undefined || this.#isRetired || this.#chance.often(0.6)) {
       process.kill();
       return;
@@ -118,7 +128,10 @@ export class ClientPerson implements Inhabitant {
         continue;
       }
       isIn.delete(channel); // until it is answered nobody can say
-      if (this.#wishes.has(channel)) {
+      const wanted = this.#wishes.has(channel);
+      // It asks for the opposite only when that counts no more.
+      const granted = this.#lastWord.asking(wanted ? 'join' : 'leave', channel, 0);
+      if (wanted) {
         ledger.joining(this.member, channel);
         const report = await member.join(channel);
         const { durable, generation, joinCursor, lost } = report;
@@ -134,6 +147,8 @@ export class ClientPerson implements Inhabitant {
           isIn.set(channel, false);
         }
       }
+      if (isIn.has(channel)) granted();
+      else if (this.#client === member && this.#turnsBack()) this.turn(channel);
       if (isIn.get(channel) !== this.#wishes.has(channel)) await sleep(300);
     }
   }

@@ -8,7 +8,8 @@ import type { Line } from '../host/network.ts';
 import type { Process } from '../host/process.ts';
 import { elect } from './elections.ts';
 import { failReads } from './failing-reads.ts';
-import { LEASE_TTL_MS } from './stage.ts';
+import { holdUpWrites } from './late-writes.ts';
+import { LEASE_TTL_MS, RESTLESS_MS } from './stage.ts';
 import type { World } from './world.ts';
 
 /** Whom a fault strikes, if it is one that strikes somebody. */
@@ -119,6 +120,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'connection cut': (_world, _chance, { line }) => line?.cut(),
   // What it repeats on its next connection overtakes what it sent on this one.
   'old connection late': (_, chance, { line }) => line?.linger(500 + chance.next() * 6_000),
+  'a write held up': (world, chance) => holdUpWrites(world, chance, MOMENTS),
   'answers late': (_, chance, { line }) => line?.hold(chance.next() * 7_000),
   partition: (world, chance, { process }) => {
     if (process === undefined) return;
@@ -205,7 +207,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       for (const a of accounts) a.repeatsOneIn = 0;
     });
   },
-  'clock jumped': (_, chance, { process }) => {
+  'clock jumped': (world, chance, { process }) => {
+    world.doDatesHold = false;
     if (process !== undefined) process.wallSkewMs = chance.between(-3_000, 3_000);
   },
   "broker's clock stepped": (world, chance) =>
@@ -334,7 +337,7 @@ const DENSE_SHARE = 0.3;
  * {@link MOMENTS}. A run with few kinds
  * reaches what one with all of them drowns.
  */
-export function planFaults(world: World, untilMs: number): void {
+export function planFaults(world: World): void {
   const chance = world.chanceOf('faults');
   const isDense = world.chanceOf('density').often(DENSE_SHARE);
   const kinds = (world.hasBlackouts ? BESIDE_BLACKOUTS : Object.keys(FAULTS)).filter(() =>
@@ -345,7 +348,7 @@ export function planFaults(world: World, untilMs: number): void {
   let atMs = 0;
   for (let n = 1; ; n++) {
     atMs += chance.next() * 2 * everyMs;
-    if (atMs >= untilMs) return;
+    if (atMs >= RESTLESS_MS) return;
     const kind = chance.pick(kinds);
     const part = `fault ${n}`;
     if (!world.has(part)) continue;
@@ -358,7 +361,7 @@ export function planFaults(world: World, untilMs: number): void {
     };
     const lieInWait = (): void =>
       world.ambush(own.pick(MOMENTS), (line) => {
-        if (world.agenda.nowMs >= untilMs) return;
+        if (world.agenda.nowMs >= RESTLESS_MS) return;
         world.ledger.saw('fault in the middle of something');
         world.later(own.next() ** 2 * AMBUSH_MS, () => strike(line));
       });

@@ -27,6 +27,7 @@ import { DURABLE, LIVE } from './stage.ts';
 import { TextLedger } from './text-ledger.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
+import { type Wish, WordLedger } from './word-ledger.ts';
 
 /** What a member was told when it joined. */
 interface Membership {
@@ -83,6 +84,7 @@ export class Ledger {
   readonly #leftBelow = new Map<string, number>();
   /** The frontier when a leave was first asked for: what was owed through it is not owed any more. */
   readonly #leaving = new Map<string, number>();
+  readonly #words = new WordLedger();
   readonly #intervals = new IntervalLedger();
   readonly #retiring = new Set<LifecycleKey>();
   readonly #retired = new Set<LifecycleKey>();
@@ -113,7 +115,9 @@ export class Ledger {
   }
 
   /** It is about to ask for that. Whoever `lies` claims an earlier place, which it may be given. */
-  joining(_member: LifecycleKey, _channel: string, _lies = false): void {}
+  joining(member: LifecycleKey, channel: string, _lies = false): void {
+    this.#words.asked(pair(member, channel), 'join');
+  }
   /** It has surfaced or refused the post with that text. */
   shown(_member: LifecycleKey, _text: string, _by: 'daemon' | 'broker'): void {}
 
@@ -141,6 +145,7 @@ export class Ledger {
 
   leaving(member: LifecycleKey, channel: string): void {
     const key = pair(member, channel);
+    this.#words.asked(key, 'leave');
     if (!this.#leaving.has(key)) this.#leaving.set(key, this.#frontier);
   }
 
@@ -150,6 +155,12 @@ export class Ledger {
     this.#leftBelow.set(key, nextGeneration);
     this.#leftAt.set(key, this.#frontier);
     if (this.#memberships.delete(key)) this.#intervals.ended(key, this.#leaving.get(key) ?? 0);
+  }
+
+  /** That was granted, and nothing that it has asked for earlier may undo it. */
+  lastWord(member: LifecycleKey, channel: string, wish: Wish): void {
+    if (wish === 'join') this.#leaving.delete(pair(member, channel));
+    this.#words.granted(pair(member, channel), wish);
   }
 
   /** The daemon said that the member, or that channel of it, is on hold; `undefined`: nobody is. */
@@ -236,6 +247,8 @@ export class Ledger {
     else if (stream === streams.dm) this.direct.stored(m);
     else if (stream === bucketStream(buckets.lease) && this.isVault(account) && m.body.length > 0)
       this.leases.stored(m.subject);
+    else if (stream === bucketStream(buckets.members) && this.isVault(account))
+      this.judge(this.#words.stored(m, (member) => this.#retiring.has(member)));
     else if (stream === streams.timers) this.#report(this.timers.stored(m));
     else if (stream === streams.inbox && parseMemberSubject(prefix, 'dinbox', m.subject))
       this.judge(this.#entryFault(m));

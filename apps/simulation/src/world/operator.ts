@@ -30,7 +30,7 @@ export class Operator {
     for (let n = 0; n < TRIES_MAX && open.size > 0; n++)
       for (const shard of open) {
         const holder = shards === 1 ? undefined : this.#world.holderOf(shard);
-        const answer = await this.#calls.call('settled', args, undefined, holder);
+        const answer = await this.#calls.call('settled', args, { instanceId: holder });
         if (answer.kind === 'yes') open.delete(shard);
       }
     return open.size === 0;
@@ -65,17 +65,24 @@ export class Operator {
     /** A `hold` without an answer may still be carried out. */
     const inDoubt: Hold[] = [];
     const all: Hold[] = [];
+    /** Of which a `resume` has just failed: it thinks again. */
+    let again: Hold | undefined;
     while (!isOver()) {
       const member = lifecycleKey(chance.pick(actors).lifecycle);
-      const args = chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) };
+      const args =
+        again ?? (chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) });
+      const isFirst = !all.some((before) => before.member === args.member);
       all.push(args);
-      if ((await this.#calls.call('hold', args)).kind === 'yes') {
-        ledger.paused(args);
+      if (await this.#hold(args, again !== undefined)) {
+        if (isFirst || this.#world.doDatesHold) ledger.paused(args);
         ledger.saw('member paused');
       } else inDoubt.push(args);
-      await sleep(chance.between(500, 5_000));
+      await sleep(chance.between(500, again === undefined ? 5_000 : 15_000));
       ledger.paused(undefined);
-      await this.#resume(args);
+      const isResumed = (await this.#calls.dated('resume', args)).kind === 'yes';
+      again = !isResumed && !isOver() && chance.often(0.5) ? args : undefined;
+      if (again !== undefined) continue;
+      if (!isResumed) await this.#resume(args);
       await sleep(chance.between(1_000, 8_000));
     }
     // A blackout may have taken a `resume`.
@@ -84,9 +91,15 @@ export class Operator {
       for (const args of inDoubt) await this.#resume(args);
   }
 
+  async #hold(args: Hold, insists: boolean): Promise<boolean> {
+    for (let n = insists ? TRIES_MAX : 1; n > 0; n--, await sleep(1_000))
+      if ((await this.#calls.dated('hold', args)).kind === 'yes') return true;
+    return false;
+  }
+
   async #resume(args: Hold): Promise<void> {
     for (; ; await sleep(300)) {
-      const answer = await this.#calls.call('resume', args);
+      const answer = await this.#calls.dated('resume', args);
       if (answer.kind === 'yes' || (answer.kind === 'no' && answer.code === 'not-found')) return;
     }
   }

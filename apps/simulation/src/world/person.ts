@@ -1,12 +1,15 @@
+import type { DeliveryCalls } from '@plane3/endpoint';
 import { handOverDurable, type LifecycleKey, lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
-import { Calls } from './calls.ts';
+import { CALL_MS, Calls } from './calls.ts';
+import { LastWord } from './last-word.ts';
 import { textOf } from './post.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, DURABLE, LIVE } from './stage.ts';
 import { broken } from './violation.ts';
 import { WireClient, type WireMessage } from './wire-client.ts';
+import type { Wish } from './word-ledger.ts';
 import type { World } from './world.ts';
 
 const PULL_MS = 3_000;
@@ -16,6 +19,12 @@ const NS_PER_MS = 1_000_000;
 const NO_GENERATION = 1_000_000;
 /** None of them confirms or is charged: the copy comes again. */
 const BUSY = ['-NAK', `-NAK {"delay":${500 * NS_PER_MS}}`, '+WPI'];
+
+export interface Whims {
+  readonly refuses: (seq: number) => boolean;
+  /** Asked when a join or a leave has failed: whether it wants the opposite now. */
+  readonly turnsBack: () => boolean;
+}
 
 /** Somebody who has a place in the space, whatever its client is. */
 export interface Inhabitant {
@@ -54,13 +63,17 @@ export class Person implements Inhabitant {
   readonly #lies: boolean;
   /** By channel, the leaves that were not answered: they may end a membership behind any claim. */
   readonly #leavesInDoubt = new Map<string, number>();
+  /** It gives joins and leaves a deadline by the daemon's clock. */
+  readonly #dates: boolean;
+  readonly #lastWord: LastWord;
+  readonly #turnsBack: () => boolean;
   #process: Process | undefined;
   readonly #wakes = new Set<() => void>();
   #isRetired = false;
   /** Channels whose wish is not answered. */
   readonly #open = new Set<string>();
 
-  constructor(world: World, actor: Actor, refuses: (seq: number) => boolean) {
+  constructor(world: World, actor: Actor, { refuses, turnsBack }: Whims) {
     const chance = world.chanceOf(`${actor.lifecycle.actor} itself`);
     this.#world = world;
     this.#actor = actor;
@@ -68,7 +81,10 @@ export class Person implements Inhabitant {
     this.#refuses = refuses;
     this.#leavesLive = chance.often(0.15) && world.has(`${actor.lifecycle.actor} leaves ${LIVE}`);
     this.#lies = chance.often(0.25) && world.has(`${actor.lifecycle.actor} lies`);
+    this.#dates = chance.often(0.6);
+    this.#turnsBack = turnsBack;
     this.member = lifecycleKey(actor.lifecycle);
+    this.#lastWord = new LastWord(world, this.member);
     for (const channel of DURABLE) this.#wishes.set(channel, chance.often(0.7));
   }
 
@@ -141,7 +157,10 @@ export class Person implements Inhabitant {
       }
       isIn = undefined;
       if (await (wanted ? this.#join(calls, channel) : this.#leave(calls, channel))) isIn = wanted;
-      else await sleep(200 + this.#chance.next() * 300);
+      else {
+        if (this.#turnsBack()) this.#wishes.set(channel, !wanted);
+        await sleep(200 + this.#chance.next() * 300);
+      }
     }
   }
 
@@ -153,11 +172,12 @@ export class Person implements Inhabitant {
       : (this.#claims.get(channel) ?? frontier);
     this.#claims.set(channel, claim);
     ledger.joining(this.member, channel, this.#lies);
-    const answer = await calls.call('join', { channel, joinCursor: claim });
+    const { answer, granted } = await this.#ask(calls, 'join', { channel, joinCursor: claim });
     if (answer.kind !== 'yes') return false;
     this.#claims.delete(channel);
     const { generation, joinCursor, lost } = answer.data;
     ledger.joined(this.member, channel, { generation, joinCursor }, lost);
+    granted();
     if (this.#lies) {
       ledger.saw('false claim');
       // Whatever it is answered, the membership stands.
@@ -181,13 +201,29 @@ export class Person implements Inhabitant {
     this.#leavesInDoubt.set(channel, inDoubt + 1);
     this.#claims.delete(channel);
     ledger.leaving(this.member, channel);
-    const answer = calls.call('leave', { channel });
-    // It names no generation: held up on an old connection it ends a newer membership (seed 100162298).
-    this.#world.ambush(new RegExp(calls.lastNonce), () => ledger.leaving(this.member, channel));
-    if ((await answer).kind !== 'yes') return false;
+    const { answer, granted } = await this.#ask(calls, 'leave', { channel });
+    if (answer.kind !== 'yes') return false;
     this.#leavesInDoubt.set(channel, inDoubt);
     ledger.left(this.member, channel, this.#world.nextGeneration());
+    granted();
     return true;
+  }
+
+  async #ask<W extends Wish>(calls: Calls, wish: W, args: DeliveryCalls[W]['args']) {
+    const [{ channel }, { ledger }] = [args, this.#world];
+    let granted = (): void => {};
+    const onSent = (nonce: string): void => {
+      const countsMs = this.#dates ? CALL_MS : Number.POSITIVE_INFINITY;
+      granted = this.#lastWord.asking(wish, channel, countsMs);
+      // Held up on an old connection it undoes a later one (seed 100162298), and claims a place of before.
+      this.#world.ambush(new RegExp(nonce), () => {
+        if (!this.#lastWord.mayLand(wish, channel)) return;
+        if (wish === 'join') ledger.joining(this.member, channel, true);
+        else ledger.leaving(this.member, channel);
+      });
+    };
+    const answer = await calls[this.#dates ? 'dated' : 'call'](wish, args, { onSent });
+    return { answer, granted };
   }
 
   /** No membership ends there, but the mentions that wait go. */

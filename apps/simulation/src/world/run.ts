@@ -2,12 +2,11 @@ import { BlackoutLedger } from './blackout-ledger.ts';
 import { planBlackouts } from './blackouts.ts';
 import { planFaults } from './faults.ts';
 import { Seat } from './seat.ts';
+import { RESTLESS_MS } from './stage.ts';
 import type { Violation } from './violation.ts';
 import { Workload } from './workload.ts';
 import { EPOCH_MS, World, type WorldOptions } from './world.ts';
 
-/** Faults and changes happen for so long; then everything has to come right. */
-const RESTLESS_MS = 55_000;
 const LOOK_EVERY_MS = 500;
 const SETTLE_MAX_MS = 60_000;
 /** For so long our client holds off the copies of a membership whose leave a blackout has taken (ADR 92). */
@@ -47,7 +46,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
     seat.start();
   }
   workload.start();
-  planFaults(world, RESTLESS_MS);
+  planFaults(world);
   if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();

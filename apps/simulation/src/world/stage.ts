@@ -18,6 +18,8 @@ import {
 import { speedUpSignatures } from '../host/signatures.ts';
 
 export const SPACE = 'main';
+/** Faults and changes happen for so long; then everything has to come right. */
+export const RESTLESS_MS = 55_000;
 export const DURABLE = ['team', 'ops.deep'] as const;
 export const LIVE = 'lobby';
 export const CHANNELS: readonly string[] = [...DURABLE, LIVE];

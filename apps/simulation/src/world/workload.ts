@@ -118,11 +118,12 @@ export class Workload {
   #settle(actor: Actor, withClient = false): void {
     const name = actor.lifecycle.actor;
     if (!this.#world.has(name)) return;
-    const person = new (withClient ? ClientPerson : Person)(
-      this.#world,
-      actor,
-      this.#refusesOf(actor),
-    );
+    const doubts = this.#world.chanceOf(`${name}'s second thoughts`);
+    const person = new (withClient ? ClientPerson : Person)(this.#world, actor, {
+      refuses: this.#refusesOf(actor),
+      turnsBack: () =>
+        !this.#isOver && this.#world.agenda.nowMs < this.#turnsUntilMs && doubts.often(0.2),
+    });
     this.people.push(person);
     person.start();
     this.#run(`${name}'s mind`, (chance) => this.#changeMind(person, chance));

@@ -74,6 +74,8 @@ export class World {
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
   readonly #seesOthers: boolean;
   violation: Violation | undefined;
+  /** No daemon's clock has jumped, so no request is taken behind its date. */
+  doDatesHold = true;
   /** While credentials are being written, whoever reads them gets this. */
   torn: ((bytes: Buffer) => Buffer) | undefined;
   /** What the disk had of a store when the power went last. */
