@@ -144,15 +144,15 @@ function checkDates(file: string, certs: readonly X509Certificate[]): void {
   }
 }
 
+const blocksIn = (pem: string): string[] =>
+  pem.match(/-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/g) ?? [];
+
 /** Throws where one is damaged. */
 export const certificatesIn = (pem: string): X509Certificate[] =>
-  Array.from(
-    pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
-    (block) => new X509Certificate(block),
-  );
+  blocksIn(pem).map((block) => new X509Certificate(block));
 
 /** For others to have: without a key that may lie in the same file. */
-export const certificatesAlone = (file: string): string => readCertificates(file).join('');
+export const certificatesAlone = (file: string): string => `${blocksIn(read(file)).join('\n')}\n`;
 
 function readCertificates(file: string): X509Certificate[] {
   const pem = read(file);

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { type Certificates, makeCertificates } from '@plane3/testkit';
 import { expect, test } from 'vitest';
-import { checkCertificate } from '../src/certificate.ts';
+import { certificatesAlone, certificatesIn, checkCertificate } from '../src/certificate.ts';
 
 async function isTakenByClient(c: Certificates): Promise<boolean> {
   const server = createServer({ cert: readFileSync(c.certFile), key: readFileSync(c.keyFile) });
@@ -41,4 +41,13 @@ test.each([
   expect(await isTakenByClient(made)).toBe(why === undefined);
   if (why === undefined) await check();
   else await expect(check()).rejects.toThrow(why);
+});
+
+test('of a CA file every certificate that a client takes is handed on, and nothing else', () => {
+  const { caFile, keyFile } = makeCertificates();
+  const plain = readFileSync(caFile, 'utf8');
+  const all = plain + plain.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE');
+  writeFileSync(caFile, readFileSync(keyFile, 'utf8') + all);
+  expect(certificatesAlone(caFile)).toBe(all);
+  expect(certificatesIn(all)).toHaveLength(2);
 });

@@ -142,7 +142,7 @@ test('a restore tells a new one of revoked keys, and names who was retired since
   await mesh.ok('up');
   for (const name of ['gone', 'stays']) await mesh.ok('agent', 'add', name, '--read', 'team');
   const { code, stderr } = await restoredOntoNew('first', () => mesh.ok('agent', 'retire', 'gone'));
-  expect([code, stderr]).toEqual([0, expect.stringContaining('stay revoked: gone.')]);
+  expect([code, stderr]).toEqual([0, expect.stringContaining('not revoked: gone.')]);
   expect(await eveDials()).toBe('credential-refused');
 });
 
@@ -166,9 +166,15 @@ test('one that has lost the rotated $SYS key is warned of', async () => {
   await mesh.ok('down');
 });
 
-test('a new one that cannot be told gets no backup', async () => {
-  expect(await restoredOntoNew('second')).toMatchObject({
+test('a new one that cannot be told gets no backup, also once it has empty streams', async () => {
+  const refusal = {
     code: 3,
-    stderr: expect.stringContaining('could not be told of revoked keys'),
-  });
+    stderr: expect.stringMatching(/could not be told of revoked keys.*nothing else of a new/s),
+  };
+  expect(await restoredOntoNew('second')).toMatchObject(refusal);
+  await mesh.ok('up', '--accept-recreated');
+  await mesh.ok('down');
+  expect(await mesh.run('restore', path.join(mesh.root, 'second'), '--older')).toMatchObject(
+    refusal,
+  );
 });

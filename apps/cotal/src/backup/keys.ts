@@ -25,7 +25,7 @@ import { namesIn } from '../names-in.ts';
 import { proved } from '../proved.ts';
 import { accountsFolder, hasStreams } from '../store-files.ts';
 import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
-import { type Found, isAsNew, isForked, isMadeAnew } from './plan.ts';
+import { type Found, isAsNew, isForked, isLost, isMadeAnew } from './plan.ts';
 
 /** The keys of a root in a restore. A key has the rights that it was signed with, whatever the rows say, until it is revoked (ADR 121). */
 
@@ -129,11 +129,14 @@ export async function meetNewerRights(r: Restoring, found: Found): Promise<void>
   markRoot(mesh.paths);
 }
 
+/** An agent's key reads these without the daemon. */
+const OPEN_TO_AGENTS: readonly string[] = ['chat', 'dm', 'task'];
+
 /** What a backup has that is later than the root's keys; before a post is back. Answers whether there is any. */
 export async function addLaterKeys(
   r: Restoring,
   found: Found,
-  areRightsPutBack: boolean,
+  replace: readonly StreamCopy[],
 ): Promise<boolean> {
   const { mesh, links, set } = r;
   const { trustFile, revokedFolder } = mesh.paths;
@@ -147,9 +150,15 @@ export async function addLaterKeys(
   );
   if (!r.isDryRun) {
     adoptRevocations(r);
-    await tellBroker(r, found.streams.size === 0);
+    await tellBroker(
+      r,
+      replace.some((s) => OPEN_TO_AGENTS.includes(s.role) && isLost(s, found)),
+    );
   }
-  const lacking = await lackingCredentials(r, areRightsPutBack);
+  const lacking = await lackingCredentials(
+    r,
+    replace.some((s) => s.role === 'acl'),
+  );
   if (!r.isDryRun) putFiles(lacking.map(({ file, bytes }) => ({ target: file, bytes })));
   return isLater || lacking.length > 0;
 }
@@ -162,9 +171,9 @@ function adoptRevocations({ mesh, links, set }: Restoring): void {
 /**
  * By what the broker holds, not by what this call has added: a new one has the token of its configuration, and the call
  * before may have been killed ahead of its push (ADR 126).
- * @param isEmpty it has no stream, so a refusal keeps all content from whom it lets in
+ * @param bringsContent it is to get messages that it lacks, which a refusal keeps from whom it lets in
  */
-async function tellBroker({ mesh, links }: Restoring, isEmpty: boolean): Promise<void> {
+async function tellBroker({ mesh, links }: Restoring, bringsContent: boolean): Promise<void> {
   const isOwn = mesh.record.broker === 'own';
   if (isOwn && !hasRevoked(links.trust)) return;
   try {
@@ -172,12 +181,16 @@ async function tellBroker({ mesh, links }: Restoring, isEmpty: boolean): Promise
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
     if (!hasRevoked(links.trust)) return;
-    if (isEmpty && !isOwn)
+    if (bringsContent && !isOwn)
       throw new Plane3Error('failed-precondition', {
         detail: `the broker could not be told of revoked keys, which would read all that is put back: ${e.message}`,
-        help: 'try again; or give it a configuration with the keys of this root: cotal cluster-config FOLDER --node HOSTS',
+        // A whole new configuration would outrank the broker's token, which may be the only record of a revocation.
+        help:
+          e.code === 'credential-refused'
+            ? 'give it the $SYS key of this root, and nothing else of a new configuration: see “Backups” in docs/operating.md'
+            : 'try again once all brokers answer; each needs in its configuration: resolver { type: full }',
       });
-    // Beside its streams a restore needs no `$SYS` key.
+    // What a revoked key can read lies there already.
     mesh.out.warn(`the broker may let revoked keys in, and could not be told: ${e.message}`);
   }
 }
@@ -192,7 +205,7 @@ export async function nameShutOut({ mesh, links }: Restoring): Promise<void> {
     .map((a) => a.lifecycle.actor);
   if (names.length > 0)
     mesh.out.warn(
-      `these have the rights of the backup, and their keys stay revoked: ${names.join(', ')}. Who was retired or narrowed since has to be so again, before it gets a new credential`,
+      `these have rights again, and no key that is not revoked: ${names.join(', ')}. Who was retired or narrowed since has to be so again, before it gets a new credential`,
     );
 }
 

@@ -91,6 +91,10 @@ export function isMadeAnew(copy: StreamCopy, { streams }: Found): boolean {
   return now !== undefined && now.incarnation !== RESTORING && !isLifeOf(copy, now);
 }
 
+/** The mesh has nothing of the stream that was copied, or only what a restore has left unfinished. */
+export const isLost = (copy: StreamCopy, { streams }: Found): boolean =>
+  !isLifeOf(copy, streams.get(placeOf(copy)));
+
 const takenAnew = (copy: StreamCopy, found: Found): number =>
   isMadeAnew(copy, found) ? (found.streams.get(placeOf(copy))?.messages ?? 0) : 0;
 

@@ -135,7 +135,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       const mesh = { ...openMeshContext(ctx), servers: serversOf(moved ?? broker.record) };
       sealIfNew(mesh);
       const begin = (): void => moved && recordMove(ctx, record, moved);
-      const back = await withAdmin(mesh, (l) => bringBack(mesh, l, { set, from, needs, begin }, f));
+      const job = { set, from, needs, begin, wasCutOff };
+      const back = await withAdmin(mesh, (links) => bringBack(mesh, links, job, f));
       const isMoved = !f.dryRun && (moved ?? record).server !== record.server;
       const hasKeys = areKeysBack || back.hasKeys;
       const code = report(ctx, set, { ...f, wasCutOff }, back.streams, hasKeys);
@@ -151,10 +152,19 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
   });
 }
 
+interface Job {
+  readonly set: BackupSet;
+  readonly from: string;
+  readonly needs: Needs;
+  readonly begin: () => void;
+  /** The one before; it may have put the rights back. */
+  readonly wasCutOff: boolean;
+}
+
 async function bringBack(
   ctx: MeshContext,
   links: AdminLinks,
-  { set, from, needs, begin }: { set: BackupSet; from: string; needs: Needs; begin: () => void },
+  { set, from, needs, begin, wasCutOff }: Job,
   f: RestoreFlags,
 ): Promise<{ readonly streams: readonly Restored[]; readonly hasKeys: boolean }> {
   ctx.out.step('looking at what the mesh has');
@@ -200,8 +210,7 @@ async function bringBack(
       'later changes of rights are lost, so one that was taken away may be back. Look who may read what: cotal agent list',
     );
   for (const warning of warningsOf(plan, found)) ctx.out.warn(warning);
-  const areRightsPutBack = replace.some((s) => s.role === 'acl');
-  const hasKeys = await addLaterKeys(keys, found, areRightsPutBack);
+  const hasKeys = await addLaterKeys(keys, found, replace);
   if (f.dryRun) return { streams: coming, hasKeys };
   if (replace.length > 0 && !isResumed) markRoot(ctx.paths);
   // No sooner: a mistyped address would put the right brokers out of the record. No later: what finishes this goes by it.
@@ -239,7 +248,7 @@ async function bringBack(
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   sync();
   unmarkRoot(ctx.paths);
-  if (areRightsPutBack) await nameShutOut(keys);
+  if (wasCutOff || replace.some((s) => s.role === 'acl')) await nameShutOut(keys);
   await requireCursorsWithin(links, ctx.names);
   return { streams: [...keep, ...done], hasKeys };
 }

@@ -60,10 +60,9 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     const { trust } = links;
     const { paths } = mesh;
     const broker = await brokerFacts(mesh);
-    const [asked, certificate] = await Promise.all([
-      broker.kind === 'down' ? ({} as Asked) : askBroker(mesh, links),
-      endingCertificate(mesh, trust),
-    ]);
+    const certificate = endingCertificate(mesh, trust); // a silent broker takes its time
+    certificate.catch(() => {}); // awaited below
+    const asked = broker.kind === 'down' ? {} : await askBroker(mesh, links);
     const version = asked.version ?? null;
     const isDown = broker.kind === 'down' || asked.refused !== undefined;
     const [answer, process, manager, credentials, pair, supervised, isRefused] = await Promise.all([
@@ -100,7 +99,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       managerRuns: manager.state === 'serving',
       renewal: lastReport(mesh),
       credentials,
-      certificate,
+      certificate: await certificate,
       observer: pair.ok ? undefined : { code: pair.code, detail: pair.detail },
       systemKeyRefused: isRefused,
       evictor: pair.ok ? pair.evictor : 'present',
