@@ -85,6 +85,7 @@ export function killBroker(
   });
 }
 
+const LATE = 'a write held up';
 const FLOW_CONTROL = headerBlock('100 FlowControl Request', []);
 
 /** An agent has the broker confirm copies of others. It guesses each ack's subject right. */
@@ -120,7 +121,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'connection cut': (_world, _chance, { line }) => line?.cut(),
   // What it repeats on its next connection overtakes what it sent on this one.
   'old connection late': (_, chance, { line }) => line?.linger(500 + chance.next() * 6_000),
-  'a write held up': (world, chance) => holdUpWrites(world, chance, MOMENTS),
+  [LATE]: (world, chance) => holdUpWrites(world, chance, MOMENTS),
   'answers late': (_, chance, { line }) => line?.hold(chance.next() * 7_000),
   partition: (world, chance, { process }) => {
     if (process === undefined) return;
@@ -329,6 +330,11 @@ const BESIDE_BLACKOUTS = [
   'channel stream trimmed',
 ];
 
+/** Among the kinds of a run that is there for it, it counts so often. */
+const LATE_WEIGHT = 20;
+/** Behind a jump no date holds, and so no join or leave has to stand. */
+const NOT_BESIDE_LATE = ['reads fail', 'clock jumped'];
+
 /** Of the runs: those have few kinds of faults, and so often that they overlap. */
 const DENSE_SHARE = 0.3;
 
@@ -344,7 +350,12 @@ export function planFaults(world: World): void {
     chance.often(isDense ? 0.14 : 0.35),
   );
   // A first write that is late fits over a row that the broker cannot read: a known limit (seed 100863343).
-  const kinds = drawn.filter((k) => k !== 'a write held up' || !drawn.includes('reads fail'));
+  const kinds = world.hasLateWrites
+    ? [
+        ...drawn.filter((k) => !NOT_BESIDE_LATE.includes(k)),
+        ...Array<string>(LATE_WEIGHT).fill(LATE),
+      ]
+    : drawn.filter((k) => k !== LATE || !drawn.includes('reads fail'));
   const everyMs = isDense ? chance.between(700, 3_000) : chance.between(1_500, 12_000);
   if (kinds.length === 0) return;
   let atMs = 0;

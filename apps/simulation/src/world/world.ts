@@ -69,7 +69,9 @@ export class World {
   /** The broker plays three: streams have replicas, of which one may lag. */
   readonly isClustered: boolean;
   readonly hasBlackouts: boolean;
-  /** Of those: it takes little else than posts, and the daemons' terms may outlast it. */
+  /** Most faults hold a write up: what that breaks takes several things to meet. */
+  readonly hasLateWrites: boolean;
+  /** Of runs with blackouts: it takes little else than posts, and the daemons' terms may outlast it. */
   readonly hasMildBlackouts: boolean;
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
   readonly #seesOthers: boolean;
@@ -103,6 +105,7 @@ export class World {
     this.agenda = new Agenda(this.#conductor);
     this.brokerProcess = new Process('broker');
     this.hasBlackouts = o.seed % BLACKOUT_EVERY_SEEDS === 0;
+    this.hasLateWrites = o.seed % BLACKOUT_EVERY_SEEDS === BLACKOUT_EVERY_SEEDS / 2;
     this.hasMildBlackouts = this.hasBlackouts && this.chanceOf('mild').often(0.35);
     this.settings = settingsOf(this.chanceOf('limits'), this.hasBlackouts);
     this.ledger = new (this.hasBlackouts ? BlackoutLedger : Ledger)({
