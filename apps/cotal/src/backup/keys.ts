@@ -150,15 +150,11 @@ export async function addLaterKeys(
   );
   if (!r.isDryRun) {
     adoptRevocations(r);
-    await tellBroker(
-      r,
-      replace.some((s) => OPEN_TO_AGENTS.includes(s.role) && isLost(s, found)),
-    );
+    const bringsContent = replace.some((s) => OPEN_TO_AGENTS.includes(s.role) && isLost(s, found));
+    await tellBroker(r, bringsContent);
   }
-  const lacking = await lackingCredentials(
-    r,
-    replace.some((s) => s.role === 'acl'),
-  );
+  const areRightsPutBack = replace.some((s) => s.role === 'acl');
+  const lacking = await lackingCredentials(r, areRightsPutBack);
   if (!r.isDryRun) putFiles(lacking.map(({ file, bytes }) => ({ target: file, bytes })));
   return isLater || lacking.length > 0;
 }
@@ -197,8 +193,8 @@ async function tellBroker({ mesh, links }: Restoring, bringsContent: boolean): P
 
 /** Behind rights that were put back. A new key of such an agent would have what was taken from it. */
 export async function nameShutOut({ mesh, links }: Restoring): Promise<void> {
+  if (!hasRevoked(links.trust)) return;
   const revoked = links.trust.revocations('space');
-  if (Object.keys(revoked).length === 0) return;
   const agents = await new Agents(links).list();
   const names = (agents.kind === 'done' ? agents.value : [])
     .filter(({ row }) => row.retiredAt === undefined && row.keys.every((k) => k.key in revoked))
