@@ -59,18 +59,19 @@ test('a broker that another one has named by its address may have a certificate 
     const config = `${tls}\ncluster { name: c, listen: "127.0.0.1:-1", routes: [${routes}] }`;
     return later(await startNats({ config, jetstream: false }), (nats) => nats.stop());
   };
-  const first = await start(serverTls());
+  const first = await start(serverTls('handshake_first: true'));
   const line = await first.waitForLine(/Listening for route connections on .*:\d+/);
   const second = await start(
-    `tls: { cert_file: "${other.certFile}", key_file: "${other.keyFile}" }`,
+    `tls: { cert_file: "${other.certFile}", key_file: "${other.keyFile}", handshake_first: true }`,
     `"nats://127.0.0.1:${/\d+$/.exec(line)?.[0]}"`,
   );
   const l = await link(`localhost:${first.port}`, {
-    transport: { kind: 'tls', caFile: other.caFile },
+    transport: { kind: 'tls', caFile: other.caFile, handshakeFirst: true },
   });
   await eventually(() => l.nc.getServers().some((s) => s.port === second.port));
+  await l.redial(); // the client gives that name to all that its first greeting within TLS tells of
   await first.kill();
-  await eventually(() => l.generation === 2 && l.connected);
+  await eventually(() => l.generation > 2 && l.connected);
 });
 
 /** Somebody on the way, who has no key: it changes the greeting, and passes the rest on unread. */
