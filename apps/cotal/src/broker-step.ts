@@ -112,6 +112,13 @@ export function decideRecord(ctx: Context, flags: UpFlags): MeshRecord {
   });
 }
 
+/** Of a flag that would change it. `what`: how the mesh is, as "has no TLS". */
+export const transportKept = (what: string, help: string): Plane3Error =>
+  new Plane3Error('settings-invalid', {
+    detail: `this mesh ${what}, and keeps its transport`,
+    help,
+  });
+
 function transportFlags(flags: UpFlags): MeshRecord['transport'] {
   const { tlsCert, tlsKey, tlsCa } = flags;
   if ((tlsCert === undefined) !== (tlsKey === undefined))
@@ -363,10 +370,11 @@ async function takeUpCertificate(
 }
 
 /** Where this machine reaches a broker that listens there. */
-function dialled(listen = HOST): string {
-  if (ANY_ADDRESS.includes(listen)) return HOST;
-  return listen.includes(':') ? `[${listen}]` : listen;
-}
+const dialled = (listen = HOST): string =>
+  ANY_ADDRESS.includes(listen) ? HOST : beforePort(listen);
+
+/** As a host is written there: one of IPv6 in brackets. */
+export const beforePort = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
 const located = (record: MeshRecord, port: number): MeshRecord => ({
   ...record,

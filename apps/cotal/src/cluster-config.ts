@@ -2,7 +2,7 @@ import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { readMeshRecord, serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
 import { isRootMarked } from './backup/cut-off.ts';
-import { LOOPBACK } from './broker-step.ts';
+import { beforePort, LOOPBACK } from './broker-step.ts';
 import { type ClusterTlsFlags, nodesTls, placeTls } from './cluster-tls.ts';
 import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
@@ -40,7 +40,7 @@ function nodeOf(text: string): Node {
 }
 
 const addressOf = ({ host, port }: Node, above = 0): string =>
-  `${host.includes(':') ? `[${host}]` : host}:${port + above}`;
+  `${beforePort(host)}:${port + above}`;
 
 /**
  * Writes one folder for each broker of a cluster: its configuration, with the trust of this mesh

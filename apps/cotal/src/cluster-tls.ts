@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, writeSecretFile } from '@plane3/space';
+import { transportKept } from './broker-step.ts';
 import { certificatesAlone, checkCertificate } from './certificate.ts';
 
 export interface ClusterTlsFlags {
@@ -35,15 +36,18 @@ export async function nodesTls(
   const { tlsCert, tlsKey, tlsCa, tlsFirst = false } = flags;
   const ofMesh = transport?.kind === 'tls' ? transport : undefined;
   if (!(tlsCert || tlsKey || tlsCa !== undefined || tlsFirst)) {
-    if (ofMesh) throw clash('demands TLS', 'add --tls-cert, --tls-key and --tls-ca');
+    if (ofMesh) throw transportKept('demands TLS', 'add --tls-cert, --tls-key and --tls-ca');
     return [];
   }
   if (!tlsCert || !tlsKey || tlsCa === undefined)
     throw new Plane3Error('usage', { detail: '--tls-cert, --tls-key and --tls-ca go together' });
   if (transport?.kind === 'plain')
-    throw clash('has no TLS', 'leave the --tls flags away, or use another --space or --root');
+    throw transportKept(
+      'has no TLS',
+      'leave the --tls flags away, or use another --space or --root',
+    );
   const handshakeFirst = ofMesh ? ofMesh.handshakeFirst === true : tlsFirst;
-  if (tlsFirst && !handshakeFirst) throw clash('has no --tls-first', 'leave it away');
+  if (tlsFirst && !handshakeFirst) throw transportKept('has no --tls-first', 'leave it away');
 
   const nodes: NodeTls[] = [];
   for (const [i, name] of hosts.entries()) {
@@ -64,12 +68,6 @@ export async function nodesTls(
   }
   return nodes;
 }
-
-const clash = (what: string, help: string): Plane3Error =>
-  new Plane3Error('settings-invalid', {
-    detail: `this mesh ${what}, and keeps its transport`,
-    help,
-  });
 
 /** Copies the files into the folder of a node, and answers them as its configuration names them. */
 export function placeTls(home: string, tls: NodeTls): NodeTls {

@@ -1,7 +1,7 @@
 import { isAddressHere, isPortTaken } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, writeMeshRecord } from '@plane3/space';
-import { HOST } from '../broker-step.ts';
+import { HOST, transportKept } from '../broker-step.ts';
 import type { Context } from '../context.ts';
 import { withHelp } from '../other-help.ts';
 
@@ -17,10 +17,7 @@ export function movedTo(record: MeshRecord, server: string): MeshRecord {
       help: 'leave --server away',
     });
   if (record.transport.kind === 'plain' && server.includes('tls://'))
-    throw new Plane3Error('settings-invalid', {
-      detail: 'this mesh has no TLS, and keeps its transport',
-      help: 'name its brokers as nats://HOST:PORT',
-    });
+    throw transportKept('has no TLS', 'name its brokers as nats://HOST:PORT');
   return { ...record, server };
 }
 

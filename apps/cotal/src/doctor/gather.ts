@@ -33,6 +33,7 @@ import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { failedWriteText } from '../failed-writes.ts';
 import { connectedKeys, heldInstead, issuedKeys, readFiled } from '../issued-keys.ts';
+import { hasRevoked } from '../kept-revoked.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
 import { isListed } from '../names-in.ts';
 import { lastReport } from '../renewal.ts';
@@ -148,7 +149,7 @@ async function takesOldKey(links: AdminLinks): Promise<boolean> {
 }
 
 async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
-  if (Object.keys(links.trust.revocations('space')).length === 0) return 0;
+  if (!hasRevoked(links.trust)) return 0;
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
   const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
   return missed?.kind === 'done' ? missed.value : undefined;
