@@ -15,6 +15,7 @@ import type { Process } from '../host/process.ts';
 import { CopyLedger } from './copy-ledger.ts';
 import { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
+import { fenceMet, isFenced, isInRun } from './fences.ts';
 import { IntervalLedger } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
 import type { LossLedger, Told } from './loss-ledger.ts';
@@ -34,9 +35,6 @@ interface Membership {
   readonly generation: number;
   readonly joinCursor: number;
 }
-
-const WRONG_SEQUENCE = 10071;
-const WRONG_LAST_ID = 10070;
 
 /** What an operator pauses: a member, or one channel of it. */
 export interface Hold {
@@ -261,11 +259,8 @@ export class Ledger {
 
   refused(stream: string, m: Message, error: ApiError): void {
     if (m.subject.includes('.left.')) this.mentions.notesRefused++;
-    const { inbox, dlv } = this.#names.streams;
-    if (error.err_code === WRONG_LAST_ID) this.saw('run of copies ended early');
-    if (error.err_code !== WRONG_SEQUENCE) return;
-    if (stream === inbox) this.saw('copy of a stale daemon refused');
-    if (stream === dlv) this.saw('hand-over of a stale daemon refused');
+    const met = fenceMet(this.#names, stream, error);
+    if (met !== undefined) this.saw(met);
   }
 
   removed(stream: string, m: Stored): void {
@@ -435,13 +430,8 @@ export class Ledger {
     this.losses.entryStored(id, m.seq);
     const twice = this.entries.entryStored(id, m.seq, this.isAcked(id));
     if (twice !== undefined) return twice;
-    // The last of a batch names it for all: they are stored together or not at all. In a run the
-    // first one does, and each other one is stored right behind the one before it.
-    const isNamedLater = headers.has('Nats-Batch-Id') && !headers.has('Nats-Batch-Commit');
-    const isNamedBefore = headers.has('Nats-Expected-Last-Msg-Id');
-    if (isNamedBefore) this.saw('copies in a run');
-    if (!isNamedLater && !isNamedBefore && !headers.has('Nats-Expected-Last-Subject-Sequence'))
-      return broken('every copy is written under a fence', id);
+    if (isInRun(m)) this.saw('copies in a run');
+    if (!isFenced(m)) return broken('every copy is written under a fence', id);
     const entry = parseEntryId(id);
     const isDurable = (DURABLE as readonly string[]).includes(headers.get('Cotal-Channel') ?? '');
     if (entry === undefined || entry.generation > 0 !== isDurable)
