@@ -16,21 +16,30 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-it('a node that is made again is taken by the others', async () => {
-  const warn = vi.fn();
-  const out = Object.assign(new Output({ json: true, quiet: true }), { data: () => {}, warn });
+/** What the command says, and the configuration of its first node. */
+async function configure(flags: ClusterFlags, madeWith?: UpFlags, folder = 'nodes') {
+  const [data, warn] = [vi.fn(), vi.fn()];
+  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn });
   const ctx = openContext({ root, space: 'main' }, out);
+  if (madeWith) writeMeshRecord(root, decideRecord(ctx, { server: 'nats://a:1', ...madeWith }));
+  await clusterConfig(ctx, path.join(root, folder), flags);
+  const [{ server }, next] = data.mock.lastCall as [{ server: string }, () => string];
+  return { server, next: next(), warned: warn.mock.calls.join(), config: configOf(1, folder) };
+}
+const ofNode = (n: number, file: string, folder = 'nodes') =>
+  path.join(root, folder, `node-${n}`, file);
+const configOf = (n: number, folder: string) =>
+  readFileSync(ofNode(n, 'nats-server.conf', folder), 'utf8');
+
+it('a node that is made again is taken by the others', async () => {
   const passwords = [];
   for (const folder of ['first', 'again']) {
-    await clusterConfig(ctx, path.join(root, folder), { node: ['a', 'b', 'c'] });
-    for (const node of ['node-1', 'node-2']) {
-      const file = path.join(root, folder, node, 'nats-server.conf');
-      passwords.push(/authorization.*/.exec(readFileSync(file, 'utf8'))?.[0]);
-    }
+    const { warned } = await configure({ node: [...'abc'] }, undefined, folder);
+    expect(warned).toContain('all agents are trusted');
+    for (const n of [1, 2]) passwords.push(/authorization.*/.exec(configOf(n, folder))?.[0]);
   }
   expect(passwords[0]).toMatch(/password: "[0-9a-f]{64}"/);
   expect(new Set(passwords).size).toBe(1);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('all agents are trusted'));
   // The private head stands in credentials that leave this machine.
   const { privateHead } = new TrustStore(root).open('main');
   const known = createHmac('sha256', privateHead).update('routes').digest('hex');
@@ -43,51 +52,31 @@ it.each([
   ['abcde', 5],
   ['abcdefg', 5],
 ])('for the nodes %s it suggests %i replicas', async (nodes, replicas) => {
-  const data = vi.fn();
-  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn: () => {} });
-  const ctx = openContext({ root, space: 'main' }, out);
-  await clusterConfig(ctx, path.join(root, 'nodes'), { node: [...nodes] });
-  expect(data.mock.lastCall?.[1]()).toContain(`--replicas ${replicas} `);
+  expect((await configure({ node: [...nodes] })).next).toContain(`--replicas ${replicas} `);
 });
 
 it.each([
   [{}, true],
   [{ sync: 'interval' }, false],
 ] as const)('brokers sync each write unless they are told not to: %j', async (flags, syncs) => {
-  const [data, warn] = [vi.fn(), vi.fn()];
-  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn });
-  const ctx = openContext({ root, space: 'main' }, out);
-  await clusterConfig(ctx, root, { node: [...'abc'], ...flags });
-  const config = readFileSync(path.join(root, 'node-1', 'nats-server.conf'), 'utf8');
+  const { config, next, warned } = await configure({ node: [...'abc'], ...flags });
   expect(config.includes('sync_interval: always')).toBe(syncs);
-  expect(data.mock.lastCall?.[1]().includes(' --sync always ')).toBe(syncs);
-  expect(warn.mock.calls.join().includes('power cut')).toBe(!syncs);
+  expect(next.includes(' --sync always ')).toBe(syncs);
+  expect(warned.includes('power cut')).toBe(!syncs);
 });
 
 it('takes addresses of IPv6', async () => {
-  const data = vi.fn();
-  const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn: () => {} });
-  const node = ['[::1]', '[::1]:4223', '[::1]:4224'];
-  await clusterConfig(openContext({ root, space: 'main' }, out), root, { node });
-  const config = readFileSync(path.join(root, 'node-1', 'nats-server.conf'), 'utf8');
+  const { config, server } = await configure({ node: ['[::1]', '[::1]:4223', '[::1]:4224'] });
   expect(config).toMatch(/host: "::1".*listen: "\[::1]:6222"/s);
-  expect(data.mock.lastCall?.[0].server).toContain('nats://[::1]:4222,');
+  expect(server).toContain('nats://[::1]:4222,');
 });
 
 describe('with TLS', () => {
   const node = ['a.example.org', 'b.example.org', 'c.example.org'];
   const all = makeCertificates({ host: '*.example.org' });
   const flagsOf = (c = all) => ({ tlsCert: [c.certFile], tlsKey: [c.keyFile], tlsCa: c.caFile });
-
-  async function configured(flags: Partial<ClusterFlags>, madeWith?: UpFlags) {
-    const [data, warn] = [vi.fn(), vi.fn()];
-    const out = Object.assign(new Output({ json: true, quiet: true }), { data, warn });
-    const ctx = openContext({ root, space: 'main' }, out);
-    if (madeWith) writeMeshRecord(root, decideRecord(ctx, { server: 'nats://a:1', ...madeWith }));
-    await clusterConfig(ctx, path.join(root, 'nodes'), { node, ...flags });
-    return { next: data.mock.lastCall?.[1]() as string, warned: warn.mock.calls.join() };
-  }
-  const ofNode = (n: number, file: string) => path.join(root, 'nodes', `node-${n}`, file);
+  const configured = (flags: Partial<ClusterFlags>, madeWith?: UpFlags) =>
+    configure({ node, ...flags }, madeWith);
 
   it('each node gets its own key, and no other', async () => {
     const each = node.map((host) => makeCertificates({ host }));
@@ -140,8 +129,8 @@ describe('with TLS', () => {
   });
 
   it('a node that is made again begins with TLS where its mesh does', async () => {
-    await configured(flagsOf(), { tlsCa: all.caFile, tlsFirst: true });
-    expect(readFileSync(ofNode(1, 'nats-server.conf'), 'utf8')).toContain('handshake_first: true');
+    const { config } = await configured(flagsOf(), { tlsCa: all.caFile, tlsFirst: true });
+    expect(config).toContain('handshake_first: true');
   });
 
   it('without it, other hosts than this one are warned of', async () => {

@@ -16,7 +16,7 @@ import { CopyLedger } from './copy-ledger.ts';
 import { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { fenceMet, isFenced, isInRun } from './fences.ts';
-import { IntervalLedger } from './interval-ledger.ts';
+import { IntervalLedger, type Membership } from './interval-ledger.ts';
 import { LeaseLedger } from './lease-ledger.ts';
 import type { LossLedger, Told } from './loss-ledger.ts';
 import { MentionLedger } from './mention-ledger.ts';
@@ -29,12 +29,6 @@ import { TextLedger } from './text-ledger.ts';
 import { TimerLedger } from './timer-ledger.ts';
 import { broken, type Violation } from './violation.ts';
 import { type Wish, WordLedger } from './word-ledger.ts';
-
-/** What a member was told when it joined. */
-interface Membership {
-  readonly generation: number;
-  readonly joinCursor: number;
-}
 
 /** What an operator pauses: a member, or one channel of it. */
 export interface Hold {
@@ -77,11 +71,6 @@ export class Ledger {
   readonly #names: SpaceNames;
   readonly #vault: string;
   readonly #onViolation: (v: Violation) => void;
-  readonly #memberships = new Map<string, Membership>();
-  /** Entries of lower generations may not be handed out any more. */
-  readonly #leftBelow = new Map<string, number>();
-  /** The frontier when a leave was first asked for: what was owed through it is not owed any more. */
-  readonly #leaving = new Map<string, number>();
   readonly #words = new WordLedger();
   readonly #intervals = new IntervalLedger();
   readonly #retiring = new Set<LifecycleKey>();
@@ -90,8 +79,6 @@ export class Ledger {
   #frontier = 0;
   readonly #acked = new Set<string>();
   readonly #texts = new TextLedger();
-  /** The frontier when a leave was answered. */
-  readonly #leftAt = new Map<string, number>();
   readonly #surfaced = new Map<LifecycleKey, Set<number>>();
   readonly #spells = new SpellLedger();
 
@@ -130,11 +117,8 @@ export class Ledger {
 
   joined(member: LifecycleKey, channel: string, m: Membership, lost?: Omit<Told, 'channel'>): void {
     const key = pair(member, channel);
-    const known = this.#memberships.get(key);
-    if (known?.generation === m.generation) return;
-    if (this.#leftBelow.has(key)) this.saw('joined again');
-    this.#leaving.delete(key);
-    this.#memberships.set(key, m);
+    if (this.#intervals.knows(key, m.generation)) return;
+    if (this.#intervals.lastLeave(key)) this.saw('joined again');
     if (lost !== undefined) this.losses.told(member, { ...lost, channel });
     this.losses.joined(member, channel, this.#frontier);
     this.#order.joined(`${key} ${m.generation}`, this.#frontier);
@@ -144,20 +128,17 @@ export class Ledger {
   leaving(member: LifecycleKey, channel: string): void {
     const key = pair(member, channel);
     this.#words.asked(key, 'leave');
-    if (!this.#leaving.has(key)) this.#leaving.set(key, this.#frontier);
+    this.#intervals.leaving(key, this.#frontier);
   }
 
   /** The leave was answered; every later membership has this generation or a higher one. */
   left(member: LifecycleKey, channel: string, nextGeneration: number): void {
-    const key = pair(member, channel);
-    this.#leftBelow.set(key, nextGeneration);
-    this.#leftAt.set(key, this.#frontier);
-    if (this.#memberships.delete(key)) this.#intervals.ended(key, this.#leaving.get(key) ?? 0);
+    this.#intervals.left(pair(member, channel), { nextGeneration, frontier: this.#frontier });
   }
 
   /** That was granted, and nothing that it has asked for earlier may undo it. */
   lastWord(member: LifecycleKey, channel: string, wish: Wish): void {
-    if (wish === 'join') this.#leaving.delete(pair(member, channel));
+    if (wish === 'join') this.#intervals.stays(pair(member, channel));
     this.#words.granted(pair(member, channel), wish);
   }
 
@@ -211,7 +192,7 @@ export class Ledger {
    */
   surfaced(member: LifecycleKey, seq: number, dropsLeft = false): void {
     const channel = this.posts.get(seq)?.channel ?? '';
-    if (dropsLeft && seq <= (this.#leftAt.get(pair(member, channel)) ?? 0))
+    if (dropsLeft && seq <= (this.#intervals.lastLeave(pair(member, channel))?.frontier ?? 0))
       this.judge(broken('nothing after a leave', `${seq} on ${channel} surfaced for ${member}`));
     const seen = this.#surfaced.get(member) ?? new Set();
     this.#surfaced.set(member, seen);
@@ -284,8 +265,7 @@ export class Ledger {
     const entry = parseEntryId(id);
     if (entry === undefined || this.isAcked(id) || this.#retiring.has(entry.member)) return false;
     if (channel === LIVE) return this.mentions.owedTo.has(entry.member);
-    const key = pair(entry.member, channel);
-    return this.#memberships.get(key)?.generation === entry.generation && !this.#leaving.has(key);
+    return this.#intervals.isOwed(pair(entry.member, channel), entry.generation);
   }
 
   /** A power loss took what a stream had stored last, and brought back what had been removed. */
@@ -364,7 +344,8 @@ export class Ledger {
     if (this.#retired.has(member)) return broken('nothing after a retirement', what);
     if (this.#paused?.member === member && (this.#paused.channel ?? post.channel) === post.channel)
       return broken('nothing on hold', what);
-    if (generation > 0 ? generation < (this.#leftBelow.get(key) ?? 0) : this.mentions.left.has(id))
+    const { nextGeneration = 0 } = this.#intervals.lastLeave(key) ?? {};
+    if (generation > 0 ? generation < nextGeneration : this.mentions.left.has(id))
       return broken('nothing after a leave', what);
     if (generation === 0 && !isMentioned(member, post))
       return broken('nothing without a mention', what);
@@ -391,9 +372,8 @@ export class Ledger {
           missing.push(`${post.seq} on ${post.channel} for ${member} (${why})`);
       }
     };
-    for (const [key, m] of this.#memberships) {
+    for (const [key, m] of this.#intervals.owed()) {
       const [member = '', channel = ''] = key.split(' ');
-      if (this.#leaving.has(key)) continue;
       look(member, (post) => post.channel === channel && post.seq > m.joinCursor);
     }
     // Nobody can be told of a mention that nobody has read.
