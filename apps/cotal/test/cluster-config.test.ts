@@ -109,6 +109,11 @@ describe('with TLS', () => {
       () => flagsOf(makeCertificates({ host: 'a*.example.org' })),
       /not for a\./,
     ],
+    [
+      'a key that no broker takes',
+      () => flagsOf(makeCertificates({ host: '*.example.org', keyType: 'ed448' })),
+      /type ed448/,
+    ],
     ['another authority', () => ({ ...flagsOf(), tlsCa: makeCertificates().caFile }), /authority/],
     ['no authority', () => ({ tlsCert: [all.certFile], tlsKey: [all.keyFile] }), /go together/],
     ['no certificate', () => ({ tlsFirst: true }), /go together/],

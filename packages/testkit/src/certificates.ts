@@ -16,6 +16,8 @@ export interface CertificateWishes {
   readonly host?: string;
   /** One of -1 days is expired. */
   readonly days?: number;
+  /** Of all keys, as OpenSSL names it. Default: on the curve P-256. */
+  readonly keyType?: string;
   /** Its extended key usage, as OpenSSL names it. */
   readonly purpose?: string;
   /** The same of its root. */
@@ -30,7 +32,8 @@ export function makeCertificates(o: CertificateWishes = {}): Certificates {
   const dir = makeDir('tls');
   const at = (name: string): string => join(dir, name);
   const openssl = (...args: string[]) => execFileSync(OPENSSL, args, { cwd: dir, stdio: 'pipe' });
-  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
+  const type = o.keyType ? [o.keyType] : ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1'];
+  const key = ['-newkey', ...type, '-nodes'];
   const issue = (
     name: string,
     subject: string,
