@@ -90,6 +90,11 @@ export class RightsSettler {
     const { rights, registry, gaps, holds, leaves, markers } = this.#p;
     this.#offs.push(
       rights.view.onChange((member) => this.#changed(member)),
+      // The first write of a join may land long after its daemon has died.
+      registry.onChange((_, member, row) => {
+        if (row?.state === 'joining' && rights.rowOf(member)?.retiredAt !== undefined)
+          this.#changed(member);
+      }),
       this.#p.onRestored(() => void this.#lookAgain()),
     );
     const [owners, marked] = await Promise.all([this.#owners(), markers.members()]);

@@ -5,10 +5,15 @@ import { RightsSettler, type SettlerParts } from '../src/rights-settler.ts';
 
 const ROWS = 10_000;
 const leaves = { forget: async () => done(undefined) };
+const registry = {
+  onChange: () => () => {},
+  retire: async () => ({ ok: true, data: { disposed: 0 } }),
+};
 /** The parts that no test here looks at. */
 const quiet = {
   markers: { members: async () => new Set(), expire: async () => {} },
   leaves,
+  registry,
   onRestored: () => () => {},
   memberships: { expireMarkers: async () => {} },
   serves: () => true,
@@ -107,7 +112,9 @@ test('what waits for a member that is retired goes before its memberships end, a
         return done(disposed);
       },
     },
+    ...quiet,
     registry: {
+      ...registry,
       hasRowOf: () => true,
       retire: async () => {
         read += 50 * waiting;
@@ -124,7 +131,6 @@ test('what waits for a member that is retired goes before its memberships end, a
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
     entries: { members: nobody },
-    ...quiet,
     log: { info: (line: object) => told.push(line) },
   };
   const settler = new RightsSettler(parts as unknown as SettlerParts);
@@ -166,7 +172,6 @@ describe('while retirements are cleaned up that take long, or never end', () => 
         dispose: async ({ member }: { member: LifecycleKey }) =>
           stuck.disposal.has(member) ? never : done(0),
       },
-      registry: { retire: async () => ({ ok: true, data: { disposed: 0 } }) },
       fanOut: { forget: () => {}, settle: async () => done(undefined) },
       gaps: leaves,
       holds: leaves,
@@ -236,7 +241,7 @@ async function afterRetirement() {
   onTestFinished(() => void vi.useRealTimers());
   const mia: LifecycleKey = `local.mia.${'u'.repeat(26)}`;
   const row = { retiredAt: 1 };
-  const store = { waiting: 1, isAnswering: true, comesBack: () => {} };
+  const store = { waiting: 1, isAnswering: true, comesBack: () => {}, rowLands: () => {} };
   const parts = {
     rights: {
       view: { entries: () => [[mia, { value: row }]], onChange: () => () => {} },
@@ -251,7 +256,6 @@ async function afterRetirement() {
         return done(count);
       },
     },
-    registry: { retire: async () => ({ ok: true, data: { disposed: 0 } }) },
     fanOut: { forget: () => {}, settle: async () => done(undefined) },
     gaps: { forget: async () => done(undefined) },
     holds: { forget: async () => done(false) },
@@ -259,6 +263,13 @@ async function afterRetirement() {
       members: async () => (store.isAnswering ? done(new Map([[mia, 1]])) : unknown('not yet')),
     },
     ...quiet,
+    registry: {
+      ...registry,
+      onChange: (listener: (channel: string, member: LifecycleKey, row: object) => void) => {
+        store.rowLands = () => listener('team', mia, { state: 'joining' });
+        return () => {};
+      },
+    },
     onRestored: (listener: () => void) => {
       store.comesBack = listener;
       return () => {};
@@ -287,5 +298,14 @@ test('what a killed broker brings back of a retired member goes as soon as it an
   await vi.advanceTimersByTimeAsync(3_000);
   store.isAnswering = true;
   await vi.advanceTimersByTimeAsync(1_000);
+  expect(store.waiting).toBe(0);
+});
+
+test('a membership that lands later still, from a daemon that has died, is ended too', async () => {
+  const store = await afterRetirement();
+  await vi.advanceTimersByTimeAsync(60_000);
+  store.waiting = 1;
+  store.rowLands();
+  await vi.advanceTimersByTimeAsync(0);
   expect(store.waiting).toBe(0);
 });

@@ -48,7 +48,7 @@ export interface JoinState {
   waiting: boolean;
   attempts: number;
   leaveFailed: boolean;
-  /** A leave got no answer. Carried out late, it voids the claim of the next join. */
+  /** A leave got no answer, or may have been another process'. Carried out late, it voids the claim of the next join. */
   mayHaveLeft: boolean;
   reason: Reason | undefined;
 }
@@ -129,7 +129,7 @@ export const initialJoin = (channel: string): JoinState => ({
   waiting: false,
   attempts: 0,
   leaveFailed: false,
-  mayHaveLeft: false,
+  mayHaveLeft: true,
   reason: undefined,
 });
 
@@ -185,6 +185,7 @@ function learn(s: JoinState, e: JoinEvent): void {
       const isGone = s.membership === 'held' && !e.isMember;
       if (isOther) s.class = e.class;
       if (isGone) s.membership = 'maybe';
+      s.mayHaveLeft ||= isGone;
       if (!isOther && !isGone) s.frontier = e.frontier ?? s.frontier;
       return;
     }

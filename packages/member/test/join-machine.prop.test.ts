@@ -336,3 +336,12 @@ test.each([
   for (const event of events) stepJoin(s, event);
   expect(reportOf(s)).toMatchObject({ durable: true, lost });
 });
+
+test.each([
+  ['an earlier process', []],
+  ['another process', [joined, { type: 'seen', class: 'durable', frontier: 44, isMember: false }]],
+] as [string, JoinEvent[]][])('so does one behind the leave of %s', (_, between) => {
+  const late: JoinEvent = { type: 'joined', generation: 3, joinCursor: 45, lost: undefined };
+  const { s } = play({ type: 'join' }, listed(), { type: 'subscribed' }, ...between, late);
+  expect(reportOf(s)).toMatchObject({ durable: true, lost: { from: 41, to: 45 } });
+});

@@ -8,7 +8,7 @@ import {
 } from '@plane3/protocol';
 import type { Asked, Event, Failure, RequestId, Retirement, State, Task } from './model.ts';
 import { isCount, membershipKey } from './row.ts';
-import { answer, failure, isOpenEnded, newTask, type Out } from './task.ts';
+import { answer, failure, isOpenEnded, newTask, type Out, rowOf } from './task.ts';
 import { advance, takeNext, yieldToQueue } from './work.ts';
 
 type Request = Extract<Event, { kind: 'join-asked' | 'leave-asked' | 'retire-asked' }>;
@@ -129,9 +129,8 @@ export function boundOver(s: State, request: RequestId, out: Out): void {
   const why = t.why === '' ? '' : `: ${t.why}`;
   if (isAskedBy(t.asked, request)) {
     t.asked = undefined;
-    // No row says of a leave which ends no membership that it was begun.
-    if (t.mentions !== undefined) late('unknown', `not finished in time, ask again${why}`);
-    else if (open || t.wrote) late('unknown', `not finished in time, it goes on${why}`);
+    if (open || t.wrote || t.mentions !== undefined)
+      late('unknown', `not finished in time, ${goesOn(s, t) ? 'it goes on' : 'ask again'}${why}`);
     else late('not-executed', `could not be begun in time${why}`);
     if (open || t.wrote) yieldToQueue(s, t, out);
     else takeNext(s, t, out);
@@ -140,6 +139,10 @@ export function boundOver(s: State, request: RequestId, out: Out): void {
   removeFrom(t, request);
   late(open ? 'unknown' : 'not-executed', `its turn did not come in time${why}`);
 }
+
+/** Also in another process: of a leave only once the row says so, and none does where it ends no membership. */
+const goesOn = (s: State, t: Task): boolean =>
+  t.goal !== 'leave' || (t.wrote && rowOf(s, t)?.row.state === 'leaving');
 
 const isAskedBy = (a: Asked | undefined, request: RequestId): boolean =>
   a !== undefined && a.goal !== 'remove' && a.request === request;

@@ -206,7 +206,9 @@ function close(s: State, t: Task, row: MembershipRow, out: Out): void {
       return;
     }
     const leaveCursor = leaveCursorOf(row, t.positions.frontier);
-    write(s, t, { ...row, state: 'closed', leaveCursor, writer: s.writer, past: [] }, out);
+    // A leave that has found it `leaving` goes on as if it had found it closed: mentions may have come in between.
+    const put = t.goal === 'leave' && !t.wrote ? writeAside : write;
+    put(s, t, { ...row, state: 'closed', leaveCursor, writer: s.writer, past: [] }, out);
     return;
   }
   // An interval of an earlier channel stream has no end in the present one.
@@ -245,7 +247,7 @@ function seal(s: State, t: Task, row: MembershipRow | undefined, out: Out): void
   writeAside(s, t, row, out);
 }
 
-/** Not by `write`: it changes no membership, so the leave has ended none by it. */
+/** Not by `write`: the leave has ended no membership by it. */
 function writeAside(s: State, t: Task, row: MembershipRow | undefined, out: Out): void {
   t.write = { row: row && { ...row, writer: s.writer }, expected: rowOf(s, t)?.revision ?? 0 };
   advance(s, t, out);

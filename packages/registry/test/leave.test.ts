@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { done, lifecycleKey, MENTION_GENERATION, unknown } from '@plane3/protocol';
 import { type Boundary, DEFAULT_SETTINGS } from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
-import { alice, bob, codeOf, dispose, Held, ok, Space, started } from './rig.ts';
+import { alice, bob, codeOf, dispose, Held, ok, Space, started, writing } from './rig.ts';
 
 const team = { lifecycle: alice, channel: 'team' };
 
@@ -175,6 +175,65 @@ describe('a leave that ends no membership', () => {
     closing.waiting.shift()?.go(done({ disposed: 0 }));
     ok(await joined);
   });
+});
+
+describe('a leave that finds the work of another', () => {
+  /** That one's process has died; the next is closing the row. */
+  async function behindDeath(since: (space: Space) => void) {
+    const space = new Space();
+    const never = { close: () => new Promise<never>(() => {}) };
+    const first = await started(space, { ports: { boundary: never } });
+    ok(await first.registry.join(team));
+    for (let i = 0; i < 3; i++) space.post('team');
+    void first.registry.leave(team);
+    await expect.poll(() => space.rowOf(alice, 'team')?.state).toBe('leaving');
+    await first.registry.stop();
+    since(space);
+    const closing = new Held<Boundary, { disposed: number }>();
+    const close = (b: Boundary) =>
+      b.generation === MENTION_GENERATION
+        ? Promise.resolve(done({ disposed: dispose(space, b) }))
+        : closing.call(b);
+    const p = await started(space, { ports: { boundary: { close } } });
+    const left = p.registry.leave(team);
+    await setImmediate();
+    return { space, p, left, goOn: () => closing.waiting.shift()?.go(done({ disposed: 3 })) };
+  }
+
+  it('ends the mentions that came in between, as it would a moment later', async () => {
+    const { space, left, goOn } = await behindDeath((space) => space.post('team'));
+    goOn();
+    expect(ok(await left)).toMatchObject({ leaveCursor: 4, disposed: 3 });
+    expect(space.closed).toMatchObject([{ generation: MENTION_GENERATION, leaveCursor: 4 }]);
+  });
+
+  it('names no place of an earlier channel stream', async () => {
+    const { left, goOn } = await behindDeath((space) => space.chat.recreate());
+    goOn();
+    expect(ok(await left).leaveCursor).toBe(0);
+  });
+
+  it('has to be asked again where its time is over before those', async () => {
+    const { p, left } = await behindDeath(() => {});
+    p.timers.run(DEFAULT_SETTINGS.answerWithinMs);
+    expect(await left).toMatchObject({ detail: expect.stringContaining('ask again') });
+  });
+});
+
+it.each([
+  [0, 'ask again'],
+  [1, 'ask again'],
+  [2, 'it goes on'],
+])('a leave that is stuck behind %i writes says “%s”', async (writes, said) => {
+  let room = Number.POSITIVE_INFINITY;
+  const store = writing((write) => (room-- > 0 ? write() : new Promise(() => {})));
+  const p = await started(new Space(), { store });
+  ok(await p.registry.join(team));
+  room = writes;
+  const left = p.registry.leave(team);
+  await setImmediate();
+  p.timers.run(DEFAULT_SETTINGS.answerWithinMs);
+  expect(await left).toMatchObject({ outcome: 'unknown', detail: expect.stringContaining(said) });
 });
 
 describe('a member whose leaves are slow', () => {
