@@ -11,11 +11,18 @@ import {
   samePrincipal,
 } from '@plane3/protocol';
 import { credentialEnd, ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
-import { type AdminLinks, Agents, expireTombstones, type IssuedAgent } from '@plane3/space/nats';
+import {
+  type AdminLinks,
+  type Agent,
+  Agents,
+  expireTombstones,
+  type IssuedAgent,
+} from '@plane3/space/nats';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { keptKey } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
+import { hasRevoked, isShutOut } from './kept-revoked.ts';
 import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
@@ -120,9 +127,17 @@ async function warnOfNamesake(
 }
 
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
-  const issued = await withAdmin(mesh, async (l) =>
-    proved(await agentsOf(mesh, l).renew(localPrincipal(actor))),
-  );
+  const issued = await withAdmin(mesh, async (links) => {
+    const agents = agentsOf(mesh, links);
+    const before = hasRevoked(links.trust) && proved(await agents.find(localPrincipal(actor)));
+    const wasOut = before && isShutOut(before, links.trust.revocations('space'));
+    const agent = proved(await agents.renew(localPrincipal(actor)));
+    if (wasOut)
+      mesh.out.warn(
+        `${actor} was shut out, and may read again: ${agent.row.allowSubscribe.join(' ') || 'no channel'}. If a restore has brought that back: cotal agent retire ${actor}, or cotal agent set ${actor} --read CH`,
+      );
+    return agent;
+  });
   syncStore(mesh);
   return issued;
 }
@@ -203,6 +218,10 @@ function listedRevocations({ root, space, out }: MeshContext): Record<string, nu
 export async function listAgents(mesh: MeshContext): Promise<void> {
   const agents = await withAdmin(mesh, async (l) => proved(await new Agents(l).list()));
   const revoked = listedRevocations(mesh);
+  const stateOf = (a: Agent): string => {
+    if (a.row.retiredAt !== undefined) return 'retired';
+    return isShutOut(a, revoked) ? 'revoked' : 'living';
+  };
   const value = agents.map((a) => ({
     principal: principalId(a.lifecycle),
     uid: a.lifecycle.uid,
@@ -214,6 +233,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     stream_info: a.row.streamInfo === true,
     expires_at: isoOf(credentialEnd(a.row, revoked)),
     retired_at: isoOf(a.row.retiredAt),
+    state: stateOf(a),
   }));
   mesh.out.data(value, () =>
     table(
@@ -224,7 +244,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
         [...a.read, ...(a.stream_info ? ['(stream info)'] : [])].join(' '),
         [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),
         a.expires_at ?? '',
-        a.retired_at === null ? 'living' : 'retired',
+        a.state,
       ]),
     ),
   );

@@ -8,7 +8,7 @@ import type { Context, MeshContext } from './context.ts';
 import { Holder, lookAtSeats } from './holder.ts';
 import { exitReason } from './last-words.ts';
 import { type ShardReport, shardReport } from './shards.ts';
-import { spawnSelf } from './spawn.ts';
+import { ownArgs, spawnSelf } from './spawn.ts';
 
 /** A daemon that does not serve within this is reported as not serving. */
 export const SERVE_TIMEOUT_MS = 20_000;
@@ -138,7 +138,7 @@ async function startOrFind(mesh: MeshContext, o: DaemonWishes): Promise<Serving>
   const left = await readPidFile(mesh.paths.deliveryPid);
   if (left.kind === 'record' && left.standing !== 'proved-ours')
     await removePidRecord(mesh.paths.deliveryPid, left.record);
-  const args = ['deliver', '--space', mesh.space, '--root', mesh.root];
+  const args = ownArgs('deliver', mesh);
   if (o.acceptRecreated) args.push('--on-recreated', 'restart');
   if (o.shards !== undefined) args.push('--shards', String(o.shards));
   const child = spawnSelf(args, { stderrFile: mesh.paths.deliveryLog });

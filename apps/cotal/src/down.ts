@@ -1,10 +1,18 @@
 import { rm } from 'node:fs/promises';
-import { findBroker, readPidFile, removePidRecord, runningOf, stopProcess } from '@plane3/broker';
+import {
+  findBroker,
+  readPidFile,
+  removePidRecord,
+  runningOf,
+  STOP_GRACE_MS,
+  stopProcess,
+} from '@plane3/broker';
 import { recordedDaemons } from '@plane3/deliveryd';
 import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
 import { type Context, openMeshContext } from './context.ts';
+import { type LeftBehind, leftBehind } from './left-behind.ts';
 import { inTurn } from './mesh-lock.ts';
 import { takeTurnIfRoom } from './turns.ts';
 import { stopOwnBroker } from './unsynced.ts';
@@ -31,7 +39,8 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
   // An `up` that was interrupted before it recorded the mesh has left a broker all the same.
   const isLeft =
     readMeshRecord(ctx.root, ctx.space) === undefined &&
-    (await findBroker(ctx.paths.brokerPid)).kind !== 'absent';
+    ((await findBroker(ctx.paths.brokerPid)).kind !== 'absent' ||
+      (await leftBehind(ctx)) !== undefined);
   const mesh = isLeft ? undefined : openMeshContext(ctx);
   const supervisor = await stopSupervisor(ctx, o);
   if (!o.keepBroker) await stopStarting(ctx);
@@ -58,6 +67,19 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
   return ERRORS['not-serving'].exitCode;
 }
 
+async function stopBehind(left: LeftBehind, o: { readonly keepBroker: boolean }): Promise<Stopped> {
+  const stop = async (all: LeftBehind['daemon'], graceMs: number): Promise<Part> =>
+    worstOf(await Promise.all(all.map((p) => stopProcess(p, { graceMs })))) ?? 'was-gone';
+  return {
+    daemon: await stop(left.daemon, DAEMON_GRACE_MS),
+    manager: await stop(left.manager, MANAGER_GRACE_MS),
+    broker: o.keepBroker ? 'kept' : await stop(left.broker, STOP_GRACE_MS),
+  };
+}
+
+const worstOf = (ends: readonly Part[]): Part | undefined =>
+  (['killed', 'stopped'] as const).find((how) => ends.includes(how));
+
 /** A broker may read its store for an hour, and whoever waits for it has the turn so long. */
 export async function stopStarting(ctx: Context): Promise<void> {
   const found = await findBroker(ctx.paths.brokerPid);
@@ -72,10 +94,12 @@ export async function stopAll(
 ): Promise<Stopped> {
   const { paths, out } = ctx;
   out.step('the daemon takes back what is unconfirmed, then the rest stops');
+  const behind = await leftBehind(ctx);
+  if (behind !== undefined) return stopBehind(behind, o);
   const starting = await stopStartingDaemon(paths.deliveryStartingPid);
   const recorded = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
   const all = [starting, recorded, ...(await stopOtherDaemons(paths.deliveryPid))];
-  const daemon = (['killed', 'stopped'] as const).find((how) => all.includes(how)) ?? recorded;
+  const daemon = worstOf(all) ?? recorded;
   const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
   let broker: Part = 'kept';
   if (record?.broker === 'external') broker = 'not-ours';

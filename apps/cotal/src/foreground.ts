@@ -13,6 +13,7 @@ import type { Context } from './context.ts';
 import { type DaemonProcess, daemonProcess, followedDaemon } from './daemon-step.ts';
 import { stopAll, stopStarting } from './down.ts';
 import { lastWords } from './last-words.ts';
+import { leftBehind } from './left-behind.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { watchForRepairs } from './repair-watch.ts';
 import { RestartPolicy, STEADY_MS } from './restart-policy.ts';
@@ -69,7 +70,8 @@ const goesOn = async (ctx: Context, code: ErrorCode): Promise<boolean> =>
 
 const runsAlready = async (ctx: Context): Promise<boolean> =>
   (await findBroker(ctx.paths.brokerPid)).kind === 'running' ||
-  (await daemonProcess(ctx)).kind === 'running';
+  (await daemonProcess(ctx)).kind === 'running' ||
+  (await leftBehind(ctx)) !== undefined;
 
 /** One process follows a mesh: of two, one would start again what the other stops. */
 export const claim = (ctx: Context): Promise<PidRecord> =>

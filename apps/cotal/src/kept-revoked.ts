@@ -4,6 +4,7 @@ import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
 import {
   type AdminLinks,
+  type Agent,
   endForbiddenReads,
   missedRevocations,
   unheardBrokers,
@@ -21,6 +22,10 @@ const REVOCATIONS_LOOK_MS = 5_000;
 
 export const hasRevoked = (trust: Trust): boolean =>
   Object.keys(trust.revocations('space')).length > 0;
+
+/** It has rights, and each key that its row knows of is revoked. */
+export const isShutOut = ({ row }: Agent, revoked: Readonly<Record<string, number>>): boolean =>
+  row.retiredAt === undefined && row.keys.every((k) => k.key in revoked);
 
 /** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
 export function unreadRevocations({ root, space }: MeshContext): string | undefined {

@@ -34,6 +34,12 @@ export function requireOwnMesh(file: string): void {
   });
 }
 
+/** By these a part of the mesh is started, and known again when its record is gone. */
+export const ownArgs = (
+  verb: 'deliver' | 'manager',
+  { space, root }: { readonly space: string; readonly root: string },
+): string[] => [verb, '--space', space, '--root', root];
+
 /**
  * Starts another verb of this very program, detached: it outlives the terminal. What it writes to
  * standard error before its own log is open goes to `stderrFile`.

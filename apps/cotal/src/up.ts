@@ -18,6 +18,7 @@ import {
   unservedShards,
 } from './daemon-step.ts';
 import { inForeground } from './foreground.ts';
+import { requireNoneBehind } from './left-behind.ts';
 import { requireToldAgain } from './made-before.ts';
 import { inTurn } from './mesh-lock.ts';
 import { proved } from './proved.ts';
@@ -39,6 +40,8 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
   let serves = true;
   const start = (isFirst: boolean): Promise<void> =>
     inTurn(ctx, async () => {
+      if (isFirst) await requireNoneBehind(ctx);
+      else openMeshContext(ctx); // in place of one that is gone it would make another, by the defaults
       // Started again as recorded: what the flags of the first start said is in the record by now.
       const wanted = decideRecord(ctx, isFirst ? flags : {});
       const isNew = readMeshRecord(ctx.root, ctx.space) === undefined;

@@ -33,7 +33,7 @@ import { requireSameMesh, wasStored } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
 import { onceFormed, onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
-import { spawnSelf } from './spawn.ts';
+import { ownArgs, spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
 import { requireLoaded } from './torn-store.ts';
 import { syncStore } from './unsynced.ts';
@@ -209,8 +209,7 @@ function against(found: readonly StreamReport[], now: StreamReport): StreamRepor
 async function ensureManager(mesh: MeshContext): Promise<ManagerStep> {
   const known = await runningOf(mesh.paths.managerPid);
   if (known !== undefined) return { pid: known.pid, started: false };
-  const args = ['manager', '--space', mesh.space, '--root', mesh.root];
-  const child = spawnSelf(args, { stderrFile: mesh.paths.managerLog });
+  const child = spawnSelf(ownArgs('manager', mesh), { stderrFile: mesh.paths.managerLog });
   const untilMs = performance.now() + MANAGER_TIMEOUT_MS;
   while (performance.now() < untilMs && child.exitCode === null) {
     const begun = await runningOf(mesh.paths.managerPid);

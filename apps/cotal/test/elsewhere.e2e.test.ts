@@ -2,7 +2,8 @@ import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
 import { readBackupSet, readMeshRecord, spacePaths, writeBackupSet } from '@plane3/space';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { startNats } from '@plane3/testkit';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
 
 /** One that this root neither starts nor stops; several of a cluster stand in one text. */
@@ -81,6 +82,9 @@ describe('a mesh on a broker elsewhere', () => {
     const back = await restoreAt(address);
     expect([back.code, back.stderr]).toEqual([0, expect.not.stringContaining('error')]);
     await other.run('restore', folder, '--server', '127.0.0.1:1'); // is not recorded
+    const open = await startNats();
+    onTestFinished(() => open.stop());
+    expect((await restoreAt(open.url)).stderr).toContain('no broker of this mesh');
     const moved = `nats://localhost:${address.split(':')[1]}`;
     const tried = await other.run('restore', folder, '--server', moved, '--dry-run');
     expect(tried.stdout).toMatch(new RegExp(`--older .*--server ${moved}`));

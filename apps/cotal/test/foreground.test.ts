@@ -27,7 +27,11 @@ afterEach(() => {
 vi.hoisted(() => vi.resetModules());
 afterAll(() => void vi.resetModules());
 const child = vi.hoisted(() => ({ pid: 1, exitCode: null, signalCode: null, kill: vi.fn() }));
-vi.mock('../src/spawn.ts', () => ({ spawnSelf: () => child, requireOwnMesh: () => {} }));
+vi.mock('../src/spawn.ts', async (real) => ({
+  ...(await real<object>()),
+  spawnSelf: () => child,
+  requireOwnMesh: () => {},
+}));
 
 it('of two that begin at once one follows the mesh', async () => {
   const both = await Promise.allSettled([claim(ctx), claim(ctx)]);

@@ -138,12 +138,21 @@ async function restoredOntoNew(backup: string, since: () => Promise<unknown> = a
   return mesh.run('restore', folder);
 }
 
-test('a restore tells a new one of revoked keys, and names who was retired since', async () => {
+test('a restore tells a new one of revoked keys, and keeps out who was retired or narrowed since', async () => {
   await mesh.ok('up');
-  for (const name of ['gone', 'stays']) await mesh.ok('agent', 'add', name, '--read', 'team');
-  const { code, stderr } = await restoredOntoNew('first', () => mesh.ok('agent', 'retire', 'gone'));
-  expect([code, stderr]).toEqual([0, expect.stringContaining('not revoked: gone.')]);
+  for (const name of ['gone', 'less', 'stays']) await mesh.ok('agent', 'add', name, '--read', '>');
+  const { code, stderr } = await restoredOntoNew('first', async () => {
+    await mesh.ok('agent', 'retire', 'gone');
+    await mesh.ok('agent', 'set', 'less', '--read', 'team');
+  });
+  expect([code, stderr]).toEqual([0, expect.stringContaining('not revoked: gone, less.')]);
   expect(await eveDials()).toBe('credential-refused');
+  // The daemon would hand over to that key by the rights that are back.
+  await expect(dial(credentialOf('less'))).rejects.toMatchObject({ code: 'credential-refused' });
+  await mesh.ok('up');
+  expect((await mesh.run('agent', 'list')).stdout).toMatch(/gone .* revoked\b/);
+  expect((await mesh.run('agent', 'renew', 'gone')).stderr).toContain('was shut out');
+  expect((await mesh.run('agent', 'renew', 'stays')).stderr).not.toContain('was shut out');
 });
 
 async function anewWith(text: string): Promise<void> {

@@ -53,6 +53,32 @@ test('so is one that has left a link behind, as after a move to another disk', a
   await mesh.ok('down');
 });
 
+test('nothing is made at the place of one that is gone while it runs, and `down` finds what is left', async () => {
+  const [mesh, other] = await running();
+  const backup = path.join(other.root, 'backup');
+  await mesh.ok('backup', backup);
+  rmSync(folderOf(mesh), { recursive: true, maxRetries: 5 });
+  await expectRefused(mesh, ['up', 'up --open', `restore ${backup}`], 'still run');
+  expect((await other.run('down')).code).toBe(2);
+  rmSync(mesh.root, { recursive: true, maxRetries: 5 });
+  expect(await mesh.ok('down')).toMatchObject({
+    daemon: 'stopped',
+    manager: 'stopped',
+    broker: 'stopped',
+  });
+  await mesh.ok('restore', backup);
+});
+
+test('in the foreground it ends with all that it has started, and makes no other by the defaults', async () => {
+  const [mesh, other] = [new Mesh(), new Mesh()];
+  for (const m of [other, mesh]) onTestFinished(() => m.end());
+  const follower = mesh.start('up', '--foreground');
+  await follower.waitFor(/^daemon +serving/);
+  renameSync(folderOf(mesh), folderOf(other));
+  expect((await follower.exit()).code, follower.stderr).toBe(2);
+  expect((await mesh.run('down')).stderr).toContain('no such space');
+});
+
 test('a stopped mesh that was copied and has run mixes with no later backup of the original', async () => {
   const [mesh, cold] = await running();
   const [before, after] = [path.join(mesh.root, 'before'), path.join(mesh.root, 'after')];

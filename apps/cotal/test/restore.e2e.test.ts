@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
+  existsSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -25,6 +26,7 @@ import {
 } from '@plane3/space';
 import { expect, it, onTestFinished } from 'vitest';
 import { markRoot } from '../src/backup/cut-off.ts';
+import { namesIn } from '../src/names-in.ts';
 import { proved } from '../src/proved.ts';
 import { accountsFolder, streamFolder } from '../src/store-files.ts';
 import { LARGE, meshes, names, posterOf, prefix, SMALL, streams } from './backups.ts';
@@ -45,6 +47,9 @@ it.each(['chat', 'inbox'])('a backup whose %s fits no disk changes nothing', asy
   for (const m of [mesh, other])
     expect(await m.run('restore', folder, '--older')).toMatchObject(refusal);
   expect(new TrustStore(other.root).state('main')).toBe('absent');
+  // By those it would act in the mesh that was copied.
+  const { meshRecord, agentsFolder } = spacePaths(other.root, 'main');
+  expect([existsSync(meshRecord), namesIn(agentsFolder)]).toEqual([false, []]);
   await mesh.ok('up');
   await expect.poll(() => mesh.ok('pending', 'bob')).toMatchObject({ pending: 1 });
 });

@@ -20,8 +20,9 @@ import {
   type MeshContext,
 } from '../context.ts';
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
-import { hasRevoked, tellMissed } from '../kept-revoked.ts';
+import { hasRevoked, isShutOut, tellMissed } from '../kept-revoked.ts';
 import { namesIn } from '../names-in.ts';
+import { onceReady } from '../once-ready.ts';
 import { proved } from '../proved.ts';
 import { accountsFolder, hasStreams } from '../store-files.ts';
 import { hasOlderKeys, markOlderKeys, markRoot, unmarkRoot } from './cut-off.ts';
@@ -52,8 +53,9 @@ export const storedAccounts = ({ paths: { jetStreamFolder: store } }: Context): 
 /**
  * Into a root that has no such space; what it still has is newer. The trust file is the first of a backup
  * and is put last: cut off before it, all of this is done again, or revoked keys would be let in.
+ * Answers how to take it back, for a restore that cannot be made in this root and has changed no stream.
  */
-export function putKeys(ctx: Context, set: BackupSet): void {
+export function putKeys(ctx: Context, set: BackupSet): () => void {
   const stored = storedAccounts(ctx);
   const trust = copiedTrust(ctx, set);
   if (stored.length > 0 && !stored.some((account) => trust?.includes(account)))
@@ -64,11 +66,16 @@ export function putKeys(ctx: Context, set: BackupSet): void {
   ensureSecretFolder(ctx.paths.revokedFolder);
   // Of an agent that was retired and added again since, the file written last would count.
   const known = new Set<string | undefined>(knownAgents(ctx));
-  putFiles(
-    filesOf(ctx, set).filter(
-      ({ target }) => !existsSync(target) && !known.has(lifecycleOfFile(target)?.actor),
-    ),
+  const files = filesOf(ctx, set).filter(
+    ({ target }) => !existsSync(target) && !known.has(lifecycleOfFile(target)?.actor),
   );
+  const record = [ctx.paths.meshRecord].filter((file) => !existsSync(file));
+  putFiles(files);
+  // With the record and an agent's credential this root would act in the mesh that was copied.
+  return () => {
+    for (const file of [...files.map((f) => f.target), ...record]) rmSync(file, { force: true });
+    unmarkRoot(ctx.paths);
+  };
 }
 
 /** The first is written last, and is the newest also where the file system's clock ticks rarely. */
@@ -79,12 +86,6 @@ function putFiles(files: readonly { target: string; bytes: Buffer }[]): void {
     const at = new Date(nowMs - place);
     utimesSync(target, at, at);
   }
-}
-
-/** Of a restore that cannot be made in this root, and has changed no stream. */
-export function takeKeysBack({ paths }: Context): void {
-  rmSync(paths.trustFile);
-  unmarkRoot(paths);
 }
 
 export function requireSameKeys(ctx: Context, set: BackupSet): void {
@@ -191,18 +192,26 @@ async function tellBroker({ mesh, links }: Restoring, bringsContent: boolean): P
   }
 }
 
-/** Behind rights that were put back. A new key of such an agent would have what was taken from it. */
-export async function nameShutOut({ mesh, links }: Restoring): Promise<void> {
+/**
+ * Behind rights that were put back. Whose keys of that time are all revoked was retired or narrowed since, and any other key would
+ * have what was taken from it: the daemon goes by the rights (ADR 127).
+ */
+export async function keepShutOut(r: Restoring): Promise<void> {
+  const { mesh, links } = r;
   if (!hasRevoked(links.trust)) return;
   const revoked = links.trust.revocations('space');
-  const agents = await new Agents(links).list();
-  const names = (agents.kind === 'done' ? agents.value : [])
-    .filter(({ row }) => row.retiredAt === undefined && row.keys.every((k) => k.key in revoked))
-    .map((a) => a.lifecycle.actor);
-  if (names.length > 0)
-    mesh.out.warn(
-      `these have rights again, and no key that is not revoked: ${names.join(', ')}. Who was retired or narrowed since has to be so again, before it gets a new credential`,
-    );
+  const vault = await links.get('operator-vault');
+  const out = proved(await onceReady(vault, () => new Agents(links).list()))
+    .filter((a) => isShutOut(a, revoked))
+    .map((a) => a.lifecycle);
+  if (out.length === 0) return;
+  const files = agentFiles(mesh).filter((f) => out.some((o) => o.uid === f.lifecycle.uid));
+  for (const k of issuedKeys(await readFiled(files)))
+    links.trust.revoke('space', k.publicKey, k.expiresAtMs);
+  await tellBroker(r, false);
+  mesh.out.warn(
+    `these have rights again, and no key that is not revoked: ${out.map((o) => o.actor).join(', ')}. Who was retired or changed since has to be so again: cotal agent retire NAME, cotal agent set NAME --read CH`,
+  );
 }
 
 /** The credentials of agents that a backup has. */

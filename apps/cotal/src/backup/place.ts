@@ -1,8 +1,10 @@
 import { isAddressHere, isPortTaken } from '@plane3/broker';
-import { Plane3Error } from '@plane3/protocol';
+import { causeOf, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, writeMeshRecord } from '@plane3/space';
+import { type AdminLinks, missedRevocations } from '@plane3/space/nats';
 import { HOST, transportKept } from '../broker-step.ts';
 import type { Context } from '../context.ts';
+import { onceReady } from '../once-ready.ts';
 import { withHelp } from '../other-help.ts';
 
 /** Where a restored mesh is: as its root says, else as its backup does. */
@@ -19,6 +21,28 @@ export function movedTo(record: MeshRecord, server: string): MeshRecord {
   if (record.transport.kind === 'plain' && server.includes('tls://'))
     throw transportKept('has no TLS', 'name its brokers as nats://HOST:PORT');
   return { ...record, server };
+}
+
+/** An open broker lets everybody in, and its streams would pass for those of this mesh. */
+export async function requireOfMesh(links: AdminLinks, server: string): Promise<void> {
+  const help =
+    'name brokers that were made with the keys of this root: cotal cluster-config FOLDER --node HOSTS';
+  const link = await links.get('claims-pusher').catch(async (e: unknown) => {
+    if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
+    // One of this mesh may have an older `$SYS` key.
+    await links.get('operator-vault').catch((f: unknown) => {
+      throw withHelp(f, 'credential-refused', help);
+    });
+  });
+  if (link === undefined) return;
+  const known = await onceReady(link, () =>
+    missedRevocations(link, links.trust, { learns: false }),
+  );
+  if (known.kind !== 'done')
+    throw new Plane3Error('failed-precondition', {
+      detail: `${server} is no broker of this mesh, or does not say so: ${causeOf(known)}`,
+      help,
+    });
 }
 
 export function recordMove(ctx: Context, before: MeshRecord, moved: MeshRecord): void {

@@ -24,6 +24,7 @@ import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
+import { requireNoneBehind } from '../left-behind.ts';
 import { noteIfRevocationsLost, revokeAnew } from '../lost-revocations.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ensureDurables } from '../missing-durables.ts';
@@ -55,15 +56,14 @@ import {
 import { forksOf } from './forks.ts';
 import {
   addLaterKeys,
+  keepShutOut,
   meetNewerRights,
-  nameShutOut,
   putKeys,
   requireSameKeys,
   storedAccounts,
-  takeKeysBack,
 } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
-import { movedTo, recordFor, recordMove, withWayToBrokers } from './place.ts';
+import { movedTo, recordFor, recordMove, requireOfMesh, withWayToBrokers } from './place.ts';
 import {
   type Found,
   isForked,
@@ -104,6 +104,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
   if (f.server !== undefined) ctx.out.restoresAt(f.server);
   return inTurn(ctx, async () => {
     await requireStill(ctx);
+    await requireNoneBehind(ctx);
     const isNew = new TrustStore(ctx.root).state(ctx.space) === 'absent';
     if (isNew && f.dryRun)
       return report(
@@ -115,7 +116,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     let record = await recordFor(ctx, set.record);
     const moved = f.server === undefined ? undefined : movedTo(record, f.server);
     const wasCutOff = isRootMarked(ctx.paths);
-    if (isNew) putKeys(ctx, set);
+    const takeKeysBack = isNew ? putKeys(ctx, set) : () => {};
     requireSameKeys(ctx, set);
     const trust = new TrustStore(ctx.root).open(ctx.space);
     const needs = readNeeds(from, set.streams);
@@ -128,7 +129,7 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       agentsBytesMin: bytesNeeded(ctx.names, set.streams, 'space'),
       payloadBytesMax: payloadBytesFor(needs),
     }).catch((e: unknown) => {
-      if (isNew) takeKeysBack(ctx);
+      takeKeysBack();
       throw e;
     });
     try {
@@ -136,14 +137,17 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
       sealIfNew(mesh);
       const begin = (): void => moved && recordMove(ctx, record, moved);
       const job = { set, from, needs, begin, wasCutOff };
-      const back = await withAdmin(mesh, (links) => bringBack(mesh, links, job, f));
-      const isMoved = !f.dryRun && (moved ?? record).server !== record.server;
+      const isElsewhere = moved !== undefined && moved.server !== record.server;
+      const back = await withAdmin(mesh, async (links) => {
+        if (isElsewhere) await requireOfMesh(links, moved.server);
+        return bringBack(mesh, links, job, f);
+      });
       const hasKeys = areKeysBack || back.hasKeys;
       const code = report(ctx, set, { ...f, wasCutOff }, back.streams, hasKeys);
-      return isMoved ? 0 : code;
+      return isElsewhere && !f.dryRun ? 0 : code;
     } catch (e) {
       const isNoPlace = isPlane3Error(e) && ['resource-exhausted', 'lease-held'].includes(e.code);
-      if (isNew && isNoPlace) takeKeysBack(ctx);
+      if (isNoPlace) takeKeysBack();
       throw record.broker === 'external' ? withWayToBrokers(e) : e;
     } finally {
       // The mesh was stopped, and is again: a restore that is only tried leaves no process behind.
@@ -247,8 +251,8 @@ async function bringBack(
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   sync();
+  if (wasCutOff || replace.some((s) => s.role === 'acl')) await keepShutOut(keys);
   unmarkRoot(ctx.paths);
-  if (wasCutOff || replace.some((s) => s.role === 'acl')) await nameShutOut(keys);
   await requireCursorsWithin(links, ctx.names);
   return { streams: [...keep, ...done], hasKeys };
 }
