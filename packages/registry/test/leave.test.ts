@@ -208,7 +208,7 @@ describe('a leave that finds the work of another', () => {
   });
 
   it('names no place of an earlier channel stream', async () => {
-    const { left, goOn } = await behindDeath((space) => space.chat.recreate());
+    const { left, goOn } = await behindDeath((space) => space.chat.recreate('anew'));
     goOn();
     expect(ok(await left).leaveCursor).toBe(0);
   });
