@@ -244,3 +244,34 @@ test('a second process that does not read keeps two windows of what the first ha
   await expect.poll(() => idle.state().receiving.unconfirmed).toBe(10);
   await stop();
 });
+
+test('what it has dropped and the first has not confirmed is no "no mail", and comes again', async () => {
+  await beginWithLongAckWait('direct');
+  const idle = await world.member(bob);
+  await member.join('team');
+  for (let n = 0; n <= 130; n++) await poster.post('team', String(n));
+  for (let confirmed = 0; confirmed < 130; ) {
+    const { items } = await member.receive({ waitMs: 20_000 });
+    const rest = items.filter((i) => i.text !== '0');
+    await Promise.all(rest.map((i) => i.confirm()));
+    confirmed += rest.length;
+  }
+  await expect.poll(() => idle.state().counts.leftToOthers).toBe(3);
+  await eventually(async () => {
+    const { items, mail } = await idle.receive();
+    if (items.length === 0 && mail === 'answered') return 'no mail';
+    await Promise.all(items.filter((i) => i.text !== '0').map((i) => i.confirm()));
+    return items.find((i) => i.text === '0')?.text;
+  }).then((found) => expect(found).toBe('0'));
+});
+
+test('a post that was stored twice, and is with the host, leaves no doubt that there is no other', async () => {
+  await member.join('team');
+  const oneMoment = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
+  const both = [1, 2].map(() => poster.post('team', 'twice', { id: 'same', header: 'Other' }));
+  oneMoment.mockRestore();
+  await Promise.all(both);
+  await expect.poll(() => world.pending(bob)).toBe(2);
+  expect((await member.receive({ waitMs: 20_000 })).items).toHaveLength(1);
+  expect(await member.receive()).toMatchObject({ items: [], mail: 'answered' });
+});

@@ -23,6 +23,14 @@ export class Held {
     return [...this.#posts.values()].filter((p) => p.channel !== undefined).length;
   }
 
+  /** Of those posts at least: one that was stored twice is held once. */
+  get copies(): number {
+    let copies = 0;
+    for (const [seen, p] of this.#posts)
+      if (p.channel !== undefined) copies += Math.max(1, seen.tokens.length);
+    return copies;
+  }
+
   /** Of the posts alone: they take the daemon's window. */
   get postBytes(): number {
     let bytes = 0;

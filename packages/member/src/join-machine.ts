@@ -48,7 +48,7 @@ export interface JoinState {
   waiting: boolean;
   attempts: number;
   leaveFailed: boolean;
-  /** A leave got no answer, or may have been another process'. Carried out late, it voids the claim of the next join. */
+  /** A leave got no answer, or an earlier process may have sent one. Carried out late, it voids the claim of the next join. */
   mayHaveLeft: boolean;
   reason: Reason | undefined;
 }
@@ -185,7 +185,6 @@ function learn(s: JoinState, e: JoinEvent): void {
       const isGone = s.membership === 'held' && !e.isMember;
       if (isOther) s.class = e.class;
       if (isGone) s.membership = 'maybe';
-      s.mayHaveLeft ||= isGone;
       if (!isOther && !isGone) s.frontier = e.frontier ?? s.frontier;
       return;
     }
@@ -212,7 +211,9 @@ function answer(s: JoinState, e: Answer): void {
       s.listed = 'yes';
       s.class = e.class;
       s.frontier ??= e.frontier;
-      if (e.class === 'live') s.reason = undefined;
+      if (e.class !== 'live') return;
+      s.reason = undefined;
+      s.mayHaveLeft = false; // what is posted meanwhile is owed to nobody
       return;
     case 'list-failed':
       s.listed = 'failed';

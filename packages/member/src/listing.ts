@@ -7,6 +7,8 @@ const LIST_DEADLINE_MS = 2_000;
 const FRESH_MS = 5_000;
 /** A failed `list` is not asked again at once by every post. */
 const FAILED_FRESH_MS = 1_000;
+/** Before losses are acknowledged: that covers what another process of the member was listed since. */
+const LATEST_FRESH_MS = 250;
 
 /** Asks the daemon for memberships, losses and channels; one question at a time serves all. */
 export class Listing {
@@ -33,10 +35,11 @@ export class Listing {
     return this.ask();
   }
 
-  /** The answer to the last question if that came, however old; else a new one. */
+  /** The answer to the last question if that has just come; else a new one. */
   latest(): Promise<CallResult<ListData>> {
-    const answer = this.#asking === undefined ? this.#last?.answer : undefined;
-    return answer?.ok === true ? Promise.resolve(answer) : this.ask();
+    const l = this.#asking === undefined ? this.#last : undefined;
+    const isFresh = l?.answer.ok === true && performance.now() - l.atMs < LATEST_FRESH_MS;
+    return isFresh ? Promise.resolve(l.answer) : this.ask();
   }
 
   /** What was answered before a loss of the connection says nothing after it. */

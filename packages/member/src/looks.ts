@@ -25,6 +25,7 @@ export const NOT_AT_END: Asked = {
   reason: 'more waits behind what was no new message',
 };
 const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
+const NOT_HERE: Asked = { answered: false, reason: 'what was handed over is not in this process' };
 const NOT_BACK: Asked = { answered: false, reason: 'what was given back got no answer' };
 export const ABORTED: Asked = { answered: false, reason: 'the read was aborted' };
 export const both = (a: Asked, b: Asked): Asked => (a.answered ? b : a);
@@ -60,6 +61,8 @@ export class Looks {
   /** By the daemon's last answer. */
   #handedOver = 0;
   #asked: Asked | undefined;
+  /** For copies that are not here: once, until nothing is missing. Those that are held off would come for ever. */
+  #hasAskedAnew = false;
   #closed = false;
 
   constructor(ports: LooksPorts) {
@@ -236,6 +239,8 @@ export class Looks {
       known = mailbox.counts.acknowledgedAgain;
       const pauseMs = RECOUNT_PAUSES_MS[vain];
       if (pauseMs === undefined) {
+        if (doubt === NOT_HERE && !this.#hasAskedAnew) this.#p.attachment.anew();
+        this.#hasAskedAnew ||= doubt === NOT_HERE;
         this.#asked = doubt;
         return doubt;
       }
@@ -251,7 +256,13 @@ export class Looks {
   async #doubt(): Promise<Asked | undefined> {
     if (this.hasUnread) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
-    if (this.isDirect || this.#handedOver <= this.#p.held.posts) return undefined;
+    const { held } = this.#p;
+    if (this.#handedOver <= (this.isDirect ? held.copies : held.posts)) {
+      this.#hasAskedAnew = false;
+      return undefined;
+    }
+    // As where another process of the member has had them, and this one has dropped them or come too late.
+    if (this.isDirect) return NOT_HERE;
     return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
   }
 

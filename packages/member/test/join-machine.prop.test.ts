@@ -337,11 +337,33 @@ test.each([
   expect(reportOf(s)).toMatchObject({ durable: true, lost });
 });
 
+const seen = (isMember: boolean): JoinEvent => ({
+  type: 'seen',
+  class: 'durable',
+  frontier: 44,
+  isMember,
+});
+
 test.each([
-  ['an earlier process', []],
-  ['another process', [joined, { type: 'seen', class: 'durable', frontier: 44, isMember: false }]],
-] as [string, JoinEvent[]][])('so does one behind the leave of %s', (_, between) => {
+  [
+    'behind the leave of an earlier process',
+    [listed(), { type: 'subscribed' }],
+    { from: 41, to: 45 },
+  ],
+  [
+    'that has had those posts as a member',
+    [listed(), { type: 'subscribed' }, joined, seen(false)],
+    undefined,
+  ],
+  [
+    'that has had them while the channel was live',
+    [listed('live'), { type: 'subscribed' }, seen(true)],
+    undefined,
+  ],
+] as [string, JoinEvent[], object?][])('what a join has skipped %s', (_, before, lost) => {
   const late: JoinEvent = { type: 'joined', generation: 3, joinCursor: 45, lost: undefined };
-  const { s } = play({ type: 'join' }, listed(), { type: 'subscribed' }, ...between, late);
-  expect(reportOf(s)).toMatchObject({ durable: true, lost: { from: 41, to: 45 } });
+  expect(reportOf(play({ type: 'join' }, ...before, late).s)).toMatchObject({
+    durable: true,
+    lost,
+  });
 });

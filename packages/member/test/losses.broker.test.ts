@@ -14,44 +14,50 @@ async function provisioned(): Promise<Link> {
   return link;
 }
 
-test('no loss is acknowledged that the daemon listed in an answer that never came', async () => {
-  const link = await provisioned();
-  const gaps = [gap('team', 100)];
-  const acknowledged: number[] = [];
-  let answers = true;
-  await startDaemon(link, {
-    handlers: {
-      list: async () =>
-        answers
-          ? { ok: true, data: { memberships: [], gaps, channels: [] } }
-          : new Promise<never>(() => {}),
-      'ack-gaps': async (_, { upTo }) => {
-        acknowledged.push(upTo);
-        return { ok: true, data: {} };
+test.each(['in an answer that never came', 'to another process'])(
+  'no loss is acknowledged that the daemon listed %s',
+  async (how) => {
+    const link = await provisioned();
+    const gaps = [gap('team', 100)];
+    const acknowledged: number[] = [];
+    let answers = true;
+    await startDaemon(link, {
+      handlers: {
+        list: async () =>
+          answers
+            ? { ok: true, data: { memberships: [], gaps, channels: [] } }
+            : new Promise<never>(() => {}),
+        'ack-gaps': async (_, { upTo }) => {
+          acknowledged.push(upTo);
+          return { ok: true, data: {} };
+        },
       },
-    },
-  });
-  const alice = await openAlice(link);
-  onTestFinished(() => alice.close());
-  const nextLoss = async () => {
-    const { notices } = await alice.receive({ waitMs: 20_000 });
-    return notices.find((n) => n.reason === 'lost') ?? expect.fail('no loss is told');
-  };
-  await alice.list();
-  const newer = await nextLoss();
+    });
+    const alice = await openAlice(link);
+    onTestFinished(() => alice.close());
+    const nextLoss = async () => {
+      const { notices } = await alice.receive({ waitMs: 20_000 });
+      return notices.find((n) => n.reason === 'lost') ?? expect.fail('no loss is told');
+    };
+    await alice.list();
+    const newer = await nextLoss();
 
-  answers = false;
-  gaps.push(gap('ops', 50));
-  expect(await alice.list()).toMatchObject({ ok: false });
-  answers = true;
-  await newer.confirm();
-  expect(acknowledged).toEqual([]);
+    answers = false;
+    gaps.push(gap('ops', 50));
+    const sinceMs = performance.now();
+    if (how === 'to another process')
+      await expect.poll(() => performance.now() - sinceMs).toBeGreaterThan(300); // its own list ages
+    else expect(await alice.list()).toMatchObject({ ok: false });
+    answers = true;
+    await newer.confirm();
+    expect(acknowledged).toEqual([]);
 
-  const older = await nextLoss();
-  expect(older).toMatchObject({ to: 50 });
-  await older.confirm();
-  expect(acknowledged).toContain(100);
-});
+    const older = await nextLoss();
+    expect(older).toMatchObject({ to: 50 });
+    await older.confirm();
+    expect(acknowledged).toContain(100);
+  },
+);
 
 const UNAVAILABLE = {
   ok: false,
