@@ -8,6 +8,7 @@ import {
   locateBroker,
   reloadBroker,
   startBroker,
+  stopUnrecorded,
 } from '@plane3/broker';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
 import {
@@ -264,6 +265,8 @@ export async function ensureBroker(
   const port = isHidden || isAnyPort ? -1 : wanted.ports.client;
   mkdirSync(ctx.paths.jetStreamFolder, { recursive: true, mode: 0o700 });
   mkdirSync(ctx.paths.resolverFolder, { recursive: true, mode: 0o700 });
+  // Its pid file may have been removed, and what follows changes the store.
+  if (!isNew && found.kind !== 'unprovable') await stopUnrecorded(ctx.paths.brokerPid);
   requireWholeStore(ctx);
   await requireClockBeyondStore(ctx);
   if (trust !== undefined) {

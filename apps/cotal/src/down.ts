@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import {
   findBroker,
+  type ProcessIdentity,
   readPidFile,
   removePidRecord,
   runningOf,
@@ -12,7 +13,7 @@ import { ERRORS, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord } from '@plane3/space';
 import { isAlive } from './broker-look.ts';
 import { type Context, openMeshContext } from './context.ts';
-import { type LeftBehind, leftBehind } from './left-behind.ts';
+import { brokersBehind, leftBehind, spawned } from './left-behind.ts';
 import { inTurn } from './mesh-lock.ts';
 import { takeTurnIfRoom } from './turns.ts';
 import { stopOwnBroker } from './unsynced.ts';
@@ -40,7 +41,7 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
   const isLeft =
     readMeshRecord(ctx.root, ctx.space) === undefined &&
     ((await findBroker(ctx.paths.brokerPid)).kind !== 'absent' ||
-      (await leftBehind(ctx)) !== undefined);
+      (await leftBehind(ctx)).length > 0);
   const mesh = isLeft ? undefined : openMeshContext(ctx);
   const supervisor = await stopSupervisor(ctx, o);
   if (!o.keepBroker) await stopStarting(ctx);
@@ -67,19 +68,6 @@ export async function down(ctx: Context, o: { readonly keepBroker: boolean }): P
   return ERRORS['not-serving'].exitCode;
 }
 
-async function stopBehind(left: LeftBehind, o: { readonly keepBroker: boolean }): Promise<Stopped> {
-  const stop = async (all: LeftBehind['daemon'], graceMs: number): Promise<Part> =>
-    worstOf(await Promise.all(all.map((p) => stopProcess(p, { graceMs })))) ?? 'was-gone';
-  return {
-    daemon: await stop(left.daemon, DAEMON_GRACE_MS),
-    manager: await stop(left.manager, MANAGER_GRACE_MS),
-    broker: o.keepBroker ? 'kept' : await stop(left.broker, STOP_GRACE_MS),
-  };
-}
-
-const worstOf = (ends: readonly Part[]): Part | undefined =>
-  (['killed', 'stopped'] as const).find((how) => ends.includes(how));
-
 /** A broker may read its store for an hour, and whoever waits for it has the turn so long. */
 export async function stopStarting(ctx: Context): Promise<void> {
   const found = await findBroker(ctx.paths.brokerPid);
@@ -94,18 +82,26 @@ export async function stopAll(
 ): Promise<Stopped> {
   const { paths, out } = ctx;
   out.step('the daemon takes back what is unconfirmed, then the rest stops');
-  const behind = await leftBehind(ctx);
-  if (behind !== undefined) return stopBehind(behind, o);
   const starting = await stopStartingDaemon(paths.deliveryStartingPid);
   const recorded = await stopRecorded(paths.deliveryPid, DAEMON_GRACE_MS);
-  const all = [starting, recorded, ...(await stopOtherDaemons(paths.deliveryPid))];
-  const daemon = worstOf(all) ?? recorded;
-  const manager = await stopRecorded(paths.managerPid, MANAGER_GRACE_MS);
-  let broker: Part = 'kept';
-  if (record?.broker === 'external') broker = 'not-ours';
-  else if (!o.keepBroker) broker = await stopOwnBroker(ctx);
-  return { daemon, manager, broker };
+  const others = await stopOtherDaemons(paths.deliveryPid);
+  const unrecorded = await stopEach(await spawned(ctx, 'deliver'), DAEMON_GRACE_MS);
+  const daemon = worstOf([starting, recorded, ...others, ...unrecorded]);
+  const manager = worstOf([
+    await stopRecorded(paths.managerPid, MANAGER_GRACE_MS),
+    ...(await stopEach(await spawned(ctx, 'manager'), MANAGER_GRACE_MS)),
+  ]);
+  if (record?.broker === 'external') return { daemon, manager, broker: 'not-ours' };
+  if (o.keepBroker) return { daemon, manager, broker: 'kept' };
+  const behind = await stopEach(await brokersBehind(ctx), STOP_GRACE_MS);
+  return { daemon, manager, broker: worstOf([...behind, await stopOwnBroker(ctx)]) };
 }
+
+const stopEach = (all: readonly ProcessIdentity[], graceMs: number): Promise<Part[]> =>
+  Promise.all(all.map((one) => stopProcess(one, { graceMs })));
+
+const worstOf = (ends: readonly Part[]): Part =>
+  (['killed', 'stopped'] as const).find((how) => ends.includes(how)) ?? 'was-gone';
 
 /** Whoever follows the mesh would start again what is stopped here, so it goes first. */
 async function stopSupervisor(ctx: Context, o: { readonly keepBroker: boolean }): Promise<Part> {
@@ -129,8 +125,7 @@ async function stopStartingDaemon(file: string): Promise<Part> {
 
 /** Those of other shards and those that stand by; at once, or one would take over from the other. */
 async function stopOtherDaemons(file: string): Promise<Part[]> {
-  const others = await recordedDaemons(file);
-  const ends = await Promise.all(others.map((d) => stopProcess(d, { graceMs: DAEMON_GRACE_MS })));
+  const ends = await stopEach(await recordedDaemons(file), DAEMON_GRACE_MS);
   if (ends.includes('killed')) await recordedDaemons(file); // removes what those have left
   return ends;
 }

@@ -71,7 +71,7 @@ const goesOn = async (ctx: Context, code: ErrorCode): Promise<boolean> =>
 const runsAlready = async (ctx: Context): Promise<boolean> =>
   (await findBroker(ctx.paths.brokerPid)).kind === 'running' ||
   (await daemonProcess(ctx)).kind === 'running' ||
-  (await leftBehind(ctx)) !== undefined;
+  (await leftBehind(ctx)).length > 0;
 
 /** One process follows a mesh: of two, one would start again what the other stops. */
 export const claim = (ctx: Context): Promise<PidRecord> =>

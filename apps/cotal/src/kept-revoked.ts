@@ -23,9 +23,9 @@ const REVOCATIONS_LOOK_MS = 5_000;
 export const hasRevoked = (trust: Trust): boolean =>
   Object.keys(trust.revocations('space')).length > 0;
 
-/** It has rights, and each key that its row knows of is revoked. */
+/** It has rights, and the last key that its row knows of is revoked. The others went with it, or had expired. */
 export const isShutOut = ({ row }: Agent, revoked: Readonly<Record<string, number>>): boolean =>
-  row.retiredAt === undefined && row.keys.every((k) => k.key in revoked);
+  row.retiredAt === undefined && (row.keys.at(-1)?.key ?? '') in revoked;
 
 /** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
 export function unreadRevocations({ root, space }: MeshContext): string | undefined {

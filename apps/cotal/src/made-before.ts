@@ -3,11 +3,11 @@ import { runningOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, type SpacePaths, TrustStore } from '@plane3/space';
 import { requireAsRead } from './broker-step.ts';
-import type { Context } from './context.ts';
+import type { Context, MeshContext } from './context.ts';
 import { provedState } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
 import { namesIn } from './names-in.ts';
-import { hasStreams } from './store-files.ts';
+import { hasDescribedStream, hasStreams } from './store-files.ts';
 
 /**
  * A mesh that was made before goes on with what it had. Where its keys or its store are gone, mostly
@@ -75,6 +75,12 @@ function requireStore({ paths }: Context): void {
 
 /** Standing credentials are written once everything is in the store. */
 export const wasStored = (paths: SpacePaths): boolean => existsSync(paths.credential('delivery'));
+
+/** Of an own broker that runs: it goes on with the files that it has open, and acknowledges what ends with it. */
+export function isStoreRemoved({ paths, record }: Pick<MeshContext, 'paths' | 'record'>): boolean {
+  return record.broker === 'own' && wasStored(paths) && !hasDescribedStream(paths.jetStreamFolder);
+}
+export const STORE_REMOVED = 'its store was removed, and all that it takes ends with it';
 
 export const emptyStore = (where: string): Plane3Error =>
   new Plane3Error('stream-missing', {

@@ -40,6 +40,18 @@ export const ownArgs = (
   { space, root }: { readonly space: string; readonly root: string },
 ): string[] => [verb, '--space', space, '--root', root];
 
+/** The root that a command line names, if {@link spawnSelf} has made it of {@link ownArgs}: not `ssh HOST cotal deliver …`. */
+export function spawnedRoot(
+  args: readonly string[],
+  verb: string,
+  space: string,
+): string | undefined {
+  if (!args.slice(1, 3).includes(ONE_HELPER)) return undefined;
+  const row = [verb, '--space', space, '--root'];
+  const at = args.findIndex((_, from) => row.every((arg, i) => args[from + i] === arg));
+  return at < 0 ? undefined : args[at + row.length];
+}
+
 /**
  * Starts another verb of this very program, detached: it outlives the terminal. What it writes to
  * standard error before its own log is open goes to `stderrFile`.

@@ -12,6 +12,7 @@ import { failedWriteText, ifAskable } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
 import { unreadRevocations } from './kept-revoked.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
+import { isStoreRemoved, STORE_REMOVED } from './made-before.ts';
 import { ago, isoOf } from './output.ts';
 import { peerStatus, soleAgent } from './peer-status.ts';
 import { lastReport } from './renewal.ts';
@@ -48,7 +49,8 @@ export async function status(mesh: MeshContext): Promise<number> {
       supervision(mesh),
     ]);
   const { full, backstop } = asked;
-  const trouble = failedWrite ?? (full && fullnessText(full));
+  const removed = alive.state === 'serving' && isStoreRemoved(mesh) ? STORE_REMOVED : undefined;
+  const trouble = removed ?? failedWrite ?? (full && fullnessText(full));
   const broker: BrokerPart =
     alive.state === 'serving' && trouble !== undefined
       ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }

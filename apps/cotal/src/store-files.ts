@@ -2,7 +2,7 @@
 import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import path from 'node:path';
 import { isErrno, syncFile, syncFolder } from '@plane3/space';
-import { namesIn } from './names-in.ts';
+import { isThere, namesIn } from './names-in.ts';
 
 /** All of the broker's. Beside it may lie what only root can read, as `lost+found` on a disk of its own. */
 export const accountsFolder = (store: string): string => path.join(store, 'jetstream');
@@ -22,6 +22,14 @@ const streamsFolder = (store: string, account: string): string =>
 
 export const hasStreams = (store: string, account: string): boolean =>
   namesIn(streamsFolder(store, account)).length > 0;
+
+/** Of any account. A broker makes the folders anew that a consumer needs, but no stream's description. */
+export const hasDescribedStream = (store: string): boolean =>
+  namesIn(accountsFolder(store)).some((account) =>
+    namesIn(streamsFolder(store, account)).some((stream) =>
+      isThere(path.join(streamFolder(store, account, stream), DESCRIPTION)),
+    ),
+  );
 
 /**
  * Each file and folder, a folder after what is in it. By the bytes of the names: agents name the folders of

@@ -1,4 +1,5 @@
 // A root that is copied or moved keeps the keys and the address of the original's broker (ADR 81).
+import { spawn } from 'node:child_process';
 import { cpSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
@@ -54,13 +55,18 @@ test('so is one that has left a link behind, as after a move to another disk', a
 });
 
 test('nothing is made at the place of one that is gone while it runs, and `down` finds what is left', async () => {
-  const [mesh, other] = await running();
-  const backup = path.join(other.root, 'backup');
+  const [mesh, other] = [new Mesh(), new Mesh()];
+  for (const m of [other, mesh]) onTestFinished(() => m.end());
+  const [backup, link] = [path.join(other.root, 'backup'), path.join(other.root, 'link')];
+  symlinkSync(mesh.root, link);
+  expect(await mesh.type(`cotal up --root ${link}`)).toBe(0);
   await mesh.ok('backup', backup);
   rmSync(folderOf(mesh), { recursive: true, maxRetries: 5 });
   await expectRefused(mesh, ['up', 'up --open', `restore ${backup}`], 'still run');
+  const words = ['cotal', 'deliver', '--space', 'main', '--root', other.root]; // as behind `ssh`
+  const stranger = spawn(process.execPath, ['-e', 'process.stdin.resume()', ...words]);
+  onTestFinished(() => void stranger.kill());
   expect((await other.run('down')).code).toBe(2);
-  rmSync(mesh.root, { recursive: true, maxRetries: 5 });
   expect(await mesh.ok('down')).toMatchObject({
     daemon: 'stopped',
     manager: 'stopped',
@@ -69,12 +75,28 @@ test('nothing is made at the place of one that is gone while it runs, and `down`
   await mesh.ok('restore', backup);
 });
 
+test('a store that is removed under its broker is told, and processes without a record are stopped', async () => {
+  const [mesh, other] = await running();
+  const { jetStreamFolder, deliveryPid, managerPid } = spacePaths(mesh.root, 'main');
+  rmSync(jetStreamFolder, { recursive: true, maxRetries: 5 });
+  expect(await mesh.run('status')).toMatchObject({
+    code: 3,
+    stdout: expect.stringContaining('store was removed'),
+  });
+  expect((await mesh.run('doctor')).stdout).toContain('[store-removed]');
+  const backup = path.join(other.root, 'backup');
+  await mesh.ok('backup', backup); // as advised
+  for (const file of [deliveryPid, managerPid]) rmSync(file);
+  await expectRefused(mesh, [`restore ${backup}`], 'the mesh runs');
+  expect(await mesh.ok('down')).toMatchObject({ daemon: 'stopped', manager: 'stopped' });
+});
+
 test('in the foreground it ends with all that it has started, and makes no other by the defaults', async () => {
   const [mesh, other] = [new Mesh(), new Mesh()];
   for (const m of [other, mesh]) onTestFinished(() => m.end());
   const follower = mesh.start('up', '--foreground');
   await follower.waitFor(/^daemon +serving/);
-  renameSync(folderOf(mesh), folderOf(other));
+  renameSync(mesh.root, path.join(other.root, 'moved'));
   expect((await follower.exit()).code, follower.stderr).toBe(2);
   expect((await mesh.run('down')).stderr).toContain('no such space');
 });

@@ -51,5 +51,5 @@ export {
   startBroker,
 } from './start.ts';
 export { STOP_GRACE_MS, type StopOptions, type Stopped, stopProcess } from './stop.ts';
-export { brokerArgs, startedWith } from './unrecorded.ts';
+export { brokerConfigIn, startedFor, stopUnrecorded } from './unrecorded.ts';
 export { versionOf } from './version.ts';

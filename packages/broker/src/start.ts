@@ -10,7 +10,7 @@ import { isPortTaken, listenerOf } from './port.ts';
 import { readiness } from './readiness.ts';
 import { type BrokerRecord, findBroker, folderIdOf, portsFolderOf, unprovable } from './record.ts';
 import { type StopOptions, type Stopped, stopProcess } from './stop.ts';
-import { PORTS_FLAG, unrecordedBrokers } from './unrecorded.ts';
+import { PORTS_FLAG, stopUnrecorded } from './unrecorded.ts';
 
 /**
  * After a power cut a broker reads its whole store before it listens, and would begin anew if it were
@@ -90,7 +90,7 @@ async function makeRoom(recordFile: string): Promise<void> {
       context: { record: found.record },
     });
   if (found.kind === 'running') await stopProcess(found.record);
-  for (const left of await unrecordedBrokers(recordFile)) await stopProcess(left);
+  await stopUnrecorded(recordFile);
 }
 
 async function refuseTakenPort(listen: { host: string; port: number }): Promise<void> {

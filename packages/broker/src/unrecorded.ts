@@ -2,33 +2,39 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { identify, type ProcessIdentity } from './identity.ts';
 import { folderIdOf, portsFolderOf } from './record.ts';
+import { stopProcess } from './stop.ts';
 
 /** Names the folder that belongs to one record: by it a broker is known that no record names. */
 export const PORTS_FLAG = '--ports_file_dir';
 
 /**
- * Brokers that were started for this record and do not stand in it: whoever started them was killed
+ * For a record that names none that runs: stops the brokers that were started for it all the same. Whoever started them was killed
  * before it could write them down. A second one beside them would write to the same store. Found
  * where the system tells command lines (Linux, own processes or root).
  */
-export const unrecordedBrokers = (recordFile: string): Promise<readonly ProcessIdentity[]> =>
-  processes((pid, args) => isStartedFor(pid, args, recordFile));
+export async function stopUnrecorded(recordFile: string): Promise<void> {
+  for (const left of await processes((pid, args) => isStartedFor(pid, args, recordFile)))
+    await stopProcess(left);
+}
 
-/** As they stand on the command line of the broker of that record. */
-export const brokerArgs = (recordFile: string): string[] => [PORTS_FLAG, portsFolderOf(recordFile)];
+/** The configuration that a command line names, if it is that of a broker which was started here. */
+export const brokerConfigIn = (args: readonly string[]): string | undefined =>
+  args[1] === '-c' && args[3] === PORTS_FLAG ? args[2] : undefined;
 
 /**
- * Processes that have these arguments in a row, and for which the absolute path `folder` leads where it does here;
- * if it is gone, `/`. Found as {@link unrecordedBrokers} are.
+ * Processes that were started for `folder`, by whatever name; if it is gone, by this one. Found as by {@link stopUnrecorded}.
+ * @param folderIn the absolute path that a command line names; `undefined`: it is none of those that are meant
  */
-export const startedWith = (
-  row: readonly string[],
+export const startedFor = (
   folder: string,
+  folderIn: (args: readonly string[]) => string | undefined,
 ): Promise<readonly ProcessIdentity[]> =>
   processes(async (pid, args) => {
-    if (!args.some((_, at) => row.every((arg, i) => args[at + i] === arg))) return false;
-    const there = (await folderIdOf(folder)) === undefined ? '/' : folder;
-    return isSame(`/proc/${pid}/root${there}`, there);
+    const named = folderIn(args);
+    if (named === undefined) return false;
+    if ((await folderIdOf(folder)) !== undefined)
+      return isSame(`/proc/${pid}/root${named}`, folder);
+    return named === folder && isSame(`/proc/${pid}/root/`, '/');
   });
 
 async function processes(

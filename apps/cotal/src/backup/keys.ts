@@ -11,7 +11,7 @@ import {
   TrustStore,
   writeSecretFile,
 } from '@plane3/space';
-import { type AdminLinks, type Agent, Agents } from '@plane3/space/nats';
+import { type AdminLinks, type Agent, Agents, type IssuedKey } from '@plane3/space/nats';
 import {
   agentFiles,
   type Context,
@@ -193,20 +193,35 @@ async function tellBroker({ mesh, links }: Restoring, bringsContent: boolean): P
 }
 
 /**
- * Behind rights that were put back. Whose keys of that time are all revoked was retired or narrowed since, and any other key would
- * have what was taken from it: the daemon goes by the rights (ADR 127).
+ * Who was retired, changed or evicted since these rows, each with the keys that it got since. A change revokes no key
+ * that has expired, and a revocation is forgotten behind that: then a newer key is all that tells of it.
  */
+export function changedSince(
+  agents: readonly Agent[],
+  issued: readonly IssuedKey[],
+  revoked: Readonly<Record<string, number>>,
+  nowMs: number,
+): { readonly actor: string; readonly newer: readonly IssuedKey[] }[] {
+  return agents.flatMap((agent) => {
+    const { lifecycle, row } = agent;
+    const newer = issued.filter(
+      (k) => k.lifecycle.uid === lifecycle.uid && row.keys.every(({ key }) => key !== k.publicKey),
+    );
+    const hasEnded = row.retiredAt === undefined && row.keys.every((k) => k.expiresAt <= nowMs);
+    const isChanged = isShutOut(agent, revoked) || (hasEnded && newer.length > 0);
+    return isChanged ? [{ actor: lifecycle.actor, newer }] : [];
+  });
+}
+
+/** Behind rights that were put back. A newer key would have what was taken from its agent: the daemon goes by the rights (ADR 127). */
 export async function keepShutOut(r: Restoring): Promise<void> {
   const { mesh, links } = r;
-  if (!hasRevoked(links.trust)) return;
-  const revoked = links.trust.revocations('space');
   const vault = await links.get('operator-vault');
-  const out = proved(await onceReady(vault, () => new Agents(links).list()))
-    .filter((a) => isShutOut(a, revoked))
-    .map((a) => a.lifecycle);
+  const agents = proved(await onceReady(vault, () => new Agents(links).list()));
+  const issued = issuedKeys(await readFiled(agentFiles(mesh)));
+  const out = changedSince(agents, issued, links.trust.revocations('space'), Date.now());
   if (out.length === 0) return;
-  const files = agentFiles(mesh).filter((f) => out.some((o) => o.uid === f.lifecycle.uid));
-  for (const k of issuedKeys(await readFiled(files)))
+  for (const k of out.flatMap((o) => o.newer))
     links.trust.revoke('space', k.publicKey, k.expiresAtMs);
   await tellBroker(r, false);
   mesh.out.warn(

@@ -24,7 +24,7 @@ import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { requireNoneBehind } from '../left-behind.ts';
+import { requireNoneBehind, spawned } from '../left-behind.ts';
 import { noteIfRevocationsLost, revokeAnew } from '../lost-revocations.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ensureDurables } from '../missing-durables.ts';
@@ -103,8 +103,8 @@ export async function restore(ctx: Context, folder: string, f: RestoreFlags): Pr
     });
   if (f.server !== undefined) ctx.out.restoresAt(f.server);
   return inTurn(ctx, async () => {
-    await requireStill(ctx);
     await requireNoneBehind(ctx);
+    await requireStill(ctx);
     const isNew = new TrustStore(ctx.root).state(ctx.space) === 'absent';
     if (isNew && f.dryRun)
       return report(
@@ -242,6 +242,7 @@ async function bringBack(
   // A copy of an earlier version has the reads of history of its time too, and an agent's next key pulls from those.
   if (replace.some((s) => s.role === 'chat'))
     proved(await onceReady(vault, () => endListedReads(links)));
+  if (wasCutOff || replace.some((s) => s.role === 'acl')) await keepShutOut(keys);
   // A broker does not sync what it unpacks of a copy, whatever its `sync_interval`.
   const sync = (): void => {
     if (ctx.record.broker === 'own') syncBelow(accountsFolder(ctx.paths.jetStreamFolder));
@@ -251,7 +252,6 @@ async function bringBack(
   // The channel stream first: it is not replaced beside finished ones that may count beyond its end.
   for (const s of replace.toReversed()) await markFinished(await apiOf(links, s.account), s);
   sync();
-  if (wasCutOff || replace.some((s) => s.role === 'acl')) await keepShutOut(keys);
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return { streams: [...keep, ...done], hasKeys };
@@ -268,7 +268,8 @@ async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy)
 async function requireStill(ctx: Context): Promise<void> {
   const daemon = await daemonProcess(ctx, () => true); // a spare has no lease, and would take it
   const supervisor = await readPidFile(ctx.paths.supervisorPid);
-  if (daemon.kind === 'none' && supervisor.kind === 'absent') return;
+  const isStill = daemon.kind === 'none' && supervisor.kind === 'absent';
+  if (isStill && (await spawned(ctx, 'deliver')).length === 0) return;
   throw new Plane3Error('failed-precondition', {
     detail: 'the mesh runs',
     help: 'stop it first: cotal down',

@@ -20,6 +20,7 @@ export type BrokerFacts =
       /** Streams of which it has failed to read a file. */
       readonly unread?: readonly string[];
       readonly holes?: readonly Hole[];
+      readonly isStoreRemoved?: boolean;
     }
   /** Somebody listens at the recorded address, and no record of this root names its process. */
   | {

@@ -35,6 +35,7 @@ import { failedWriteText } from '../failed-writes.ts';
 import { connectedKeys, heldInstead, issuedKeys, readFiled } from '../issued-keys.ts';
 import { hasRevoked } from '../kept-revoked.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
+import { isStoreRemoved } from '../made-before.ts';
 import { isListed } from '../names-in.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
@@ -213,6 +214,7 @@ async function brokerFacts(mesh: MeshContext): Promise<BrokerFacts> {
       damaged: damagedIn(log, pid),
       unread: unreadIn(log, pid),
       holes: notedHoles(mesh.paths),
+      isStoreRemoved: isStoreRemoved(mesh),
     };
   }
   return { kind: 'not-ours', address, version: null, ...(await strangerOf(mesh)) };

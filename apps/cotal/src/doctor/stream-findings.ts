@@ -1,4 +1,5 @@
 import { isForGood, MADE_ANEW, type StreamRole } from '@plane3/space';
+import { STORE_REMOVED } from '../made-before.ts';
 import { holeText } from '../torn-store.ts';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, RESTORE, warning } from './finding.ts';
@@ -25,6 +26,15 @@ export function streamFindings({
   status,
   further,
 }: Facts): Finding[] {
+  if (broker.kind === 'serves' && broker.isStoreRemoved === true)
+    return [
+      fault(
+        'store-removed',
+        `the broker runs, but ${STORE_REMOVED}`,
+        null,
+        'before anything is stopped, save what it still has: cotal backup DIR; then cotal down, cotal restore DIR',
+      ),
+    ];
   const { damaged = [], unread = [], holes = [] } = broker.kind === 'serves' ? broker : {};
   const found = damaged.map((name) =>
     fault(
