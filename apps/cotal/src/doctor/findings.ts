@@ -9,7 +9,7 @@ import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts'
 import { keyFindings } from './key-findings.ts';
 import { NO_MAJORITY, partFindings } from './part-findings.ts';
 import { shardFindings } from './shard-findings.ts';
-import { streamFindings } from './stream-findings.ts';
+import { STORE_IS_REMOVED, streamFindings } from './stream-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
 const OVERDUE_SHARE = 0.1;
@@ -38,6 +38,8 @@ function ofCatalogue(code: ErrorCode, what: string): Finding {
  * give the same findings.
  */
 export function findingsOf(f: Facts): Finding[] {
+  // All else follows from it, and its repairs would do harm.
+  if (f.broker.kind === 'serves' && f.broker.isStoreRemoved === true) return [STORE_IS_REMOVED];
   const broker = brokerFindings(f);
   const rooms = roomFindings(f);
   const restore = restoreFindings(f);

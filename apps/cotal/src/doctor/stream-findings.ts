@@ -26,15 +26,6 @@ export function streamFindings({
   status,
   further,
 }: Facts): Finding[] {
-  if (broker.kind === 'serves' && broker.isStoreRemoved === true)
-    return [
-      fault(
-        'store-removed',
-        `the broker runs, but ${STORE_REMOVED}`,
-        null,
-        'before anything is stopped, save what it still has: cotal backup DIR; then cotal down, cotal restore DIR',
-      ),
-    ];
   const { damaged = [], unread = [], holes = [] } = broker.kind === 'serves' ? broker : {};
   const found = damaged.map((name) =>
     fault(
@@ -130,3 +121,10 @@ export function streamFindings({
     );
   return found;
 }
+
+export const STORE_IS_REMOVED = fault(
+  'store-removed',
+  `the broker runs, but ${STORE_REMOVED}`,
+  null,
+  'first try to save what it still has open: cotal backup DIR; then cotal down, and cotal restore DIR with that backup or the last',
+);
