@@ -33,11 +33,11 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * Starts the mesh and follows it until a signal, which stops everything in order, or until something
  * ends that is not to be started again: then the rest is stopped and its reason is thrown, so that
  * this process ends with the exit code of the daemon. Whatever supervises this process supervises
- * the whole mesh. `start` begins what is missing, the first time and after each end.
+ * the whole mesh. `start` begins what is missing, the first time and after each end; `onTurn` is for when no other command changes anything.
  */
 export async function inForeground(
   ctx: Context,
-  start: (isFirst: boolean) => Promise<unknown>,
+  start: (isFirst: boolean, onTurn?: () => Promise<void>) => Promise<unknown>,
 ): Promise<void> {
   const stop = new AbortController();
   const handler = (): void => stop.abort();
@@ -45,9 +45,12 @@ export async function inForeground(
   for (const s of STOP_SIGNALS) process.on(s, handler);
   const record = await claim(ctx);
   // Until it is followed from here, a mesh that ran before is not ours to stop: not for a mistaken flag.
-  let isOurs = !(await runsAlready(ctx));
+  let isOurs = false;
+  const onTurn = async (): Promise<void> => {
+    isOurs = !(await runsAlready(ctx));
+  };
   try {
-    await unlessStopped(ctx, start(true), stop.signal).catch(async (e: unknown) => {
+    await unlessStopped(ctx, start(true, onTurn), stop.signal).catch(async (e: unknown) => {
       if (!isPlane3Error(e) || !(await goesOn(ctx, e.code))) throw e;
       tell(ctx, e);
     });

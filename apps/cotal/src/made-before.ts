@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { runningOf } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, type SpacePaths, TrustStore } from '@plane3/space';
+import { isRootMarked } from './backup/cut-off.ts';
 import { requireAsRead } from './broker-step.ts';
 import type { Context, MeshContext } from './context.ts';
 import { provedState } from './credentials.ts';
@@ -78,7 +79,8 @@ export const wasStored = (paths: SpacePaths): boolean => existsSync(paths.creden
 
 /** Of an own broker that runs: it goes on with the files that it has open, and acknowledges what ends with it. */
 export function isStoreRemoved({ paths, record }: Pick<MeshContext, 'paths' | 'record'>): boolean {
-  return record.broker === 'own' && wasStored(paths) && !hasDescribedStream(paths.jetStreamFolder);
+  if (record.broker !== 'own' || isRootMarked(paths)) return false;
+  return wasStored(paths) && !hasDescribedStream(paths.jetStreamFolder);
 }
 export const STORE_REMOVED = 'its store was removed, and all that it takes ends with it';
 

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
 
@@ -62,6 +62,12 @@ export function spawnSelf(
 ): ChildProcess {
   const main = process.argv[1];
   if (main === undefined) throw new TypeError('started without a script');
+  const gone = [process.execPath, main].find((file) => !existsSync(file));
+  if (gone !== undefined)
+    throw new Plane3Error('failed-precondition', {
+      detail: `${gone} is gone since this process began, as after an upgrade`,
+      help: 'start the mesh with the program that is there now: cotal up; for a service: cotal service install',
+    });
   requireOwnMesh(o.stderrFile);
   mkdirSync(path.dirname(o.stderrFile), { recursive: true });
   const fd = openSync(o.stderrFile, 'a', 0o640);

@@ -38,8 +38,9 @@ export async function up(ctx: Context, flags: UpFlags): Promise<number> {
     follows: flags.foreground === true,
   };
   let serves = true;
-  const start = (isFirst: boolean): Promise<void> =>
+  const start = (isFirst: boolean, onTurn?: () => Promise<void>): Promise<void> =>
     inTurn(ctx, async () => {
+      await onTurn?.();
       if (isFirst) await requireNoneBehind(ctx);
       else openMeshContext(ctx); // in place of one that is gone it would make another, by the defaults
       // Started again as recorded: what the flags of the first start said is in the record by now.

@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { ownIdentity, writePidRecord } from '@plane3/broker';
+import { identify, ownIdentity, type ProcessIdentity, writePidRecord } from '@plane3/broker';
 import { Plane3Error } from '@plane3/protocol';
-import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type Context, type MeshContext, openContext } from '../src/context.ts';
 import { ensureDaemon } from '../src/daemon-step.ts';
 import { claim, inForeground, keepUp } from '../src/foreground.ts';
@@ -58,6 +58,18 @@ it('broker and manager go on where the first start finds a store that people hav
     throw new Plane3Error('store-recreated');
   });
   expect(ctx.out.note).toHaveBeenCalledOnce();
+});
+
+it('a first start that is refused stops nothing that another has started while it waited for its turn', async () => {
+  const other = spawn(process.execPath, ['-e', 'process.stdin.resume()']);
+  onTestFinished(() => void other.kill());
+  const refused = inForeground(ctx, async (_, onTurn) => {
+    await writePidRecord(ctx.paths.brokerPid, (await identify(other.pid)) as ProcessIdentity);
+    await onTurn?.();
+    throw new Plane3Error('settings-invalid');
+  });
+  await expect(refused).rejects.toMatchObject({ code: 'settings-invalid' });
+  expect(await identify(other.pid)).toBeDefined();
 });
 
 it.each([

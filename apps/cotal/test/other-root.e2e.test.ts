@@ -4,6 +4,7 @@ import { cpSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { expect, onTestFinished, test } from 'vitest';
+import { markRoot } from '../src/backup/cut-off.ts';
 import { Mesh } from './cli.ts';
 
 const folderOf = (mesh: Mesh): string => path.join(mesh.root, '.cotal');
@@ -86,6 +87,8 @@ test('a store that is removed under its broker is told, and processes without a 
   expect((await mesh.run('doctor')).stdout).toContain('[store-removed]');
   const backup = path.join(other.root, 'backup');
   await mesh.ok('backup', backup); // as advised
+  markRoot(spacePaths(mesh.root, 'main'));
+  expect((await mesh.run('doctor')).stdout).toContain('[restore-cut-off]'); // that has emptied it
   for (const file of [deliveryPid, managerPid]) rmSync(file);
   await expectRefused(mesh, [`restore ${backup}`], 'the mesh runs');
   expect(await mesh.ok('down')).toMatchObject({ daemon: 'stopped', manager: 'stopped' });

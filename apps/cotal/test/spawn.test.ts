@@ -1,7 +1,7 @@
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { devNull, tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { spawnSelf } from '../src/spawn.ts';
 
 it.skipIf(process.getuid?.() !== 0)("root starts nothing of somebody else's mesh", () => {
@@ -16,4 +16,9 @@ it.skipIf(process.getuid?.() !== 0)("root starts nothing of somebody else's mesh
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+it('a program that was removed while it ran says so, and starts nothing', () => {
+  using _ = vi.spyOn(process, 'execPath', 'get').mockReturnValue('/gone/node');
+  expect(() => spawnSelf(['manager'], { stderrFile: devNull })).toThrow(/\/gone\/node is gone/);
 });

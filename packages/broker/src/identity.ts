@@ -67,7 +67,8 @@ export async function stillRunning(claim: IdentityClaim): Promise<Standing> {
   if (look.kind === 'silent') return 'unprovable';
   if (look.kind === 'absent') return 'gone';
   if (look.start !== claim.start) return 'other-process';
-  // By name alone: seen from another mount name space the same path begins elsewhere.
+  // There the start is exact, and the program's path follows a rename, as of `nats-server` to `nats-server.old`.
+  if (process.platform === 'linux') return 'proved-ours';
   const [wanted, found] = [claim.executable ?? '', look.executable].map((p) => path.basename(p));
   const isOther = wanted !== '' && found !== '' && wanted !== found;
   return isOther ? 'other-process' : 'proved-ours';

@@ -66,5 +66,5 @@ async function isStartedFor(
   if (folder === undefined || path.basename(folder) !== path.basename(portsFolderOf(recordFile)))
     return false;
   const seen = path.isAbsolute(folder) ? `root${folder}` : `cwd/${folder}`;
-  return isSame(`/proc/${pid}/${seen}/..`, path.dirname(recordFile));
+  return isSame(`/proc/${pid}/${path.dirname(seen)}`, path.dirname(recordFile));
 }

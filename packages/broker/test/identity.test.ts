@@ -50,8 +50,13 @@ describe('a record is proved against the process, not against the pid', () => {
     const s = await sleeper();
     const forged = { ...s.identity, start: String(Number(s.identity.start) - 1000) };
     expect(await stillRunning(forged)).toBe('other-process');
-    expect(await stillRunning({ ...s.identity, executable: '/bin/other' })).toBe('other-process');
     await s.end();
+  });
+
+  it('knows a process whose program was renamed, where its start is told exactly', async () => {
+    expect(await stillRunning({ ...(await self()), executable: '/bin/as-it-was' })).toBe(
+      process.platform === 'linux' ? 'proved-ours' : 'other-process',
+    );
   });
 
   it('says gone for an earlier boot of this host, and nothing about another host', async () => {

@@ -242,7 +242,7 @@ describe('records that are not what they say', () => {
     'a broker whose starter was killed before it wrote it down is ended, not doubled',
     async () => {
       const first = await start();
-      rmSync(at('broker.pid'));
+      for (const gone of ['broker.pid', 'broker.pid.ports']) rmSync(at(gone), { recursive: true });
       const second = await start();
       expect(isAlive(second.record.pid)).toBe(true);
       expect(isAlive(first.record.pid)).toBe(false);
