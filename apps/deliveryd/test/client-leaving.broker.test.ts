@@ -1,6 +1,7 @@
 import { Caller } from '@plane3/endpoint/nats';
 import { FanOut } from '@plane3/fan-out';
-import type { Member } from '@plane3/member';
+import type { Item, Member } from '@plane3/member';
+import { Reader } from '@plane3/reader';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -273,5 +274,22 @@ test('a post that was stored twice, and is with the host, leaves no doubt that t
   await Promise.all(both);
   await expect.poll(() => world.pending(bob)).toBe(2);
   expect((await member.receive({ waitMs: 20_000 })).items).toHaveLength(1);
+  expect(await member.receive()).toMatchObject({ items: [], mail: 'answered' });
+});
+
+test('nor does one that is confirmed while the daemon counts it', async () => {
+  await member.join('team');
+  for (let n = 0; n < 12; n++) await poster.post('team', String(n));
+  const items: Item[] = [];
+  while (items.length < 12) items.push(...(await member.receive({ waitMs: 20_000 })).items);
+  const { attach } = Reader.prototype;
+  using _ = vi.spyOn(Reader.prototype, 'attach').mockImplementation(async function (
+    this: Reader,
+    ...a
+  ) {
+    const counted = await attach.apply(this, a);
+    await items.pop()?.confirm();
+    return counted;
+  });
   expect(await member.receive()).toMatchObject({ items: [], mail: 'answered' });
 });

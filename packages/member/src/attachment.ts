@@ -60,6 +60,8 @@ export interface AttachmentPorts {
   readonly hasLeftovers: () => Promise<boolean>;
   /** Direct hand-over is given up, or tried again: presence says so. */
   readonly onChange: () => void;
+  /** Just before each attach is sent. */
+  readonly onAsk: () => void;
   /** A daemon took an attach; what it says of what waits. */
   readonly onAnswer: (data: AttachData) => void;
 }
@@ -274,6 +276,7 @@ export class Attachment {
       window: WINDOW,
       bytes: mode === 'direct' ? this.#directBytes : WINDOW_BYTES,
     };
+    this.#p.onAsk();
     return this.#p.daemon.call('attach', args, { deadlineMs: ATTACH_DEADLINE_MS });
   }
 

@@ -60,6 +60,8 @@ export class Looks {
   #directAtMs = Number.NEGATIVE_INFINITY;
   /** By the daemon's last answer. */
   #handedOver = 0;
+  /** Copies that were here when it was asked: the host may confirm some while it counts. */
+  #heldAtAsk = 0;
   #asked: Asked | undefined;
   /** For copies that are not here: once, until nothing is missing. Those that are held off would come for ever. */
   #hasAskedAnew = false;
@@ -110,6 +112,10 @@ export class Looks {
 
   async hasLeftovers(): Promise<boolean> {
     return ((await this.#handOver.elsewhere()) ?? 0) > 0;
+  }
+
+  attaching(): void {
+    this.#heldAtAsk = this.#p.held.copies;
   }
 
   /** The daemon took an attach, and says how many copies are out. */
@@ -257,7 +263,7 @@ export class Looks {
     if (this.hasUnread) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
     const { held } = this.#p;
-    if (this.#handedOver <= (this.isDirect ? held.copies : held.posts)) {
+    if (this.#handedOver <= (this.isDirect ? Math.max(held.copies, this.#heldAtAsk) : held.posts)) {
       this.#hasAskedAnew = false;
       return undefined;
     }

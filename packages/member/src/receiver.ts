@@ -162,6 +162,12 @@ export class Receiver {
     return this.#looks.hasLeftovers();
   }
 
+  /** The daemon is about to count what is out: it is to know of all confirms before. */
+  attaching(): void {
+    this.#p.confirms.hurry();
+    this.#looks.attaching();
+  }
+
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
     this.#looks.attached(data.handedOver ?? 0);

@@ -44,6 +44,7 @@ export function receiving(
     connected,
     hasLeftovers,
     onChange,
+    onAsk: () => receiver.attaching(),
     onAnswer,
   });
   const confirms = new ConfirmBatch({ link, inbox, prefix, member });

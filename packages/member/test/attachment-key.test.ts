@@ -37,7 +37,7 @@ async function attached() {
       return answer('describe', { serveKey: mesh.serving.serveKey });
     },
   } as unknown as OwnDaemon;
-  const ignored = { onChange: () => {}, onAnswer: () => {} };
+  const ignored = { onChange: () => {}, onAsk: () => {}, onAnswer: () => {} };
   const attachment = new Attachment({
     daemon,
     direct: undefined,
