@@ -309,6 +309,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
     'store-full',
     ofPart('fan_out', { state: 'degraded', facts: { trouble: 'store-full' } }),
   ],
+  [
+    'timers that nobody hears',
+    'timers-unanswered',
+    ofPart('schedule_writer', { counters: { unanswered_now: 2 } }),
+  ],
   ['overdue timers', 'timers-overdue', ofPart('schedule_writer', { counters: { overdue_now: 2 } })],
   ['no leader', 'timers-no-leader', ofPart('schedule_writer', { facts: { trouble: 'no-leader' } })],
   ['a full member', 'members-full', ofPart('fan_out', { counters: { members_full: 1 } })],
@@ -351,6 +356,7 @@ const BY_HAND = [
   'no-room',
   'store-full',
   'posts-lost',
+  'timers-unanswered',
   'members-full',
   'mentions-dropped',
 ];

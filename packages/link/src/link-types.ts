@@ -57,6 +57,8 @@ export interface LinkSubscription {
   /** False after `unsubscribe` and after a denial on a later reconnect. */
   readonly active: boolean;
   unsubscribe(): void;
+  /** The same, once what the broker has sent by now is handled; or a flush has failed. */
+  drain(): Promise<void>;
 }
 
 export interface Denial {

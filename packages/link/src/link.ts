@@ -172,6 +172,13 @@ export class Link {
         this.#subscriptions.delete(accepted);
         if (!subscription.isClosed()) subscription.unsubscribe();
       },
+      drain: async () => {
+        this.#subscriptions.delete(accepted);
+        // Its own wait has no bound.
+        if (this.connected) subscription.drain().catch(() => {});
+        await this.flush();
+        accepted.unsubscribe();
+      },
     };
     this.#subscriptions.add(accepted);
     return done(accepted);

@@ -111,6 +111,12 @@ export class Puller {
     });
   }
 
+  /** As {@link close}, but what is on its way is still given to the last pull's receiver. Else it would wait for its ack wait. */
+  async drain(): Promise<void> {
+    await this.#subscription?.drain().catch(() => {}); // the connection may be closed
+    this.close();
+  }
+
   close(): void {
     this.#closed = true;
     for (const f of this.#undo.splice(0)) f();

@@ -153,7 +153,7 @@ export class EndpointTimers {
 
   /**
    * The links stay open. Timers fire on, and who opens the same instance again hears them; unless
-   * it ends for good: then nothing is kept for it.
+   * it ends for good: then nothing is kept for it, nor for another process of it. No handler is called afterwards; one that runs is not waited for.
    */
   async close(o: { readonly forGood?: boolean } = {}): Promise<void> {
     await this.#fires?.close();

@@ -50,6 +50,8 @@ interface UnderWay {
   brokerRun: string;
   /** Its last delivery: a durable that was made anew takes no NAK for one of its predecessor. */
   message: Msg;
+  /** Until it is known whether the handler is called. */
+  readonly settled: Promise<unknown>;
 }
 
 export interface FireLoopParts {
@@ -104,12 +106,16 @@ export class FireLoop {
     return made;
   }
 
-  /** What is being handled is finished by the caller, or handed over again to its successor. */
+  /**
+   * No handler is called afterwards: an expiry that is being written gets its call before, for another instance would never
+   * hear of it, and other fires go back. A call that is under way is finished by the caller, or repeated for its successor.
+   */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#puller?.close();
+    await this.#puller?.drain();
     this.#wake();
-    await this.#running;
+    await Promise.all([this.#running, ...[...this.#underWay.values()].map((f) => f.settled)]);
+    await new Promise((ok) => setImmediate(ok)); // those that have returned are answered for
   }
 
   /**
@@ -179,7 +185,8 @@ export class FireLoop {
       known.message = m;
       return;
     }
-    const fire = { storedNs, brokerRun: space.brokerRun, message: m };
+    const settled = this.#settle(m, seq).catch(() => nak(RETRY_MS));
+    const fire = { storedNs, brokerRun: space.brokerRun, message: m, settled };
     this.#underWay.set(seq, fire);
     const hasItsPlace = (): boolean => this.#underWay.get(seq) === fire;
     // Else another loop may have another fire in its place.
@@ -188,8 +195,8 @@ export class FireLoop {
       () => isCertain() && this.#answer(fire.message, PROGRESS),
       ACK_WAIT_MS / 3,
     );
-    void this.#handle(m, seq)
-      .catch(() => nak(RETRY_MS))
+    void settled
+      .then((next) => (next instanceof Uint8Array ? next : this.#call(next, seq)))
       .then((answer) => {
         clearInterval(progress);
         if (!hasItsPlace()) return;
@@ -200,14 +207,16 @@ export class FireLoop {
       });
   }
 
-  /** Answers what the broker is told. */
-  async #handle(m: Msg, seq: number): Promise<Uint8Array> {
+  /** Answers what the handler is called with, or else what the broker is told. */
+  async #settle(m: Msg, seq: number): Promise<Expiry | Uint8Array> {
+    if (this.#closed) return nak(0);
     const { owner, checkpoints } = this.#p;
     const { subject, data: body } = m;
     const facts: FireFacts = { subject, header: headerOf(m), body, seq, nowMs: Date.now() };
     const timer = timerOf(owner, facts);
     if (timer === undefined) return this.#ignore('forged');
     const seen = await checkpoints.read(timer.timerId);
+    if (this.#closed) return nak(0);
     if (seen.kind !== 'done') return nak(RETRY_MS);
     const verdict = judgeFire(facts, timer, seen.value?.status);
     if (verdict.kind === 'ignore') return this.#ignore(verdict.why);
@@ -222,7 +231,7 @@ export class FireLoop {
     }
     const again = verdict.kind === 'again';
     this.#counts[again ? 'again' : 'expired']++;
-    return this.#call({ ...timer, again }, seq);
+    return { ...timer, again };
   }
 
   async #call(expiry: Expiry, seq: number): Promise<Uint8Array> {

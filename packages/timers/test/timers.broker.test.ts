@@ -433,6 +433,46 @@ describe('what a run hears', () => {
   });
 });
 
+it.each([
+  ['is on its way', 'space', '', 'next'],
+  ['is being looked up', 'records', 'MSG.GET', 'next'],
+  ['is being settled', 'records', '"expired"', 'first'],
+] as const)(
+  'a close while a fire %s has it heard once, at once, and not behind its end',
+  async (_, slow, text, by) => {
+    const relay = await startRelay(nats.url);
+    const behind = await openLink({
+      name: 'slow',
+      servers: [relay.url],
+      transport: { kind: 'plain' },
+    });
+    onTestFinished(() => behind.close().then(() => relay.stop()));
+    const next = instance();
+    const o = {
+      names,
+      endpoint: 'flow',
+      instanceId: next.iid,
+      epoch: '1',
+      space: link,
+      records: link,
+    };
+    const first = new EndpointTimers({ ...o, [slow]: behind });
+    const [heard, timerId, due] = [[] as string[], `closing${count}`, Date.now()];
+    await next.request(timerId, due);
+    await first.onExpired(() => void heard.push('first'));
+    if (slow === 'space') relay.hold('toClient');
+    else relay.onceSeen('toServer', text, () => relay.hold('toClient'));
+    await arm(next.iid, timerId, 1, due);
+    await expect.poll(() => relay.heldBytes('toClient')).toBeGreaterThan(0);
+    const closed = first.close().then(() => heard.push('closed'));
+    setImmediate(() => relay.release());
+    await closed;
+    await next.onExpired(() => void heard.push('next'));
+    const order = by === 'first' ? ['first', 'closed'] : ['closed', 'next'];
+    await expect.poll(() => heard, { timeout: 15_000 }).toEqual(order);
+  },
+);
+
 it.each([1, 2])('a close ends %i loops that have not begun yet', async (loops) => {
   const pull = vi.spyOn(Puller.prototype, 'pull');
   onTestFinished(() => pull.mockRestore());

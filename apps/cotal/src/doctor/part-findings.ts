@@ -101,6 +101,16 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
         'it makes what is missing and puts settings right; it resumes no durable that somebody has paused',
       ),
     );
+  const unanswered = count('schedule_writer', 'unanswered_now');
+  if (unanswered > 0)
+    found.push(
+      warning(
+        'timers-unanswered',
+        `${unanswered} timers have fired, and their endpoints had not heard it at the last comparison`,
+        null,
+        'the fires wait for their instances: see that those run, and that their credentials are renewed',
+      ),
+    );
   const letters = count('reader', 'dead_letters_kept');
   if (letters > 0)
     found.push(
