@@ -469,7 +469,8 @@ it.each([
     await closed;
     await next.onExpired(() => void heard.push('next'));
     const order = by === 'first' ? ['first', 'closed'] : ['closed', 'next'];
-    await expect.poll(() => heard, { timeout: 15_000 }).toEqual(order);
+    await expect.poll(() => heard).toEqual(order);
+    expect(Date.now() - due).toBeLessThan(25_000); // not by its ack wait
   },
 );
 
