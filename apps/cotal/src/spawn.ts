@@ -62,7 +62,8 @@ export function spawnSelf(
 ): ChildProcess {
   const main = process.argv[1];
   if (main === undefined) throw new TypeError('started without a script');
-  const gone = [process.execPath, main].find((file) => !existsSync(file));
+  // The script may be named without its extension.
+  const gone = [process.execPath, path.dirname(main)].find((file) => !existsSync(file));
   if (gone !== undefined)
     throw new Plane3Error('failed-precondition', {
       detail: `${gone} is gone since this process began, as after an upgrade`,

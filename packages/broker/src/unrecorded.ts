@@ -8,8 +8,8 @@ import { stopProcess } from './stop.ts';
 export const PORTS_FLAG = '--ports_file_dir';
 
 /**
- * For a record that names none that runs: stops the brokers that were started for it all the same. Whoever started them was killed
- * before it could write them down. A second one beside them would write to the same store. Found
+ * Stops the brokers that were started for a record which names none that runs: it was removed, or whoever started them
+ * was killed before it could write them down. A second one beside them would write to the same store. Found
  * where the system tells command lines (Linux, own processes or root).
  */
 export async function stopUnrecorded(recordFile: string): Promise<void> {
