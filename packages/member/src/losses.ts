@@ -71,6 +71,7 @@ export class Losses {
   }
 
   async #acknowledge(): Promise<Outcome<void>> {
+    if (coveredUpTo([...this.#known.values()]) === undefined) return done(undefined);
     // The daemon takes what it has listed for heard, also where its answer was lost.
     this.#hearing++;
     const heard = await this.#p.hearList();

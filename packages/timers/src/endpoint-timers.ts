@@ -41,6 +41,8 @@ export class EndpointTimers {
   readonly #checkpoints: Checkpoints;
   readonly #publisher: Publisher;
   #fires: FireLoop | undefined;
+  /** Until every loop has begun, or ended for the next. */
+  #changing: Promise<unknown> = Promise.resolve();
 
   /** @throws Plane3Error `usage` for a name under which nothing would ever fire */
   constructor(options: TimersOptions) {
@@ -142,8 +144,9 @@ export class EndpointTimers {
     const parts = { names, owner, space, checkpoints: this.#checkpoints, onExpired: handler };
     const fires = new FireLoop(parts);
     this.#fires = fires; // at once, so that a close finds it
-    await before?.close();
-    return fires.start();
+    const started = Promise.all([before?.close(), this.#changing]).then(() => fires.start());
+    this.#changing = started.catch(() => {});
+    return started;
   }
 
   /** `undefined` before {@link onExpired}. */
@@ -156,7 +159,7 @@ export class EndpointTimers {
    * it ends for good: then nothing is kept for it, nor for another process of it. No handler is called afterwards; one that runs is not waited for.
    */
   async close(o: { readonly forGood?: boolean } = {}): Promise<void> {
-    await this.#fires?.close();
+    await Promise.all([this.#fires?.close(), this.#changing]);
     if (o.forGood === true) await this.#fires?.forget();
     this.#publisher.close();
   }

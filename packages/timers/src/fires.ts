@@ -93,6 +93,7 @@ export class FireLoop {
 
   /** Answers when the durable is there and fires are pulled; afterwards it keeps trying by itself. */
   async start(): Promise<Outcome<void, string>> {
+    if (this.#closed) return { kind: 'done', value: undefined };
     const { space, names, owner } = this.#p;
     const made = await this.#ensureDurable('durableCreate');
     leaveIfCutOff(space, made);

@@ -6,6 +6,7 @@ import {
   openLink,
   Publisher,
   Puller,
+  within,
 } from '@plane3/link';
 import { checkpointStatusKey, parseAck, refused, spaceNames } from '@plane3/protocol';
 import { streamSpec, streamSpecs } from '@plane3/space';
@@ -437,9 +438,10 @@ it.each([
   ['is on its way', 'space', '', 'next'],
   ['is being looked up', 'records', 'MSG.GET', 'next'],
   ['is being settled', 'records', '"expired"', 'first'],
+  ['is being settled for a handler that is replaced', 'records', '"expired"', 'first'],
 ] as const)(
   'a close while a fire %s has it heard once, at once, and not behind its end',
-  async (_, slow, text, by) => {
+  async (what, slow, text, by) => {
     const relay = await startRelay(nats.url);
     const behind = await openLink({
       name: 'slow',
@@ -464,6 +466,7 @@ it.each([
     else relay.onceSeen('toServer', text, () => relay.hold('toClient'));
     await arm(next.iid, timerId, 1, due);
     await expect.poll(() => relay.heldBytes('toClient')).toBeGreaterThan(0);
+    if (what.endsWith('replaced')) void first.onExpired(() => {});
     const closed = first.close().then(() => heard.push('closed'));
     setImmediate(() => relay.release());
     await closed;
@@ -473,6 +476,26 @@ it.each([
     expect(Date.now() - due).toBeLessThan(25_000); // not by its ack wait
   },
 );
+
+it('a close for good leaves no durable of a loop that was beginning', async () => {
+  const t = instance();
+  const { durableCreate } = JetStreamApi.prototype;
+  let closed: Promise<void> | undefined;
+  using _ = vi.spyOn(JetStreamApi.prototype, 'durableCreate').mockImplementation(async function (
+    this: JetStreamApi,
+    ...a
+  ) {
+    closed = t.close({ forGood: true });
+    await within(200, closed); // it would be through by then, unless it waits for this
+    return durableCreate.apply(this, a);
+  });
+  await t.onExpired(() => {});
+  await closed;
+  const found = await new JetStreamApi(link).consumerInfo(names.streams.timers, `fire_${t.iid}`);
+  expect(found).not.toMatchObject({
+    value: { config: { inactive_threshold: 31 * 86_400_000 * 1_000_000 } },
+  });
+});
 
 it.each([1, 2])('a close ends %i loops that have not begun yet', async (loops) => {
   const pull = vi.spyOn(Puller.prototype, 'pull');
