@@ -43,11 +43,11 @@ export const ownArgs = (
 /** The root that a command line names, if {@link spawnSelf} has made it of {@link ownArgs}: not `ssh HOST cotal deliver …`. */
 export function spawnedRoot(
   args: readonly string[],
-  verb: string,
+  verb: 'deliver' | 'manager',
   space: string,
 ): string | undefined {
   if (!args.slice(1, 3).includes(ONE_HELPER)) return undefined;
-  const row = [verb, '--space', space, '--root'];
+  const row = ownArgs(verb, { space, root: '' }).slice(0, -1); // the root comes last
   const at = args.findIndex((_, from) => row.every((arg, i) => args[from + i] === arg));
   return at < 0 ? undefined : args[at + row.length];
 }

@@ -32,9 +32,9 @@ export const startedFor = (
   processes(async (pid, args) => {
     const named = folderIn(args);
     if (named === undefined) return false;
-    if ((await folderIdOf(folder)) !== undefined)
-      return isSame(`/proc/${pid}/root${named}`, folder);
-    return named === folder && isSame(`/proc/${pid}/root/`, '/');
+    const top = `/proc/${pid}/root`;
+    if ((await folderIdOf(folder)) !== undefined) return isSame(`${top}${named}`, folder);
+    return named === folder && isSame(top, '/');
   });
 
 async function processes(

@@ -1,6 +1,7 @@
 import { headerOf, JetStreamApi, type Link, leaveIfCutOff, type Msg, Puller } from '@plane3/link';
 import {
   type AckSubject,
+  done,
   fireDurable,
   type Outcome,
   refused,
@@ -93,7 +94,7 @@ export class FireLoop {
 
   /** Answers when the durable is there and fires are pulled; afterwards it keeps trying by itself. */
   async start(): Promise<Outcome<void, string>> {
-    if (this.#closed) return { kind: 'done', value: undefined };
+    if (this.#closed) return done(undefined);
     const { space, names, owner } = this.#p;
     const made = await this.#ensureDurable('durableCreate');
     leaveIfCutOff(space, made);
@@ -156,7 +157,7 @@ export class FireLoop {
         return refused('conflict', 'another endpoint has this instance id');
       made = await api.consumerUpdate(stream, durable_name, config);
     }
-    return made.kind === 'done' ? { kind: 'done', value: undefined } : made;
+    return made.kind === 'done' ? done(undefined) : made;
   }
 
   async #run(puller: Puller): Promise<void> {
