@@ -1,6 +1,6 @@
 import type { ListData } from '@plane3/endpoint';
 import { vainPause } from '@plane3/link';
-import { done, type Outcome, unknown } from '@plane3/protocol';
+import { done, type Outcome, SharedReads, unknown } from '@plane3/protocol';
 import { CLOSED } from './closed.ts';
 import { lost, type Notice } from './notices.ts';
 
@@ -33,8 +33,10 @@ export interface LossPorts {
 export class Losses {
   readonly #p: LossPorts;
   #known = new Map<string, Known>();
-  /** Acknowledgements that wait for a list, and will cover what it brings. */
-  #hearing = 0;
+  /** One at a time, for all that was confirmed before it began. */
+  readonly #rounds = new SharedReads<void, Outcome<void>>(() => this.#round(), 1);
+  /** A round waits for a list, and will cover what that brings. */
+  #isHearing = false;
 
   constructor(ports: LossPorts) {
     this.#p = ports;
@@ -59,7 +61,7 @@ export class Losses {
     }
     // An acknowledgement that a daemon took with it when it died.
     const isDue = [...this.#known.values()].some((k) => k.confirmed);
-    if (isDue && this.#hearing === 0) void this.#acknowledge();
+    if (isDue && !this.#isHearing) void this.#acknowledge();
   }
 
   #confirm(key: string): Promise<Outcome<void>> {
@@ -70,12 +72,16 @@ export class Losses {
     return this.#acknowledge();
   }
 
-  async #acknowledge(): Promise<Outcome<void>> {
-    if (coveredUpTo([...this.#known.values()]) === undefined) return done(undefined);
+  #acknowledge(): Promise<Outcome<void>> {
+    const isDue = coveredUpTo([...this.#known.values()]) !== undefined;
+    return isDue ? this.#rounds.ask() : Promise.resolve(done(undefined));
+  }
+
+  async #round(): Promise<Outcome<void>> {
     // The daemon takes what it has listed for heard, also where its answer was lost.
-    this.#hearing++;
+    this.#isHearing = true;
     const heard = await this.#p.hearList();
-    this.#hearing--;
+    this.#isHearing = false;
     const known = [...this.#known.values()];
     const upTo = coveredUpTo(known);
     if (upTo === undefined) return done(undefined);
