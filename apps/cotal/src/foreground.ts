@@ -14,7 +14,7 @@ import { type DaemonProcess, daemonProcess, followedDaemon } from './daemon-step
 import { stopAll, stopStarting } from './down.ts';
 import { lastWords } from './last-words.ts';
 import { leftBehind } from './left-behind.ts';
-import { claimRecord } from './mesh-lock.ts';
+import { claimRecord, inTurnOrAfter } from './mesh-lock.ts';
 import { watchForRepairs } from './repair-watch.ts';
 import { RestartPolicy, STEADY_MS } from './restart-policy.ts';
 
@@ -27,6 +27,8 @@ const FOR_OTHERS: readonly ErrorCode[] = ['lease-held', 'store-recreated', 'righ
 /** What still runs goes on, for live posts, and the start is tried for as long as it takes. */
 const FOR_THE_DISK: readonly ErrorCode[] = ['disk-unfit', 'resource-exhausted'];
 const DISK_AGAIN_MS = 10_000;
+/** Whoever has sent the signal kills us after a while: a service manager after 75 s. */
+const STOP_TURN_MS = 5_000;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
@@ -58,7 +60,8 @@ export async function inForeground(
     await keepUp(ctx, () => start(false), stop.signal);
   } finally {
     stop.abort();
-    if (isOurs) await stopAll(ctx, readMeshRecord(ctx.root, ctx.space), { keepBroker: false });
+    const stopMesh = () => stopAll(ctx, readMeshRecord(ctx.root, ctx.space), { keepBroker: false });
+    if (isOurs) await inTurnOrAfter(ctx, STOP_TURN_MS, stopMesh);
     await removePidRecord(ctx.paths.supervisorPid, record);
     for (const s of STOP_SIGNALS) process.off(s, handler);
   }

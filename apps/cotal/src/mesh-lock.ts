@@ -39,6 +39,20 @@ export async function ifFree<T>(ctx: Context, act: () => Promise<T>): Promise<T 
   }
 }
 
+/** The same for what has to happen: also where the turn has not come in that time, or the root is gone. */
+export async function inTurnOrAfter<T>(
+  ctx: Context,
+  waitMs: number,
+  act: () => Promise<T>,
+): Promise<T> {
+  const lock = await takeTurn(ctx.out, lockFile(ctx), waitMs).catch(() => undefined);
+  try {
+    return await act();
+  } finally {
+    await lock?.release();
+  }
+}
+
 const lockFile = (ctx: Context): string => `${ctx.paths.meshRecord}.up.lock`;
 
 /** Writes this process into `file`, where one may stand. `taken`: what is said where one does, and runs. */

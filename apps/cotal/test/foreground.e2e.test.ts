@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { eventually } from '@plane3/testkit';
@@ -111,5 +111,20 @@ it('a broker that reads its store is waited for, and ended where nobody wants it
   const { broker: slowOne } = (await mesh.run('status', '--json')).json<Status>();
   expect(slowOne).toMatchObject({ state: 'starting' });
   expect(JSON.parse(readFileSync(meshRecord, 'utf8'))).toMatchObject({ sync: 'always' });
+  await mesh.end();
+});
+
+it('an `up` waits for a follower that is stopping, and loses nothing to it', async () => {
+  const mesh = new Mesh();
+  const { deliveryPid, managerPid } = spacePaths(mesh.root, 'main');
+  const follower = mesh.start('up', '--foreground');
+  await follower.waitFor(/^daemon +serving/);
+  // The stop hangs on it, between daemon and broker.
+  process.kill(JSON.parse(readFileSync(managerPid, 'utf8')).pid, 'SIGSTOP');
+  follower.signal('SIGTERM');
+  await eventually(() => !existsSync(deliveryPid));
+  await mesh.ok('up');
+  expect((await follower.exit()).code, follower.stderr).toBe(0);
+  expect(await mesh.ok('status')).toMatchObject({ state: 'serving' });
   await mesh.end();
 });
