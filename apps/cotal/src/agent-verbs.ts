@@ -22,7 +22,7 @@ import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { keptKey } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
-import { hasRevoked, isShutOut } from './kept-revoked.ts';
+import { hasRevoked, isShutOut, learnOfOtherRoots } from './kept-revoked.ts';
 import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
@@ -128,6 +128,7 @@ async function warnOfNamesake(
 
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
   const issued = await withAdmin(mesh, async (links) => {
+    await learnOfOtherRoots(mesh, links);
     const agents = agentsOf(mesh, links);
     const before = hasRevoked(links.trust) && proved(await agents.find(localPrincipal(actor)));
     const wasOut = before && isShutOut(before, links.trust.revocations('space'));

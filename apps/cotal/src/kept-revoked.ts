@@ -91,6 +91,16 @@ export async function learnRevoked({ out, paths }: MeshContext, links: AdminLink
     out.warn(`the backup may lack revocations that only the broker knows of: ${why}`);
 }
 
+/** Before a key is used again: a broker elsewhere may serve other roots too. Its silence keeps no credential from being renewed. */
+export async function learnOfOtherRoots(mesh: MeshContext, links: AdminLinks): Promise<void> {
+  if (mesh.record.broker === 'own') return;
+  await countMissed(links).catch((e: Error) =>
+    mesh.out.warn(
+      `if another root has revoked its key, the new credential is refused: ${e.message}`,
+    ),
+  );
+}
+
 /** Answers how many revoked keys the broker had let in. */
 export async function tellMissed(links: AdminLinks): Promise<number> {
   const missed = await countMissed(links);

@@ -107,6 +107,13 @@ test('a root that lacks a revocation learns it, and so pushes no token without i
   expect([all.length, known()]).toEqual([2, all]);
 });
 
+test('and renews no key that another root has revoked', async () => {
+  await mesh.run('evict', 'bob', '--revoke');
+  rmSync(paths.revokedFolder, { recursive: true });
+  expect((await mesh.run('agent', 'renew', 'bob')).stderr).toContain('was shut out');
+  await (await dial(credentialOf('bob'))).close();
+});
+
 test.each([
   ['doctor', -600, /fault .* (59\d|600) s behind .*\[clocks-apart\]/],
   ['doctor', 90, /warning .* (8\d|90) s ahead .*\[clocks-apart\]/],
