@@ -39,7 +39,7 @@ export interface HandlingPorts {
   /** Whether it still is: not once it was answered for, or its channel was left. */
   readonly has: (item: Item) => boolean;
   /** Whether the message is owed and stays with the handler. */
-  readonly failed: (item: Item) => boolean;
+  readonly failed: (item: Item, reason: string) => boolean;
   /** It is not tried again here: whoever handed it over is told, and why. */
   readonly givenUp: (item: Item, reason: string) => void;
   /** What the handler has and does not work on is for whoever reads next. */
@@ -162,7 +162,8 @@ export class Handling {
       if (!isRefused) await this.#confirm(item);
     } catch (e) {
       this.#p.onFailure();
-      if (this.#p.failed(item)) this.#failed(item, reasonOf(e));
+      const reason = reasonOf(e);
+      if (this.#p.failed(item, reason)) this.#failed(item, reason);
       else this.#over(item);
     }
     this.#underWay = undefined;
@@ -182,6 +183,7 @@ export class Handling {
   }
 
   #failed(item: Item, reason: string): void {
+    this.#givenUp = this.#givenUp.filter((f) => !isOf(f, item)); // it is tried anew
     const failed = this.#retries.failed(item, reason, performance.now());
     if (failed.dueMs !== undefined) return;
     this.#has.delete(item);

@@ -3,6 +3,7 @@ import { done, type Outcome, unknown } from '@plane3/protocol';
 import type { Acknowledger } from './acknowledger.ts';
 import { CLOSED } from './closed.ts';
 import { confirmSeen, giveUpSeen, refuseSeen, type Seen } from './dedup.ts';
+import { DirectFailures } from './direct-failures.ts';
 import { lastTokens } from './direct-tokens.ts';
 import { PULL_BYTES_MAX } from './durable-reader.ts';
 import { reasonOf } from './handling.ts';
@@ -23,6 +24,13 @@ const PASSED_OVER_MS = 600_000;
 
 const isVain = (o: Confirmed): boolean => o.kind !== 'done';
 
+interface Stuck {
+  readonly notice: Notice;
+  readonly reason: string;
+  /** Nothing says that it is the message which is bad, and not the handler. */
+  readonly mayBeOutage: boolean;
+}
+
 export interface ItemsPorts {
   readonly mailbox: Mailbox;
   readonly acks: Acknowledger;
@@ -36,7 +44,8 @@ export class Items {
   readonly #p: ItemsPorts;
   readonly #given = new WeakMap<Item, Waiting>();
   /** Direct messages that nobody here takes, oldest first, without their content. */
-  readonly #stuck = new Map<Seen, { readonly notice: Notice; readonly reason: string }>();
+  readonly #stuck = new Map<Seen, Stuck>();
+  readonly #failures = new DirectFailures();
   readonly #refusals = new WeakMap<Seen, number>();
   readonly #refusedAtMs = new WeakMap<Seen, number>();
   /** Where a stuck one is stored: its sender may have repeated it, and each takes a place of the durable. */
@@ -91,18 +100,23 @@ export class Items {
   }
 
   /** The handler failed. `true`: it is owed, and stays with the handler. */
-  failed(item: Item): boolean {
-    const seen = this.#handled(item)?.seen;
-    if (seen === undefined) return false;
+  failed(item: Item, reason: string): boolean {
+    const w = this.#handled(item);
+    if (w === undefined) return false;
+    const { seen, copy } = w;
     if (seen.tokens.length === 0) this.#p.mailbox.forget(seen);
-    return seen.tokens.length > 0;
+    else if (item.kind === 'direct' && !this.#failures.failed(seen, copy.bytes))
+      this.#refuseDirect(item, seen, reason, this.#failures.mayBeOutage(seen));
+    return seen.tokens.length > 0 && seen.stage === 'handling';
   }
 
   /** The handler is called no more for it. A post ends as a dead letter. */
   givenUp(item: Item, reason: string): void {
     const seen = this.#handled(item)?.seen;
     if (seen === undefined) return;
-    if (item.kind === 'direct') this.#keepStuck(item, seen, reason);
+    this.#failures.drop(seen);
+    if (item.kind === 'direct')
+      this.#keepStuck(item, seen, reason, this.#failures.mayBeOutage(seen));
     else this.#giveUp(seen, reason);
   }
 
@@ -116,6 +130,7 @@ export class Items {
     if (called !== undefined) called.seen.stage = 'surfaced';
     for (const seen of this.#stuck.keys()) if (seen.stage === 'handling') seen.stage = 'back';
     this.#stuck.clear();
+    this.#failures.dropAll();
   }
 
   /**
@@ -143,12 +158,12 @@ export class Items {
   }
 
   /** Direct messages have no dead letters: they wait for the next process, but not so many that the broker gives out no others. */
-  #keepStuck({ from, id }: Item, seen: Seen, reason: string): void {
-    this.#stuck.set(seen, { notice: givenUp(from, id, reason), reason });
+  #keepStuck({ from, id }: Item, seen: Seen, reason: string, mayBeOutage: boolean): void {
+    this.#stuck.set(seen, { notice: givenUp(from, id, reason), reason, mayBeOutage });
     this.#boundStuck();
   }
 
-  /** What takes most places goes first, else the oldest. */
+  /** What takes most places goes first, else the oldest: for good, or to be tried anew when the broker repeats it. */
   #boundStuck(): void {
     const placesOf = (seen: Seen): number => this.#seqs.get(seen)?.size ?? 1;
     let places = 0;
@@ -159,8 +174,11 @@ export class Items {
       places -= placesOf(gone);
       this.#seqs.delete(gone);
       this.#answered(gone);
-      this.#giveUp(gone, why.reason);
-      this.#p.mailbox.notice(why.notice);
+      if (why.mayBeOutage) gone.stage = 'back';
+      else {
+        this.#giveUp(gone, why.reason);
+        this.#p.mailbox.notice(why.notice);
+      }
       if (places <= GIVEN_UP_MAX) return;
     }
   }
@@ -168,7 +186,7 @@ export class Items {
   async #refuse(item: Item, seen: Seen, reason: string): Promise<Confirmed> {
     if (this.#p.isClosed()) return unknown(CLOSED);
     if (item.kind === 'direct') {
-      this.#refuseDirect(item, seen, reason);
+      this.#refuseDirect(item, seen, reason, false);
       return done(undefined);
     }
     this.#answered(seen);
@@ -177,20 +195,21 @@ export class Items {
   }
 
   /** The broker is told nothing: it comes again after its ack wait. */
-  #refuseDirect(item: Item, seen: Seen, reason: string): void {
+  #refuseDirect(item: Item, seen: Seen, reason: string, mayBeOutage: boolean): void {
     if (seen.stage === 'confirmed' || seen.stage === 'back') return;
     this.#answered(seen);
     seen.stage = 'back';
     const refusals = (this.#refusals.get(seen) ?? 0) + 1;
     this.#refusals.set(seen, refusals);
     this.#refusedAtMs.set(seen, performance.now());
-    if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason);
+    if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason, mayBeOutage);
   }
 
   /** What could not be acknowledged stays with the post: a second confirm tries it again. */
   async #confirm(seen: Seen): Promise<Confirmed> {
     if (this.#p.isClosed()) return unknown(CLOSED);
     this.#answered(seen);
+    this.#failures.taken();
     let worst: Confirmed =
       seen.stage === 'back' && seen.tokens.length === 0
         ? unknown('it was given back, and comes again')
@@ -207,6 +226,7 @@ export class Items {
 
   #answered(seen: Seen): void {
     this.#stuck.delete(seen);
+    this.#failures.drop(seen);
     this.#p.held.drop(seen);
     this.#p.mailbox.withdraw(seen);
   }

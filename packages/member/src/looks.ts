@@ -65,6 +65,10 @@ export class Looks {
   #asked: Asked | undefined;
   /** For copies that are not here: once, until nothing is missing. Those that are held off would come for ever. */
   #hasAskedAnew = false;
+  /** Direct messages that were with another process, as one that was killed, at this one's first empty read and at each since. */
+  #directElsewhere = Number.POSITIVE_INFINITY;
+  /** By the read that is under way, or the last. */
+  #isElsewhereCounted = false;
   #closed = false;
 
   constructor(ports: LooksPorts) {
@@ -104,7 +108,7 @@ export class Looks {
 
   /** On their durable, by its last answer. */
   get directWaiting(): number {
-    return this.#direct.waiting;
+    return Math.max(this.#direct.waiting, this.#isElsewhereCounted ? this.#directElsewhere : 0);
   }
   get postsWaiting(): number {
     return this.isDirect ? 0 : this.#handOver.waiting;
@@ -187,6 +191,7 @@ export class Looks {
   }
 
   async #look(max: number, attaching: Promise<Asked> | Asked, pull: boolean): Promise<Asked> {
+    this.#isElsewhereCounted = false;
     const back = this.#p.acks.goingBack;
     if (back !== undefined && !(await back)) return NOT_BACK;
     const direct = this.#lookForDirect(max);
@@ -240,7 +245,10 @@ export class Looks {
     for (let vain = 0; ; vain++) {
       const asked = await this.#lastLook();
       const doubt = asked.answered && mailbox.size === 0 ? await this.#doubt() : undefined;
-      if (doubt === undefined) return asked;
+      if (doubt === undefined) {
+        if (asked.answered && mailbox.size === 0) await this.#countElsewhere();
+        return asked;
+      }
       if (mailbox.counts.acknowledgedAgain > known && performance.now() < untilMs) vain = 0;
       known = mailbox.counts.acknowledgedAgain;
       const pauseMs = RECOUNT_PAUSES_MS[vain];
@@ -257,6 +265,14 @@ export class Looks {
       const again = await this.ask(max);
       if (!again.answered) return again;
     }
+  }
+
+  /** They come after their ack wait. Once none is left no read pays for the question any more. */
+  async #countElsewhere(): Promise<void> {
+    if (this.#directElsewhere === 0) return;
+    const count = await this.#p.acks.answered().then(() => this.#direct.elsewhere());
+    this.#directElsewhere = Math.min(this.#directElsewhere, count ?? 0);
+    this.#isElsewhereCounted = true;
   }
 
   async #doubt(): Promise<Asked | undefined> {

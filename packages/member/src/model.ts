@@ -28,7 +28,7 @@ export interface Shown {
 /** A post as the host gets it. It counts as seen only once `confirm` answered `done`. */
 export interface Item extends Shown {
   /**
-   * `direct` and `durable` are owed: they come again until they are confirmed. `history`: posted
+   * `direct` and `durable` are owed: they come again until they are confirmed, or given up (see `handle`). `history`: posted
    * before the join, read from the channel stream.
    */
   readonly kind: 'direct' | 'durable' | 'live' | 'history';
@@ -155,7 +155,7 @@ export interface Receipt {
 /**
  * What became of a direct message besides being stored, by the recipient's presence:
  *
- * - `active-recipient`: somebody of that name is there now and has it in its durable.
+ * - `active-recipient`: somebody of that name has shown itself within the last seconds. Unless it was retired since, it has it in its durable.
  * - `no-active-recipient`: nobody is. One that is only away gets it when it comes back; one that does
  *   not exist never will, also if it is made later. A sender may not see which of the two it is.
  * - `unknown`: presence could not be read, or a `duplicate` may be of another message.

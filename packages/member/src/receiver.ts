@@ -147,7 +147,7 @@ export class Receiver {
     return {
       receive: (o) => this.receive(o, 'handling'),
       has: (item) => items.has(item),
-      failed: (item) => items.failed(item),
+      failed: (item, reason) => items.failed(item, reason),
       givenUp: (item, reason) => items.givenUp(item, reason),
       stopped: (idle, underWay) => {
         items.stopped(idle, underWay);

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Handling, type HandlingPorts } from '../src/handling.ts';
 import { Held } from '../src/held.ts';
 import { Items } from '../src/items.ts';
@@ -93,16 +93,29 @@ function directMessages() {
   const items = new Items({
     mailbox,
     held: new Held(),
-    acks: { refuse } as never,
+    acks: { refuse, confirm: async () => ({ kind: 'done' }) } as never,
     isClosed: () => false,
   });
-  const put = (n: number, redelivered: boolean): string => {
+  const put = (n: number, redelivered: boolean, bytes = 9): string => {
     const message = { id: `${n}`, parts: [], from: { name: 'eve' } };
-    const rest = { from: 'local.eve', message, bytes: 9, seq: n, redelivered };
+    const rest = { from: 'local.eve', message, bytes, seq: n, redelivered };
     return mailbox.putDurable({ kind: 'direct', channel: undefined, ...rest } as never, `t${n}`)
       .kind;
   };
-  return { mailbox, items, refused, put };
+  /** The handler fails at all that waits. */
+  const failAll = (): Item[] =>
+    mailbox
+      .take({ entries: 1_000, bytes: 1e9 }, 'handling')
+      .map((w) => items.of(w))
+      .filter((item) => items.failed(item, 'what is this?'));
+  const giveUp = (failed: readonly Item[]): void => {
+    for (const item of failed) items.givenUp(item, 'what is this?');
+  };
+  const takeAnother = async (): Promise<void> => {
+    put(-1, false);
+    for (const w of mailbox.take({ entries: 1, bytes: 1e9 })) await items.of(w).confirm();
+  };
+  return { mailbox, items, refused, put, failAll, giveUp, takeAnother };
 }
 
 test('direct messages that are refused again and again do not keep all others away either', async () => {
@@ -116,11 +129,12 @@ test('direct messages that are refused again and again do not keep all others aw
   expect(mailbox.takeNotices()).toHaveLength(100);
 });
 
-test('direct messages that are given up wait for the next process, but not so many that no others come', () => {
-  const { mailbox, items, refused, put } = directMessages();
+test('direct messages that are given up wait for the next process, but not so many that no others come', async () => {
+  const { mailbox, items, refused, put, failAll, giveUp, takeAnother } = directMessages();
   for (let n = 0; n < 600; n++) put(n, false);
-  for (const w of mailbox.take({ entries: 600, bytes: 1e9 }, 'handling'))
-    items.givenUp(items.of(w), 'what is this?');
+  const failed = failAll();
+  await takeAnother();
+  giveUp(failed);
   expect(refused).toEqual(Array.from({ length: 100 }, (_, n) => `t${n}`));
   const notices = mailbox.takeNotices();
   expect(notices).toHaveLength(100);
@@ -130,6 +144,48 @@ test('direct messages that are given up wait for the next process, but not so ma
   items.stopped([], undefined);
   put(300, true);
   expect(mailbox.size).toBe(1);
+});
+
+test('a handler that takes nothing at all has an outage: for an hour none is given up for good', () => {
+  const { refused, put, failAll, giveUp } = directMessages();
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  const round = (atMinute: number): number => {
+    now.mockReturnValue(atMinute * 60_000);
+    for (let n = 0; n < 600; n++) put(n, atMinute > 0);
+    const failed = failAll();
+    giveUp(failed);
+    return failed.length;
+  };
+  expect([round(0), round(5), round(59), refused]).toEqual([600, 100, 100, []]);
+  for (const minute of [60, 65, 70, 75, 80, 85]) round(minute);
+  expect(refused).toHaveLength(100);
+});
+
+test('what an outage has left is tried again before it would be given up for good', async () => {
+  const { mailbox, refused, put, failAll, giveUp, takeAnother } = directMessages();
+  for (let n = 0; n < 500; n++) put(n, false);
+  giveUp(failAll());
+  put(500, false);
+  const failed = failAll();
+  await takeAnother();
+  giveUp(failed);
+  put(0, true);
+  expect([refused, mailbox.size]).toEqual([[], 1]);
+});
+
+test('of direct messages that wait for another try only so many bytes are kept; the broker repeats the others', async () => {
+  const { items, put, failAll, refused } = directMessages();
+  const round = (again: boolean): Item[] => {
+    for (let n = 0; n < 40; n++) put(n, again, 1_000_000);
+    return failAll();
+  };
+  const kept = round(false);
+  expect(kept.map((item) => item.id)).toEqual(['0', '1']);
+  expect(kept.filter((item) => items.failed(item, 'once more'))).toHaveLength(2);
+  for (const item of kept) await item.confirm();
+  expect(round(true).map((item) => item.id)).toEqual(['2', '3']);
+  expect(refused).toEqual([]);
 });
 
 test.each([

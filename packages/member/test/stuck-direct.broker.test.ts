@@ -18,7 +18,7 @@ async function scene(ackWaitMs: number) {
     await broker.stop();
   });
   const publisher = new Publisher(link);
-  return { alice, tell: (id: string, text: string) => tellAlice(publisher, id, text) };
+  return { alice, link, tell: (id: string, text: string) => tellAlice(publisher, id, text) };
 }
 
 test('not from a host that reads one at a time, less often than they come', async () => {
@@ -37,7 +37,9 @@ test('not from a host that reads one at a time, less often than they come', asyn
 test('not where one of them is stored as often as the durable has places', async () => {
   const { alice, tell } = await scene(1_000);
   await tell('older', 'bad');
-  await Promise.all(Array.from({ length: 1_000 }, () => tell('same', 'bad')));
+  await tell('same', 'bad');
+  await tell('between', 'fine'); // so the handler has no outage
+  await Promise.all(Array.from({ length: 999 }, () => tell('same', 'bad')));
   await tell('other', 'good');
   const taken: string[] = [];
   const notices: string[] = [];
@@ -51,7 +53,7 @@ test('not where one of them is stored as often as the durable has places', async
       onNotice: (n) => void notices.push(JSON.stringify(n)),
     },
   );
-  await expect.poll(() => taken).toEqual(['good']);
+  await expect.poll(() => taken).toEqual(['fine', 'good']);
   await expect.poll(() => notices.join()).toContain('same');
   expect(notices.join()).not.toContain('older');
 });
@@ -69,4 +71,15 @@ test('not where they fill the bytes of a pull', async () => {
     await sleep(600); // nothing tells that the ack wait is over
   }
   expect(seen).toContain('good');
+});
+
+test('a new process counts those that an earlier one has not given back', async () => {
+  const { alice, link, tell } = await scene(60_000);
+  for (const id of 'abc') await tell(id, id);
+  const { items } = await alice.receive();
+  const next = await openAlice(link);
+  onTestFinished(() => next.close());
+  expect(await next.receive()).toMatchObject({ items: [], more: 3 });
+  for (const item of items) await item.confirm();
+  expect(await next.receive()).toMatchObject({ items: [], more: 0, mail: 'answered' });
 });
