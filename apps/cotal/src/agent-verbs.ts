@@ -77,7 +77,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
     if (added.kind === 'refused' && added.reason === 'already-exists')
       throw new Plane3Error('already-exists', {
         detail: `${added.detail}, with other settings`,
-        help: `rights and the size of messages are changed by: cotal agent set ${actor}`,
+        help: `rights and the size of messages are changed by: cotal agent set ${actor}; name and role stay until it is retired, and --role has to be repeated`,
       });
     const agent = proved(added);
     await warnOfNamesake(mesh, links, agent);
@@ -227,6 +227,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     principal: principalId(a.lifecycle),
     uid: a.lifecycle.uid,
     name: a.row.name,
+    role: a.row.role ?? null,
     read: a.row.allowSubscribe,
     issued_read: a.row.issuedAllowSubscribe,
     write: a.row.allowPublish,
@@ -240,7 +241,7 @@ export async function listAgents(mesh: MeshContext): Promise<void> {
     table(
       ['principal', 'uid', 'read', 'write', 'credential ends', 'state'],
       value.map((a) => [
-        a.principal,
+        a.role === null ? a.principal : `${a.principal} (${a.role})`,
         a.uid,
         [...a.read, ...(a.stream_info ? ['(stream info)'] : [])].join(' '),
         [...a.write, ...(a.small_messages ? ['(small messages)'] : [])].join(' '),

@@ -69,7 +69,7 @@ export async function pending(mesh: MeshContext, name: string | undefined): Prom
   mesh.out.asOf(answer.asOf, DAEMON);
   mesh.out.data(member === undefined ? rows : rows.at(-1), () =>
     rows.length === 0
-      ? 'nothing waits for anybody'
+      ? 'no post waits for anybody'
       : table(
           ['member', 'pending', 'handed over', 'deferred', 'withheld', 'failed', 'oldest'],
           rows.map((r) => [

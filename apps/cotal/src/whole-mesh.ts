@@ -151,6 +151,16 @@ async function serving(
   };
 }
 
+const RESTORE_NOW =
+  'a backup brings them back until a new one is sent: cotal down, then cotal restore';
+/** Made anew without a refusal, and nothing else tells what was in them. */
+const LOSS_OF: Partial<Record<StreamReport['role'], string>> = {
+  records:
+    'the checkpoints were lost: no timer that waited will expire until its endpoint asks for it again',
+  dm: `the direct messages were lost; ${RESTORE_NOW}`,
+  task: `the tasks were lost; ${RESTORE_NOW}`,
+};
+
 interface Provided {
   /** The streams as they were before. */
   readonly found: readonly StreamReport[];
@@ -186,11 +196,9 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
         `${name} cannot be repaired, and timers may stand still until it is deleted at the broker and made anew; what differs: cotal doctor`,
       );
     const created = reports.filter((r) => r.kind === 'created').map((r) => r.role);
-    // The state is made behind the records, so this is no first start that was cut off.
-    if (created.includes('records') && !created.includes('state'))
-      mesh.out.warn(
-        'the checkpoints were lost: no timer that waited will expire until its endpoint asks for it again',
-      );
+    // The state is made behind those, so this is no first start that was cut off.
+    for (const role of created.includes('state') ? [] : created)
+      if (LOSS_OF[role] !== undefined) mesh.out.warn(LOSS_OF[role]);
     const vault = await links.get('provisioner-vault');
     proved(await onceReady(vault, () => writeDefaults(vault, mesh.names, 'durable')));
     const changed = reports.filter((r) => r.kind === 'created' || r.kind === 'repaired');

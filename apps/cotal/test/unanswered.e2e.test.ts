@@ -97,3 +97,16 @@ test('what a start has made anew is told, though the answer was lost and it aske
   expect(await provision(opened, false)).toMatchObject({ isChanged: true });
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('the checkpoints were lost'));
 });
+
+test('so is the loss of direct messages and tasks, while a restore can still bring them back', async () => {
+  const opened = openMeshContext(context());
+  const { dm, task } = opened.names.streams;
+  await withAdmin(opened, async (links) => {
+    const api = new JetStreamApi(await links.get('restorer'));
+    for (const stream of [dm, task]) proved(await api.call(`STREAM.DELETE.${stream}`, {}));
+  });
+  const warn = vi.spyOn(opened.out, 'warn').mockReturnValue();
+  await provision(opened, false);
+  for (const lost of ['direct messages', 'tasks'])
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining(`the ${lost} were lost`));
+});

@@ -29,7 +29,7 @@ export function adminVerbs(p: Command, { verb, place, mesh }: Tools): void {
       .option('--stream-info', 'for foreign clients: it can list every channel and sender')
       .option('--no-stream-info', 'it gets no info of the channel stream');
   rights(verb(agent, 'add <name>', 'a principal: lifecycle, rights, durables, credential'))
-    .option('--role <role>', 'answers anycasts to this role')
+    .option('--role <role>', 'may take the tasks of this role, with a client of its own')
     .option('--name <name>', 'what mentions call it')
     .action(async (name: string, o: AgentOptions) => addAgent(mesh(o), bareName(name), o));
   rights(verb(agent, 'set <name>', 'narrow or re-issue its rights')).action(
