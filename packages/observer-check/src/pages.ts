@@ -74,7 +74,7 @@ function endOf(own: readonly ListingPage[]): number | undefined {
 
 /**
  * Why others than those that answered may have connections; undefined: nobody else can. One broker
- * that is in no cluster is alone; of a cluster every one of the known names must have answered.
+ * that is in no cluster is alone; of a cluster the known names must have answered, and no other.
  */
 export function unseenServers(
   pages: readonly ListingPage[],
@@ -83,7 +83,10 @@ export function unseenServers(
   const names = new Set(pages.map((p) => p.serverName));
   if (roster !== undefined && roster.length > 0) {
     const silent = roster.filter((name) => !names.has(name));
-    return silent.length === 0 ? undefined : `no answer of ${silent.join(', ')}`;
+    if (silent.length > 0) return `no answer of ${silent.join(', ')}`;
+    // Were that one silent, or another of its kind, nobody would miss it.
+    const unnamed = [...names].find((name) => !roster.includes(name));
+    return unnamed && `${unnamed} is not among the names of the brokers that are known here`;
   }
   const isAlone = pages.every((p) => !p.clustered && p.serverId === pages[0]?.serverId);
   return isAlone ? undefined : 'the brokers are a cluster whose members are not known here';

@@ -6,6 +6,8 @@ import { listingSubject } from '../rights.ts';
 
 /** How long answers are gathered where more than one broker may send one. */
 const GATHER_MS = 500;
+/** Behind the last of a roster: that may lack a broker which has joined since. */
+const UNNAMED_MS = 100;
 /** No broker at all within this. */
 const FIRST_ANSWER_MS = 2_000;
 
@@ -31,8 +33,8 @@ interface PagesRequest<C extends ListedConnection> {
 }
 
 /**
- * One listing request, with a reply subject of its own. It ends as soon as nobody else can answer:
- * the only broker has, or every known one.
+ * One listing request, with a reply subject of its own. It ends once the only broker has answered,
+ * or shortly after every known one.
  */
 export async function askPages<C extends ListedConnection>(
   r: PagesRequest<C>,
@@ -91,7 +93,9 @@ class Gathered<C extends ListedConnection> {
     }
     if (this.#pages.length === 0) this.#endIn(GATHER_MS, () => done(this.#pages));
     this.#pages.push(page);
-    if (this.#isAll(page)) this.end(done(this.#pages));
+    if (!this.#isAll(page)) return;
+    if (page.clustered) this.#endIn(UNNAMED_MS, () => done(this.#pages));
+    else this.end(done(this.#pages));
   }
 
   end(answer: Answer<C>): void {
