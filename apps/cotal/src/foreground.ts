@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   findBroker,
@@ -19,6 +20,7 @@ import { watchForRepairs } from './repair-watch.ts';
 import { RestartPolicy, STEADY_MS } from './restart-policy.ts';
 
 const LOOK_EVERY_MS = 200;
+const CLAIM_EVERY_MS = 1_000;
 /**
  * No start here mends it: a daemon elsewhere serves, or a person has to look first. Broker, manager and all who are
  * connected go on, and the daemon is tried once a minute.
@@ -46,6 +48,7 @@ export async function inForeground(
   // Before anything runs that a signal would leave behind.
   for (const s of STOP_SIGNALS) process.on(s, handler);
   const record = await claim(ctx);
+  const claiming = keepClaimed(ctx, stop.signal);
   // Until it is followed from here, a mesh that ran before is not ours to stop: not for a mistaken flag.
   let isOurs = false;
   const onTurn = async (): Promise<void> => {
@@ -62,6 +65,7 @@ export async function inForeground(
     stop.abort();
     const stopMesh = () => stopAll(ctx, readMeshRecord(ctx.root, ctx.space), { keepBroker: false });
     if (isOurs) await inTurnOrAfter(ctx, STOP_TURN_MS, stopMesh);
+    await claiming;
     await removePidRecord(ctx.paths.supervisorPid, record);
     for (const s of STOP_SIGNALS) process.off(s, handler);
   }
@@ -85,6 +89,13 @@ export const claim = (ctx: Context): Promise<PidRecord> =>
     detail: `process ${pid} follows this mesh in the foreground`,
     help: 'stop it first: cotal down',
   }));
+
+/** `down` knows this process by its record alone, and what it stops beside it is started again. */
+async function keepClaimed(ctx: Context, stop: AbortSignal): Promise<void> {
+  const { supervisorPid, meshRecord } = ctx.paths;
+  for (; !stop.aborted; await pause(CLAIM_EVERY_MS, stop))
+    if (!existsSync(supervisorPid) && existsSync(meshRecord)) await claim(ctx).catch(() => {});
+}
 
 export async function keepUp(
   ctx: Context,

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { eventually } from '@plane3/testkit';
@@ -114,11 +114,14 @@ it('a broker that reads its store is waited for, and ended where nobody wants it
   await mesh.end();
 });
 
-it('an `up` waits for a follower that is stopping, and loses nothing to it', async () => {
+it('a follower keeps its record, and an `up` waits while it stops', async () => {
   const mesh = new Mesh();
-  const { deliveryPid, managerPid } = spacePaths(mesh.root, 'main');
+  const { deliveryPid, managerPid, supervisorPid } = spacePaths(mesh.root, 'main');
   const follower = mesh.start('up', '--foreground');
   await follower.waitFor(/^daemon +serving/);
+  // Without its record `down` would not stop it, and it would start all again.
+  rmSync(supervisorPid);
+  await eventually(() => existsSync(supervisorPid));
   // The stop hangs on it, between daemon and broker.
   process.kill(JSON.parse(readFileSync(managerPid, 'utf8')).pid, 'SIGSTOP');
   follower.signal('SIGTERM');
