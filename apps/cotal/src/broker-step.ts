@@ -144,6 +144,18 @@ function transportFlags(flags: UpFlags): MeshRecord['transport'] {
   };
 }
 
+/** `server`: where its brokers elsewhere are now. */
+export function movedTo(record: MeshRecord, server: string): MeshRecord {
+  if (record.broker === 'own')
+    throw new Plane3Error('settings-invalid', {
+      detail: 'this mesh starts its own broker',
+      help: 'leave --server away',
+    });
+  if (record.transport.kind === 'plain' && server.includes('tls://'))
+    throw transportKept('has no TLS', 'name its brokers as nats://HOST:PORT');
+  return { ...record, server };
+}
+
 function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
   const clash = (flag: string, have: unknown): never => {
     throw new Plane3Error('settings-invalid', {
@@ -152,7 +164,10 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
     });
   };
   if (flags.open === true && known.mode !== 'open') clash('--open', known.mode);
-  if (flags.server !== undefined && flags.server !== known.server) clash('--server', known.server);
+  const { server = known.server } = flags;
+  // Nothing proves of an open broker that it is this mesh's.
+  if (server !== known.server && (known.broker === 'own' || known.mode === 'open'))
+    clash('--server', known.server);
   if (flags.tlsCert !== undefined && path.resolve(flags.tlsCert) !== known.tls?.certFile)
     clash('--tls-cert', known.tls?.certFile ?? 'no TLS');
   if (flags.tlsKey !== undefined && path.resolve(flags.tlsKey) !== known.tls?.keyFile)
@@ -174,7 +189,7 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
   if (known.broker === 'external' && (listen !== known.listen || port !== known.ports.client))
     clash('--listen or --port', known.server);
   return {
-    ...known,
+    ...(server === known.server ? known : movedTo(known, server)),
     ...(listen === undefined ? {} : { listen }),
     ports: { client: port },
     leaseTtlMs,
@@ -187,6 +202,7 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
 const addressOf = (r: MeshRecord) => ({
   '--listen': r.listen ?? HOST,
   '--port': r.ports.client,
+  ...(r.broker === 'external' ? { '--server': r.server } : {}),
 });
 
 /** What each reads at its start only. */

@@ -56,6 +56,10 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     ctx.out.warn(
       'this mesh has a broker of its own, and cotal up will not move it: for a cluster name a new --root or --space',
     );
+  else if (record !== undefined)
+    ctx.out.warn(
+      'each broker is named by its place in --node: keep those that run at theirs, and put a successor at the place of the one that is gone',
+    );
   const hosts = nodes.map((n) => n.host);
   const given = await nodesTls(hosts, o, record?.transport);
   const trust = await new TrustStore(ctx.root).create(ctx.space);

@@ -1,10 +1,18 @@
 import { JetStreamApi } from '@plane3/link';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import { type StreamReport, streamSpecs, streamsWithDurables } from '@plane3/space';
+import {
+  type MeshRecord,
+  type StreamReport,
+  serversOf,
+  streamSpecs,
+  streamsWithDurables,
+  writeMeshRecord,
+} from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
 import { awaitDurables, awaitFollowers, listerOf } from './backup/cluster.ts';
+import { requireOfMesh } from './backup/place.ts';
 import { clocksApart } from './clocks.ts';
-import { type MeshContext, meshOf, withAdmin } from './context.ts';
+import { type Context, type MeshContext, meshOf, withAdmin } from './context.ts';
 import { requireRevoked } from './kept-revoked.ts';
 import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
@@ -40,6 +48,20 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
         help: 'leave --replicas away',
       });
   });
+}
+
+/** Brokers elsewhere have other addresses now. Those are recorded once they have shown the keys and the store of this mesh. */
+export async function takeAddresses(
+  ctx: Context,
+  wanted: MeshRecord,
+  giveUpLost: boolean,
+): Promise<void> {
+  const mesh = meshOf(ctx);
+  const there = { ...mesh, record: wanted, servers: serversOf(wanted) };
+  await withAdmin(there, (links) => requireOfMesh(links, wanted.server));
+  await requireFitBroker(there, giveUpLost);
+  writeMeshRecord(ctx.root, { ...mesh.record, server: wanted.server });
+  ctx.out.note('the mesh has other addresses now: tell agents and daemons elsewhere');
 }
 
 type Found = readonly Pick<StreamReport, 'replicas'>[];

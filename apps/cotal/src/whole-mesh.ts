@@ -22,6 +22,7 @@ import {
   awaitReplicas,
   lacksReplicas,
   requireFitBroker,
+  takeAddresses,
   unrecordedReplicas,
 } from './external-broker.ts';
 import { stopIfWriteFailed } from './failed-writes.ts';
@@ -69,6 +70,8 @@ export async function ensureMesh(
   requireRootFinished(ctx.paths, o.acceptRecreated === true);
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
+  if (before?.broker === 'external' && wanted.server !== before.server)
+    await takeAddresses(ctx, wanted, o.acceptRecreated);
   ctx.out.step('starting the broker, which reads its store first');
   // Other replicas are recorded once they are there: what is refused or cut off has changed no record.
   const { replicas } = wanted;

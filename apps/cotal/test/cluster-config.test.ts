@@ -31,6 +31,11 @@ const ofNode = (n: number, file: string, folder = 'nodes') =>
 const configOf = (n: number, folder: string) =>
   readFileSync(ofNode(n, 'nats-server.conf', folder), 'utf8');
 
+it('for a mesh that is there it warns that a name goes by the place in the list', async () => {
+  expect((await configure({ node: [...'abc'] })).warned).not.toContain('by its place');
+  expect((await configure({ node: [...'bcd'] }, {})).warned).toContain('by its place');
+});
+
 it('a node that is made again is taken by the others', async () => {
   const passwords = [];
   for (const folder of ['first', 'again']) {

@@ -1,7 +1,14 @@
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
-import { readBackupSet, readMeshRecord, spacePaths, writeBackupSet } from '@plane3/space';
+import {
+  readBackupSet,
+  readMeshRecord,
+  serverConfig,
+  spacePaths,
+  TrustStore,
+  writeBackupSet,
+} from '@plane3/space';
 import { startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
@@ -69,6 +76,27 @@ describe('a mesh on a broker elsewhere', () => {
     await mesh.ok('down');
     expect((await mesh.run('up', '--replicas', '3')).stderr).toContain('take as many brokers');
     expect((await mesh.run('up')).stderr).not.toMatch(/error|repaired/);
+  });
+
+  it('is told other addresses while nothing runs here, if those are of this mesh', async () => {
+    const recorded = () => readMeshRecord(mesh.root, 'main')?.server;
+    const before = recorded();
+    const upAt = async (server: string) => (await mesh.run('up', '--server', server)).stderr;
+    expect(await upAt(address)).toContain('cotal down, then cotal up --server');
+    await mesh.ok('down');
+    const open = await startNats();
+    const { jetStreamFolder, resolverFolder, key } = spacePaths(`${mesh.root}.empty`, 'main');
+    const trust = new TrustStore(mesh.root).open('main');
+    const config = await serverConfig({ jetStreamFolder, resolverFolder, key }, trust, {
+      port: -1,
+    });
+    const empty = await startNats({ config, jetstream: false });
+    onTestFinished(() => Promise.all([open.stop(), empty.stop()]).then(() => {}));
+    expect(await upAt(open.url)).toContain('no broker of this mesh');
+    expect(await upAt(empty.url)).toContain('is its disk mounted?');
+    expect(recorded()).toBe(before);
+    await mesh.ok('up', '--server', address);
+    expect(recorded()).toBe(`nats://${address}`);
   });
 
   it('comes back from a backup into another folder, also where its broker has another address now', async () => {

@@ -69,7 +69,11 @@ export const ofLeader = (
 
 export function outcomeOfError(e: ApiError): Outcome<never, ApiRefusal> {
   if (e.err_code === API_CODE.noLeader) return NO_LEADER;
-  return isTransient(e) ? unknown(detailOf(e)) : refused(apiRefusalOf(e), detailOf(e));
+  if (isTransient(e)) return unknown(detailOf(e));
+  // A cluster that has removed a broker says no more than that of each new consumer.
+  const isShort = e.err_code === API_CODE.insufficientResources;
+  const cause = isShort ? ': too little room, or fewer brokers than replicas' : '';
+  return refused(apiRefusalOf(e), detailOf(e) + cause);
 }
 
 /**

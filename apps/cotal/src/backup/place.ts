@@ -2,7 +2,7 @@ import { isAddressHere, isPortTaken } from '@plane3/broker';
 import { causeOf, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, writeMeshRecord } from '@plane3/space';
 import { type AdminLinks, missedRevocations } from '@plane3/space/nats';
-import { HOST, transportKept } from '../broker-step.ts';
+import { HOST } from '../broker-step.ts';
 import type { Context } from '../context.ts';
 import { onceReady } from '../once-ready.ts';
 import { withHelp } from '../other-help.ts';
@@ -10,18 +10,6 @@ import { withHelp } from '../other-help.ts';
 /** Where a restored mesh is: as its root says, else as its backup does. */
 export const recordFor = async (ctx: Context, copied: MeshRecord): Promise<MeshRecord> =>
   readMeshRecord(ctx.root, ctx.space) ?? atFreePlace(ctx, copied);
-
-/** `server`: where its brokers elsewhere are now. */
-export function movedTo(record: MeshRecord, server: string): MeshRecord {
-  if (record.broker === 'own')
-    throw new Plane3Error('settings-invalid', {
-      detail: 'this mesh starts its own broker',
-      help: 'leave --server away',
-    });
-  if (record.transport.kind === 'plain' && server.includes('tls://'))
-    throw transportKept('has no TLS', 'name its brokers as nats://HOST:PORT');
-  return { ...record, server };
-}
 
 /** An open broker lets everybody in, and its streams would pass for those of this mesh. */
 export async function requireOfMesh(links: AdminLinks, server: string): Promise<void> {

@@ -21,7 +21,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
-import { ensureBroker } from '../broker-step.ts';
+import { ensureBroker, movedTo } from '../broker-step.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { requireNoneBehind, spawned } from '../left-behind.ts';
@@ -63,7 +63,7 @@ import {
   storedAccounts,
 } from './keys.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
-import { movedTo, recordFor, recordMove, requireOfMesh, withWayToBrokers } from './place.ts';
+import { recordFor, recordMove, requireOfMesh, withWayToBrokers } from './place.ts';
 import {
   type Found,
   isForked,

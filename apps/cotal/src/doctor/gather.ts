@@ -78,6 +78,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     ]);
     // A refused key has its own finding.
     const hidden = asked.streams && (await hiddenReads(links).catch(() => undefined));
+    const away = asked.streams && (await absentBroker(links, asked.streams));
     const further = answer?.looks?.slice(1) ?? [];
     const wanted =
       further.length > 0 ? await isRepairWanted(links).catch(() => undefined) : undefined;
@@ -88,7 +89,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       refused: asked.refused,
       failedWrite: isDown ? undefined : await failedWriteText(links),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
-      unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : undefined),
+      unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : away?.unread),
       ...(isDown || getsAnswers(asked, answer?.data) ? {} : await suspects(links)),
       replays: asked.replays,
       seat: answer?.seat,
@@ -109,7 +110,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
         trust.isRotating('system') || (asked.streams !== undefined && (await takesOldKey(links))),
       restoring: isRootMarked(paths),
       streams: asked.streams,
-      absent: asked.streams && (await absentBroker(links, asked.streams)),
+      absent: away?.absent,
       durables: asked.durables,
       unrecorded: asked.unrecorded,
       wrongFiles: asked.wrongFiles,
@@ -159,17 +160,19 @@ async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
 async function absentBroker(
   links: AdminLinks,
   streams: readonly StreamReport[],
-): Promise<Facts['absent']> {
+): Promise<Partial<Pick<Facts, 'absent' | 'unread'>>> {
   const looks = streams
     .filter((s) => (s.replicas ?? 1) > 1)
     .map(({ account, name }) => async () => {
       const link = await links.get(account === 'vault' ? 'operator-vault' : 'operator');
       return new JetStreamApi(link).streamInfo(name);
     });
-  return absentPeer(looks).catch((e: unknown) => {
+  try {
+    return { absent: await absentPeer(looks) };
+  } catch (e) {
     if (!isPlane3Error(e)) throw e;
-    return undefined; // the other findings stand without it
-  });
+    return { unread: e.message };
+  }
 }
 
 async function suspects(links: AdminLinks): Promise<Pick<Facts, 'loudest' | 'mostSubscribed'>> {
