@@ -1,4 +1,5 @@
 import { pause, within } from '@plane3/link';
+import { brief } from './brief.ts';
 import type { Item, Received, ReceiveOptions } from './model.ts';
 import type { Notice } from './notices.ts';
 import { type Failed, GIVEN_UP_MAX, Retries, type RetryPace } from './retries.ts';
@@ -39,7 +40,7 @@ export interface HandlingPorts {
   /** Whether it still is: not once it was answered for, or its channel was left. */
   readonly has: (item: Item) => boolean;
   /** Whether the message is owed and stays with the handler. */
-  readonly failed: (item: Item, reason: string) => boolean;
+  readonly failed: (item: Item, reason: string, patienceMs: number) => boolean;
   /** It is not tried again here: whoever handed it over is told, and why. */
   readonly givenUp: (item: Item, reason: string) => void;
   /** What the handler has and does not work on is for whoever reads next. */
@@ -163,7 +164,7 @@ export class Handling {
     } catch (e) {
       this.#p.onFailure();
       const reason = reasonOf(e);
-      if (this.#p.failed(item, reason)) this.#failed(item, reason);
+      if (this.#p.failed(item, reason, this.#retries.patienceMs)) this.#failed(item, reason);
       else this.#over(item);
     }
     this.#underWay = undefined;
@@ -210,17 +211,17 @@ export class Handling {
 /** A handler may throw anything, also what a sender has written. */
 export function reasonOf(thrown: unknown): string {
   try {
-    return String(thrown instanceof Error ? thrown.message : thrown);
+    return brief(String(thrown instanceof Error ? thrown.message : thrown));
   } catch {
     return 'the handler threw something that has no text';
   }
 }
 
 const isOf = (f: FailedItem, { channel, seq, id }: Item): boolean =>
-  f.seq === seq && f.channel === channel && f.id === id;
+  f.seq === seq && f.channel === channel && f.id === brief(id);
 
 function failedItem({ what, attempts, reason, dueMs }: Failed<Item>): FailedItem {
   const { channel, seq, id, from } = what;
   const retryInMs = dueMs === undefined ? undefined : Math.max(0, dueMs - performance.now());
-  return { channel, seq, id, from, attempts, reason, retryInMs };
+  return { channel, seq, id: brief(id), from, attempts, reason, retryInMs };
 }

@@ -52,6 +52,8 @@ export class Items {
   readonly #seqs = new WeakMap<Seen, Set<number>>();
   /** Copies of stuck ones that have come so far. */
   stuckCame = 0;
+  /** So not all direct messages that are out, and not here, are with another process. */
+  hasLetGo = false;
 
   constructor(ports: ItemsPorts) {
     this.#p = ports;
@@ -99,15 +101,21 @@ export class Items {
     return this.#handled(item) !== undefined;
   }
 
-  /** The handler failed. `true`: it is owed, and stays with the handler. */
-  failed(item: Item, reason: string): boolean {
+  /** The handler failed. `true`: it is owed, and stays with the handler. `patienceMs`: for so long that would try it. */
+  failed(item: Item, reason: string, patienceMs: number): boolean {
     const w = this.#handled(item);
     if (w === undefined) return false;
     const { seen, copy } = w;
-    if (seen.tokens.length === 0) this.#p.mailbox.forget(seen);
-    else if (item.kind === 'direct' && !this.#failures.failed(seen, copy.bytes))
-      this.#refuseDirect(item, seen, reason, this.#failures.mayBeOutage(seen));
-    return seen.tokens.length > 0 && seen.stage === 'handling';
+    if (seen.tokens.length === 0) {
+      this.#p.mailbox.forget(seen);
+      return false;
+    }
+    const failures = this.#failures;
+    if (item.kind !== 'direct' || failures.failed(seen, copy.bytes)) return true;
+    this.#letGo(seen);
+    if (failures.failingMs(seen) >= patienceMs)
+      this.#keepStuck(item, seen, reason, failures.mayBeOutage(seen));
+    return false;
   }
 
   /** The handler is called no more for it. A post ends as a dead letter. */
@@ -174,7 +182,7 @@ export class Items {
       places -= placesOf(gone);
       this.#seqs.delete(gone);
       this.#answered(gone);
-      if (why.mayBeOutage) gone.stage = 'back';
+      if (why.mayBeOutage) this.#letGo(gone);
       else {
         this.#giveUp(gone, why.reason);
         this.#p.mailbox.notice(why.notice);
@@ -186,7 +194,7 @@ export class Items {
   async #refuse(item: Item, seen: Seen, reason: string): Promise<Confirmed> {
     if (this.#p.isClosed()) return unknown(CLOSED);
     if (item.kind === 'direct') {
-      this.#refuseDirect(item, seen, reason, false);
+      this.#refuseDirect(item, seen, reason);
       return done(undefined);
     }
     this.#answered(seen);
@@ -194,15 +202,20 @@ export class Items {
     return (await Promise.all(asks)).find((o) => o.kind !== 'done') ?? done(undefined);
   }
 
-  /** The broker is told nothing: it comes again after its ack wait. */
-  #refuseDirect(item: Item, seen: Seen, reason: string, mayBeOutage: boolean): void {
+  #refuseDirect(item: Item, seen: Seen, reason: string): void {
     if (seen.stage === 'confirmed' || seen.stage === 'back') return;
-    this.#answered(seen);
-    seen.stage = 'back';
+    this.#letGo(seen);
     const refusals = (this.#refusals.get(seen) ?? 0) + 1;
     this.#refusals.set(seen, refusals);
+    if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason, false);
+  }
+
+  /** Of a direct message. The broker is told nothing: it comes again after its ack wait. */
+  #letGo(seen: Seen): void {
+    this.#answered(seen);
+    seen.stage = 'back';
     this.#refusedAtMs.set(seen, performance.now());
-    if (refusals >= REFUSALS_MAX) this.#keepStuck(item, seen, reason, mayBeOutage);
+    this.hasLetGo = true;
   }
 
   /** What could not be acknowledged stays with the post: a second confirm tries it again. */

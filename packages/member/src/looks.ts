@@ -46,6 +46,8 @@ interface LooksPorts extends LookedAt {
   readonly behind: () => number;
   /** How many copies have come of direct messages that nobody takes. */
   readonly stuckCame: () => number;
+  /** Whether this process has ever left a direct message to the broker's repeat. */
+  readonly hasLetGo: () => boolean;
   readonly acks: Acknowledger;
   readonly arrivals: Arrivals;
   readonly onFrame: (m: Msg) => void;
@@ -269,9 +271,10 @@ export class Looks {
 
   /** They come after their ack wait. Once none is left no read pays for the question any more. */
   async #countElsewhere(): Promise<void> {
-    if (this.#directElsewhere === 0) return;
+    if (this.#directElsewhere === 0 || this.#p.hasLetGo()) return;
     const count = await this.#p.acks.answered().then(() => this.#direct.elsewhere());
-    this.#directElsewhere = Math.min(this.#directElsewhere, count ?? 0);
+    if (count === undefined) return;
+    this.#directElsewhere = Math.min(this.#directElsewhere, count);
     this.#isElsewhereCounted = true;
   }
 

@@ -1,5 +1,6 @@
 import { isOfOtherUser } from '@plane3/link';
 import type { ErrorCode, Outcome, Plane3Error } from '@plane3/protocol';
+import { brief } from './brief.ts';
 
 /** What a member must be told, besides posts. `text`: for whoever reads it. */
 export type Notice = { readonly kind: 'notice'; readonly text: string } & (
@@ -28,6 +29,7 @@ export type Notice = { readonly kind: 'notice'; readonly text: string } & (
       readonly channel: undefined;
       /** Principal of the sender. */
       readonly from: string;
+      /** Its first 1,000 characters. */
       readonly id: string;
       readonly why: string;
     }
@@ -86,7 +88,7 @@ export const givenUp = (from: string, id: string, why: string): Notice => ({
   reason: 'given-up',
   channel: undefined,
   from,
-  id,
+  id: brief(id),
   why,
   text: `a direct message of ${from} was given up: ${why}`,
 });

@@ -101,6 +101,7 @@ export class Receiver {
       ...ports,
       held: this.#held,
       behind: () => this.#backlog.behind(0),
+      hasLetGo: () => this.#items.hasLetGo,
       stuckCame: () => this.#items.stuckCame,
       acks: this.#acks,
       arrivals: this.#arrivals,
@@ -147,8 +148,11 @@ export class Receiver {
     return {
       receive: (o) => this.receive(o, 'handling'),
       has: (item) => items.has(item),
-      failed: (item, reason) => items.failed(item, reason),
-      givenUp: (item, reason) => items.givenUp(item, reason),
+      failed: (item, reason, patienceMs) => items.failed(item, reason, patienceMs),
+      givenUp: (item, reason) => {
+        items.givenUp(item, reason);
+        if (!this.#p.mailbox.empty) this.wake(); // for a notice, of which only so many wait
+      },
       stopped: (idle, underWay) => {
         items.stopped(idle, underWay);
         this.wake();

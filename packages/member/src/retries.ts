@@ -29,6 +29,15 @@ export class Retries<T> {
     this.#pace = pace;
   }
 
+  /** From the first failure to the last. */
+  get patienceMs(): number {
+    const { firstMs, ceilingMs, attemptsMax } = this.#pace;
+    let [ms, left] = [0, attemptsMax - 1];
+    for (let pauseMs = firstMs; left > 0 && pauseMs > 0 && pauseMs < ceilingMs; pauseMs *= 2)
+      [ms, left] = [ms + pauseMs, left - 1];
+    return left > 0 ? ms + left * ceilingMs : ms;
+  }
+
   get all(): readonly Failed<T>[] {
     return [...this.#failed.values()];
   }

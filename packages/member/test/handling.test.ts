@@ -4,6 +4,8 @@ import { Held } from '../src/held.ts';
 import { Items } from '../src/items.ts';
 import { Mailbox } from '../src/mailbox.ts';
 import type { Item, Received } from '../src/model.ts';
+import { givenUp } from '../src/notices.ts';
+import { Retries } from '../src/retries.ts';
 
 const NOTHING: Received = {
   items: [],
@@ -103,16 +105,20 @@ function directMessages() {
       .kind;
   };
   /** The handler fails at all that waits. */
-  const failAll = (): Item[] =>
+  const failAll = (patienceMs = 240_000): Item[] =>
     mailbox
       .take({ entries: 1_000, bytes: 1e9 }, 'handling')
       .map((w) => items.of(w))
-      .filter((item) => items.failed(item, 'what is this?'));
+      .filter((item) => items.failed(item, 'what is this?', patienceMs));
   const giveUp = (failed: readonly Item[]): void => {
-    for (const item of failed) items.givenUp(item, 'what is this?');
+    for (const item of failed) {
+      items.failed(item, 'at its last try', 0);
+      items.givenUp(item, 'what is this?');
+    }
   };
+  let others = 0;
   const takeAnother = async (): Promise<void> => {
-    put(-1, false);
+    put(--others, false);
     for (const w of mailbox.take({ entries: 1, bytes: 1e9 })) await items.of(w).confirm();
   };
   return { mailbox, items, refused, put, failAll, giveUp, takeAnother };
@@ -182,10 +188,52 @@ test('of direct messages that wait for another try only so many bytes are kept; 
   };
   const kept = round(false);
   expect(kept.map((item) => item.id)).toEqual(['0', '1']);
-  expect(kept.filter((item) => items.failed(item, 'once more'))).toHaveLength(2);
+  expect(kept.filter((item) => items.failed(item, 'once more', 0))).toHaveLength(2);
   for (const item of kept) await item.confirm();
   expect(round(true).map((item) => item.id)).toEqual(['2', '3']);
   expect(refused).toEqual([]);
+});
+
+test('one success, long before their last try, does not make them bad messages', async () => {
+  const { items, refused, put, failAll, giveUp, takeAnother } = directMessages();
+  for (let n = 0; n < 600; n++) put(n, false);
+  const failed = failAll();
+  await takeAnother();
+  for (const item of failed) items.failed(item, 'again', 0);
+  giveUp(failed);
+  expect(refused).toEqual([]);
+});
+
+test('those for which there is no room have as long as the pace gives the others', async () => {
+  const { refused, put, failAll, takeAnother } = directMessages();
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  for (let minute = 0; minute <= 20; minute++) {
+    expect(refused).toEqual([]);
+    now.mockReturnValue(minute * 60_000);
+    for (let n = 0; n < 602; n++) put(n, minute > 0, 1_000_000);
+    failAll(20 * 60_000);
+    await takeAnother();
+  }
+  expect(refused).toHaveLength(100);
+});
+
+test.each([
+  [undefined, 243_000],
+  [{ firstMs: 5, ceilingMs: 5, attemptsMax: 1 }, 0],
+  [{ firstMs: 1, ceilingMs: 2, attemptsMax: 1_001 }, 1_999],
+  [{ firstMs: 1, ceilingMs: 2, attemptsMax: Infinity }, Infinity],
+])('the pace %j has the patience of all its pauses', (pace, ms) => {
+  expect(new Retries(pace).patienceMs).toBe(ms);
+});
+
+test('of what is given up nothing long is remembered, whatever its sender has written', async () => {
+  const long = 'x'.repeat(900_000);
+  const { handling } = start([itemOf(long)], () => Promise.reject(new Error(long)), 1);
+  await expect.poll(() => handling.failed).toHaveLength(1);
+  const remembered = [handling.failed, givenUp('local.eve', long, 'why')];
+  expect(JSON.stringify(remembered).length).toBeLessThan(5_000);
+  await handling.stop();
 });
 
 test.each([

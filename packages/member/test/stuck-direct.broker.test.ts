@@ -83,3 +83,10 @@ test('a new process counts those that an earlier one has not given back', async 
   for (const item of items) await item.confirm();
   expect(await next.receive()).toMatchObject({ items: [], more: 0, mail: 'answered' });
 });
+
+test('but not those that it has refused itself', async () => {
+  const { alice, tell } = await scene(60_000);
+  await tell('bad', 'bad');
+  await (await alice.receive()).items[0]?.refuse('no');
+  expect(await alice.receive()).toMatchObject({ items: [], more: 0 });
+});
