@@ -70,6 +70,7 @@ export async function addAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   };
   const issued = await withAdmin(mesh, async (links) => {
     await warnOfStars(mesh, links, f);
+    await learnOfOtherRoots(mesh, links, request);
     // Of two at once each would find none and make its own.
     const lock = await takeStartLock(`${mesh.paths.meshRecord}.agent.${actor}.lock`);
     const add = async () => agentsOf(mesh, links).add(request);
@@ -128,7 +129,7 @@ async function warnOfNamesake(
 
 export async function renewed(mesh: MeshContext, actor: string): Promise<IssuedAgent> {
   const issued = await withAdmin(mesh, async (links) => {
-    await learnOfOtherRoots(mesh, links);
+    await learnOfOtherRoots(mesh, links, localPrincipal(actor));
     const agents = agentsOf(mesh, links);
     const before = hasRevoked(links.trust) && proved(await agents.find(localPrincipal(actor)));
     const wasOut = before && isShutOut(before, links.trust.revocations('space'));

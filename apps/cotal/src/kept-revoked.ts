@@ -1,10 +1,11 @@
 import type { Logger } from '@plane3/deliveryd';
 import { pause } from '@plane3/link';
-import { causeOf, isPlane3Error, Plane3Error, unknown } from '@plane3/protocol';
+import { causeOf, isPlane3Error, Plane3Error, type Principal, unknown } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
 import {
   type AdminLinks,
   type Agent,
+  Agents,
   endForbiddenReads,
   missedRevocations,
   unheardBrokers,
@@ -92,8 +93,12 @@ export async function learnRevoked({ out, paths }: MeshContext, links: AdminLink
 }
 
 /** Before a key is used again: a broker elsewhere may serve other roots too. Its silence keeps no credential from being renewed. */
-export async function learnOfOtherRoots(mesh: MeshContext, links: AdminLinks): Promise<void> {
-  if (mesh.record.broker === 'own') return;
+export async function learnOfOtherRoots(
+  mesh: MeshContext,
+  links: AdminLinks,
+  who: Principal,
+): Promise<void> {
+  if (mesh.record.broker === 'own' || !proved(await new Agents(links).find(who))) return;
   await countMissed(links).catch((e: Error) =>
     mesh.out.warn(
       `if another root has revoked its key, the new credential is refused: ${e.message}`,

@@ -155,7 +155,7 @@ async function serving(
 }
 
 const RESTORE_NOW =
-  'a backup brings them back until a new one is sent: cotal down, then cotal restore';
+  'a backup brings them back until a direct message or task is sent: cotal down, then cotal restore DIR';
 /** Made anew without a refusal, and nothing else tells what was in them. */
 const LOSS_OF: Partial<Record<StreamReport['role'], string>> = {
   records:
@@ -163,6 +163,11 @@ const LOSS_OF: Partial<Record<StreamReport['role'], string>> = {
   dm: `the direct messages were lost; ${RESTORE_NOW}`,
   task: `the tasks were lost; ${RESTORE_NOW}`,
 };
+
+function warnOfLost({ out }: MeshContext, reports: readonly StreamReport[]): void {
+  for (const { kind, role } of reports)
+    if (kind === 'created' && LOSS_OF[role] !== undefined) out.warn(LOSS_OF[role]);
+}
 
 interface Provided {
   /** The streams as they were before. */
@@ -189,7 +194,10 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
     for (const account of ACCOUNTS) {
       const link = await links.provisionerOf(account);
       const make = () => provisionStreams(link, specsOf(account), { giveUpLost });
-      reports.push(...proved(await once(link, make)).map((r) => against(found, r)));
+      const made = proved(await once(link, make)).map((r) => against(found, r));
+      // At once: the next start finds them there, also where this one is refused.
+      if (wasStored(mesh.paths)) warnOfLost(mesh, made);
+      reports.push(...made);
     }
     // The writer judges these itself (I41). No schedule and no roll-up reaches beyond its own stream.
     const unfit = reports.filter((r) => r.kind === 'mismatch' && TIMER_ROLES.includes(r.role));
@@ -198,10 +206,6 @@ export async function provision(mesh: MeshContext, giveUpLost: boolean): Promise
       mesh.out.warn(
         `${name} cannot be repaired, and timers may stand still until it is deleted at the broker and made anew; what differs: cotal doctor`,
       );
-    const created = reports.filter((r) => r.kind === 'created').map((r) => r.role);
-    // The state is made behind those, so this is no first start that was cut off.
-    for (const role of created.includes('state') ? [] : created)
-      if (LOSS_OF[role] !== undefined) mesh.out.warn(LOSS_OF[role]);
     const vault = await links.get('provisioner-vault');
     proved(await onceReady(vault, () => writeDefaults(vault, mesh.names, 'durable')));
     const changed = reports.filter((r) => r.kind === 'created' || r.kind === 'repaired');

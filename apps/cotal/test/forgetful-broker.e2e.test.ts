@@ -112,6 +112,10 @@ test('and renews no key that another root has revoked', async () => {
   rmSync(paths.revokedFolder, { recursive: true });
   expect((await mesh.run('agent', 'renew', 'bob')).stderr).toContain('was shut out');
   await (await dial(credentialOf('bob'))).close();
+  await mesh.run('evict', 'bob', '--revoke');
+  rmSync(paths.revokedFolder, { recursive: true });
+  await mesh.ok('agent', 'add', 'bob', '--read', 'team');
+  await (await dial(credentialOf('bob'))).close();
 });
 
 test.each([

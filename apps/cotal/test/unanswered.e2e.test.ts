@@ -104,9 +104,11 @@ test('so is the loss of direct messages and tasks, while a restore can still bri
   await withAdmin(opened, async (links) => {
     const api = new JetStreamApi(await links.get('restorer'));
     for (const stream of [dm, task]) proved(await api.call(`STREAM.DELETE.${stream}`, {}));
+    const vault = new JetStreamApi(await links.get('restorer-vault'));
+    proved(await vault.call(`STREAM.DELETE.${bucketStream(opened.names.buckets.acl)}`, {}));
   });
   const warn = vi.spyOn(opened.out, 'warn').mockReturnValue();
-  await provision(opened, false);
+  await expect(provision(opened, false)).rejects.toThrow(); // for the rights
   for (const lost of ['direct messages', 'tasks'])
     expect(warn).toHaveBeenCalledWith(expect.stringContaining(`the ${lost} were lost`));
 });
