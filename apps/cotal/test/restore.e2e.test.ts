@@ -405,6 +405,19 @@ it('going back revives no read of history that was ended since, and mixes with n
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
 });
 
+it('a copy that brings removed messages back, as nats-server 2.14.0 makes them, is restored and told', async () => {
+  const { mesh, other, folder } = await meshes();
+  await (await posterOf(mesh))(SMALL.bytes);
+  await mesh.ok('backup', folder);
+  const set = readBackupSet(folder);
+  for (const s of set.streams) if (s.role === 'chat') s.head.state.messages--;
+  writeBackupSet(folder, set);
+  expect(await other.run('restore', folder)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('1 removed messages'),
+  });
+});
+
 it('neither a consumer that the broker cannot write or make again, nor a lowered limit or a seal spoils a backup', async () => {
   const { mesh, other, folder } = await meshes();
   const { uid } = await mesh.ok<{ uid: string }>(

@@ -67,8 +67,7 @@ export async function putBack(
   const { state } = proved(await copyIn(link, s.name, head, piecesOf(folder, s)));
   const { last_seq: lastSeq, messages } = s.head.state;
   // What was stored while it was copied may be in it; rows that have an age may have ended since.
-  const more = state.last_seq - lastSeq;
-  if (more < 0 || state.messages > messages + more)
+  if (state.last_seq < lastSeq)
     throw new Plane3Error('failed-precondition', {
       detail: `${s.name} has ${state.messages} messages up to ${state.last_seq}, not ${messages} up to ${lastSeq}`,
       help: 'try again',

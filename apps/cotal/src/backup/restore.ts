@@ -229,6 +229,12 @@ async function bringBack(
     const { config, state } = s.head;
     if (config['deny_purge'] && !config['allow_msg_ttl'] && messages < state.messages)
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
+    // nats-server 2.14.0 forgets recent removals in a copy that met a write, as when it is killed.
+    const revived = messages - state.messages - (last_seq - state.last_seq);
+    if (revived > 0)
+      ctx.out.warn(
+        `${revived} removed messages of ${s.name} are back: what was confirmed may come once more`,
+      );
     await letDurablesSettle(ctx, links, s);
   }
   if (replace.some((s) => replicasOf(s) > 1)) {
