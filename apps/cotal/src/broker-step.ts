@@ -19,6 +19,7 @@ import {
   PAYLOAD_BYTES_MAX_DEFAULT,
   readMeshRecord,
   serverConfig,
+  serversOf,
   type Trust,
   writeMeshRecord,
 } from '@plane3/space';
@@ -164,7 +165,11 @@ function agreeing(ctx: Context, known: MeshRecord, flags: UpFlags): MeshRecord {
     });
   };
   if (flags.open === true && known.mode !== 'open') clash('--open', known.mode);
-  const { server = known.server } = flags;
+  const asSet = (server: string): string => [...new Set(serversOf({ server }))].sort().join();
+  const server =
+    flags.server === undefined || asSet(flags.server) === asSet(known.server)
+      ? known.server
+      : flags.server;
   // Nothing proves of an open broker that it is this mesh's.
   if (server !== known.server && (known.broker === 'own' || known.mode === 'open'))
     clash('--server', known.server);

@@ -1,18 +1,11 @@
 import { JetStreamApi } from '@plane3/link';
 import { isPlane3Error, Plane3Error } from '@plane3/protocol';
-import {
-  type MeshRecord,
-  type StreamReport,
-  serversOf,
-  streamSpecs,
-  streamsWithDurables,
-  writeMeshRecord,
-} from '@plane3/space';
+import { type StreamReport, streamSpecs, streamsWithDurables } from '@plane3/space';
 import { verifyStreams } from '@plane3/space/nats';
 import { awaitDurables, awaitFollowers, listerOf } from './backup/cluster.ts';
-import { requireOfMesh } from './backup/place.ts';
+import { awaitCaughtUp } from './catching-up.ts';
 import { clocksApart } from './clocks.ts';
-import { type Context, type MeshContext, meshOf, withAdmin } from './context.ts';
+import { type MeshContext, meshOf, withAdmin } from './context.ts';
 import { requireRevoked } from './kept-revoked.ts';
 import { emptyStore, wasStored } from './made-before.ts';
 import { onceReady } from './once-ready.ts';
@@ -50,20 +43,6 @@ export async function requireFitBroker(mesh: MeshContext, giveUpLost: boolean): 
   });
 }
 
-/** Brokers elsewhere have other addresses now. Those are recorded once they have shown the keys and the store of this mesh. */
-export async function takeAddresses(
-  ctx: Context,
-  wanted: MeshRecord,
-  giveUpLost: boolean,
-): Promise<void> {
-  const mesh = meshOf(ctx);
-  const there = { ...mesh, record: wanted, servers: serversOf(wanted) };
-  await withAdmin(there, (links) => requireOfMesh(links, wanted.server));
-  await requireFitBroker(there, giveUpLost);
-  writeMeshRecord(ctx.root, { ...mesh.record, server: wanted.server });
-  ctx.out.note('the mesh has other addresses now: tell agents and daemons elsewhere');
-}
-
 type Found = readonly Pick<StreamReport, 'replicas'>[];
 
 /** Whether any stream that is there has fewer: somebody may have scaled a single one down. */
@@ -89,6 +68,7 @@ export async function awaitReplicas(mesh: MeshContext): Promise<void> {
     };
     const specs = streamSpecs(mesh.names);
     await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
+    await awaitCaughtUp(mesh);
     await awaitDurables(listerOf(links), streamsWithDurables(mesh.names), mesh.record);
   }).catch((e: unknown) => {
     if (!isPlane3Error(e)) throw e;

@@ -20,7 +20,6 @@ import { watchForRepairs } from './repair-watch.ts';
 import { RestartPolicy, STEADY_MS } from './restart-policy.ts';
 
 const LOOK_EVERY_MS = 200;
-const CLAIM_EVERY_MS = 1_000;
 /**
  * No start here mends it: a daemon elsewhere serves, or a person has to look first. Broker, manager and all who are
  * connected go on, and the daemon is tried once a minute.
@@ -93,7 +92,7 @@ export const claim = (ctx: Context): Promise<PidRecord> =>
 /** `down` knows this process by its record alone, and what it stops beside it is started again. */
 async function keepClaimed(ctx: Context, stop: AbortSignal): Promise<void> {
   const { supervisorPid, meshRecord } = ctx.paths;
-  for (; !stop.aborted; await pause(CLAIM_EVERY_MS, stop))
+  for (; !stop.aborted; await pause(LOOK_EVERY_MS, stop))
     if (!existsSync(supervisorPid) && existsSync(meshRecord)) await claim(ctx).catch(() => {});
 }
 

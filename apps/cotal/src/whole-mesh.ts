@@ -22,7 +22,6 @@ import {
   awaitReplicas,
   lacksReplicas,
   requireFitBroker,
-  takeAddresses,
   unrecordedReplicas,
 } from './external-broker.ts';
 import { stopIfWriteFailed } from './failed-writes.ts';
@@ -33,6 +32,7 @@ import { giveUpLostRevocations, noteIfRevocationsLost, revokeAnew } from './lost
 import { requireSameMesh, wasStored } from './made-before.ts';
 import { ensureDurables } from './missing-durables.ts';
 import { onceFormed, onceReady } from './once-ready.ts';
+import { takeAddresses } from './other-addresses.ts';
 import { proved } from './proved.ts';
 import { ownArgs, spawnSelf } from './spawn.ts';
 import { finishRotation } from './system-rotation.ts';
@@ -71,7 +71,7 @@ export async function ensureMesh(
   await requireSameMesh(ctx, wanted, o);
   const trust = await new TrustStore(ctx.root).create(ctx.space);
   if (before?.broker === 'external' && wanted.server !== before.server)
-    await takeAddresses(ctx, wanted, o.acceptRecreated);
+    await takeAddresses(ctx, wanted);
   ctx.out.step('starting the broker, which reads its store first');
   // Other replicas are recorded once they are there: what is refused or cut off has changed no record.
   const { replicas } = wanted;

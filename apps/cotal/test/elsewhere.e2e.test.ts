@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { stopBroker } from '@plane3/broker';
 import {
@@ -82,19 +82,20 @@ describe('a mesh on a broker elsewhere', () => {
     const recorded = () => readMeshRecord(mesh.root, 'main')?.server;
     const before = recorded();
     const upAt = async (server: string) => (await mesh.run('up', '--server', server)).stderr;
-    expect(await upAt(address)).toContain('cotal down, then cotal up --server');
+    const other = `nats://localhost:${address.split(':')[1]}`;
+    expect(await upAt(other)).toContain('cotal down, then cotal up --server');
     await mesh.ok('down');
-    const open = await startNats();
-    const { jetStreamFolder, resolverFolder, key } = spacePaths(`${mesh.root}.empty`, 'main');
-    const trust = new TrustStore(mesh.root).open('main');
-    const config = await serverConfig({ jetStreamFolder, resolverFolder, key }, trust, {
-      port: -1,
-    });
-    const empty = await startNats({ config, jetstream: false });
-    onTestFinished(() => Promise.all([open.stop(), empty.stop()]).then(() => {}));
-    expect(await upAt(open.url)).toContain('no broker of this mesh');
-    expect(await upAt(empty.url)).toContain('is its disk mounted?');
+    const ofCopy = spacePaths(path.join(mesh.root, 'copy'), 'main');
+    cpSync(paths.jetStreamFolder, ofCopy.jetStreamFolder, { recursive: true });
+    const config = await serverConfig(ofCopy, new TrustStore(mesh.root).open('main'), { port: -1 });
+    const copy = await startNats({ config, jetstream: false });
+    onTestFinished(() => copy.stop());
+    for (const wrong of [copy.url, `${address},${copy.url}`, `${other},127.0.0.1:1`])
+      expect(await upAt(wrong)).toContain('not proved a broker of this mesh');
     expect(recorded()).toBe(before);
+    await mesh.ok('up', '--server', `${other},${address}`);
+    await mesh.ok('up', '--server', `${address},${other}`); // the same, also beside a daemon
+    await mesh.ok('down');
     await mesh.ok('up', '--server', address);
     expect(recorded()).toBe(`nats://${address}`);
   });

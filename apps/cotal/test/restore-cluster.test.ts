@@ -11,6 +11,7 @@ import {
   requireLed,
   requirePeers,
 } from '../src/backup/cluster.ts';
+import { awaitCaughtUp } from '../src/catching-up.ts';
 import { onceLed, type Time } from '../src/once-ready.ts';
 import { proved } from '../src/proved.ts';
 
@@ -169,4 +170,18 @@ it('a restore waits for durables that are not listed yet, and only warns of one 
   expect(await restored(1)).toBeUndefined();
   expect(nowMs).toBe(9_000);
   expect(await restored(2)).toContain('1 durables lack a replica');
+});
+
+it('a broker that catches up is waited for, while it comes nearer', async () => {
+  const at = (lastSeq: number) =>
+    [lastSeq, 600].map((lastSeq, n) => ({
+      account: 'space',
+      stream: 'DM',
+      replicas: 2,
+      broker: `b${n}`,
+      lastSeq,
+    }));
+  await awaitCaughtUp({} as never, time, async () => at(nowMs / 1_000));
+  expect(nowMs).toBe(600_000);
+  await expect(awaitCaughtUp({} as never, time, async () => at(7))).rejects.toThrow('7 of 600');
 });

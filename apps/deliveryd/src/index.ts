@@ -1,4 +1,9 @@
-export { connectedUsers, sendingRates, subscriptionCounts } from '@plane3/observer-check/nats';
+export {
+  connectedUsers,
+  NatsConnectionListing,
+  sendingRates,
+  subscriptionCounts,
+} from '@plane3/observer-check/nats';
 export { judgePair } from './admission.ts';
 export { type Delivery, type DeliveryOptions, startDelivery } from './delivery.ts';
 export { fingerprintOf, storeProof } from './fingerprint.ts';

@@ -36,6 +36,7 @@ import {
   failedReplica,
   hiddenReads,
   provisionStreams,
+  replicaEnds,
 } from '@plane3/space/nats';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -395,6 +396,14 @@ async function makeWalk(): Promise<string | undefined> {
   });
   return must(made).cluster?.leader;
 }
+
+test('ADR 129: each broker says how far it has the streams of both accounts', async () => {
+  const holders = async (stream: string) =>
+    (await replicaEnds(cluster.links)).filter((e) => e.stream === stream && e.replicas === 3);
+  const { serverVersion } = await cluster.links.get('health-reader');
+  for (const stream of [names.streams.chat, names.streams.inbox])
+    await expect.poll(() => holders(stream)).toHaveLength(atLeast(serverVersion, '2.15.1') ? 3 : 0);
+});
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {
   const settings = await cluster.settings({ ackWaitMs: 4_000 });

@@ -173,7 +173,7 @@ export async function awaitDurables(
     // For the first half of the time only `begun` shows progress.
     return left === 0 ? '' : `${left} durables lack a replica, ${begun} are getting theirs`;
   };
-  await untilWhole(lacking, time.nowMs() + FOLLOWED_WITHIN_MS, LIST_EVERY_MS, time);
+  await untilFollowed(lacking, time);
 }
 
 /** An agent can change the replicas of its read of history again and again, which would pass for progress. */
@@ -193,6 +193,10 @@ function followed(look: Look, untilMs: number, time: Time): Promise<void> {
   };
   return untilWhole(lacking, untilMs, LOOK_EVERY_MS, time);
 }
+
+/** For as long as followers may take. */
+export const untilFollowed = (lacking: () => Promise<string>, time: Time): Promise<void> =>
+  untilWhole(lacking, time.nowMs() + FOLLOWED_WITHIN_MS, LIST_EVERY_MS, time);
 
 /** `lacking`: in words, which change with any progress; none at the end. */
 async function untilWhole(

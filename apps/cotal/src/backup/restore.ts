@@ -22,6 +22,7 @@ import {
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker, movedTo } from '../broker-step.ts';
+import { awaitCaughtUp } from '../catching-up.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { requireNoneBehind, spawned } from '../left-behind.ts';
@@ -241,6 +242,7 @@ async function bringBack(
     ctx.out.step('waiting until the other brokers have all of it');
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
+    await awaitCaughtUp(ctx);
   }
   // While it takes nothing: an agent that is younger than the backup begins at this very end.
   const dm = replace.find((s) => s.role === 'dm');

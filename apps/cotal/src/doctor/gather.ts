@@ -27,6 +27,7 @@ import {
 import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
+import { lastinglyBehind } from '../catching-up.ts';
 import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
@@ -168,7 +169,10 @@ async function absentBroker(
       return new JetStreamApi(link).streamInfo(name);
     });
   try {
-    return { absent: await absentPeer(looks) };
+    if (looks.length === 0) return {};
+    // A refused key has its own finding.
+    const behind = lastinglyBehind(links).catch(() => undefined);
+    return { absent: (await absentPeer(looks)) ?? (await behind) };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
     return { unread: e.message };

@@ -107,7 +107,7 @@ export function streamFindings({
         'replica-away',
         absent,
         null,
-        'start or replace that broker: a stream stops once it lacks half of its replicas',
+        'start or replace that broker, or let it catch up, and stop no other: a stream stops once it lacks half of its replicas',
       ),
     );
   const isServed = status !== undefined && further.every((s) => s.status !== undefined);

@@ -30,6 +30,8 @@ interface PagesRequest<C extends ListedConnection> {
   readonly connectionOf: (c: Json) => C | undefined;
   /** Names of all brokers, where they are known. */
   readonly roster: readonly string[] | undefined;
+  /** For a question that is frequent, and whose wrong answer does no harm. */
+  readonly trustsRoster?: true;
 }
 
 /**
@@ -94,7 +96,8 @@ class Gathered<C extends ListedConnection> {
     if (this.#pages.length === 0) this.#endIn(GATHER_MS, () => done(this.#pages));
     this.#pages.push(page);
     if (!this.#isAll(page)) return;
-    if (page.clustered) this.#endIn(UNNAMED_MS, () => done(this.#pages));
+    if (page.clustered && !this.#request.trustsRoster)
+      this.#endIn(UNNAMED_MS, () => done(this.#pages));
     else this.end(done(this.#pages));
   }
 

@@ -55,7 +55,7 @@ export async function wasLastListener(
     limit: LISTENERS_MAX + 1,
     filter_subject: subject,
   } as const;
-  const pages = await askPages({ link, account, roster, query, connectionOf });
+  const pages = await askPages({ link, account, roster, trustsRoster: true, query, connectionOf });
   if (pages.kind !== 'done' || unseenServers(pages.value, roster) !== undefined) return false;
   return pages.value.every(({ serverId, connections }) => {
     // The broker tells of an end before it has taken that connection off its list.

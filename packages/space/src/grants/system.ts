@@ -27,4 +27,5 @@ export const HEALTH_SUBJECT = '$SYS.REQ.SERVER.PING.HEALTHZ';
 export const healthReaderLines = (userKey: string): GrantLine[] => [
   ownInbox(userKey),
   pub(HEALTH_SUBJECT, 'finds the streams whose write has failed'),
+  pub('$SYS.REQ.ACCOUNT.*.JSZ', 'finds the replicas that are behind'),
 ];

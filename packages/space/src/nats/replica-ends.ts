@@ -1,0 +1,78 @@
+// How far each broker of a cluster has a stream. Its leader, and its own health, call one current that lacks gigabytes (ADR 129).
+import { atLeast, parseRecord } from '@plane3/protocol';
+import * as z from 'zod';
+import { ACCOUNTS } from '../trust.ts';
+import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
+import type { AdminLinks } from './links.ts';
+
+const QUESTION = JSON.stringify({ streams: true, config: true });
+/** Nothing tells how many brokers will answer. */
+const ALL_ANSWER_WITHIN_MS = 1_000;
+
+const answerSchema = z.object({
+  server: z.object({ name: z.string() }),
+  data: z.object({
+    stream_detail: z.array(
+      z.object({
+        name: z.string(),
+        config: z.object({ num_replicas: z.number() }),
+        state: z.object({ last_seq: z.number() }),
+      }),
+    ),
+  }),
+});
+
+/** One stream at one broker. */
+export interface ReplicaEnd {
+  readonly account: string;
+  readonly stream: string;
+  readonly replicas: number;
+  readonly broker: string;
+  readonly lastSeq: number;
+}
+
+/** By the brokers that answer in time; none where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
+export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[]> {
+  const { nc, isClustered, serverVersion } = await links.get('health-reader');
+  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return [];
+  const ends: ReplicaEnd[] = [];
+  const ask = async (account: (typeof ACCOUNTS)[number]): Promise<void> => {
+    const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey(account)}.JSZ`;
+    for await (const m of await nc.requestMany(subject, QUESTION, {
+      maxWait: ALL_ANSWER_WITHIN_MS,
+    })) {
+      const answer = parseRecord(answerSchema, m.data);
+      if (answer === undefined) continue; // of a broker without a stream of that account
+      const broker = answer.server.name;
+      for (const { name: stream, config, state } of answer.data.stream_detail)
+        ends.push({
+          account,
+          stream,
+          replicas: config.num_replicas,
+          broker,
+          lastSeq: state.last_seq,
+        });
+    }
+  };
+  await Promise.allSettled(ACCOUNTS.filter((a) => a !== 'system').map(ask));
+  return ends;
+}
+
+/**
+ * In words, which change as it catches up: a replica that has not `now` what another had `before`. Under load each is
+ * behind for a moment, so those have to be of different times, unless they find nothing.
+ */
+export function replicaBehind(
+  before: readonly ReplicaEnd[],
+  now: readonly ReplicaEnd[],
+): string | undefined {
+  for (const { account, stream, replicas, lastSeq } of before) {
+    const ends = now.filter((e) => e.account === account && e.stream === stream);
+    const behind = ends.find((e) => e.lastSeq < lastSeq);
+    if (behind !== undefined)
+      return `broker ${behind.broker} has ${stream} up to ${behind.lastSeq} of ${lastSeq}`;
+    if (ends.length < replicas)
+      return `${ends.length} of ${replicas} brokers say that they have ${stream}`;
+  }
+  return undefined;
+}
