@@ -414,7 +414,7 @@ it('a copy that brings removed messages back, as nats-server 2.14.0 makes them, 
   writeBackupSet(folder, set);
   expect(await other.run('restore', folder)).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('1 removed messages'),
+    stderr: expect.stringContaining('may be back: what was confirmed'),
   });
 });
 

@@ -230,11 +230,11 @@ async function bringBack(
     const { config, state } = s.head;
     if (config['deny_purge'] && !config['allow_msg_ttl'] && messages < state.messages)
       ctx.out.warn(`rows of ${s.name} are missing: it has ${messages} of ${state.messages}`);
-    // nats-server 2.14.0 forgets recent removals in a copy that met a write, as when it is killed.
-    const revived = messages - state.messages - (last_seq - state.last_seq);
-    if (revived > 0)
+    // Before 2.15, whose copies tell their needs, one that met a write forgets recent removals. No count is sure to show it.
+    const later = last_seq - state.last_seq;
+    if (messages > state.messages + later || (later > 0 && needs.get(s) === undefined))
       ctx.out.warn(
-        `${revived} removed messages of ${s.name} are back: what was confirmed may come once more`,
+        `removed messages of ${s.name} may be back: what was confirmed can come again, and what an administrator has purged can be read`,
       );
     await letDurablesSettle(ctx, links, s);
   }
@@ -378,6 +378,11 @@ async function requireCursorsWithin(links: AdminLinks, names: SpaceNames): Promi
     c.incarnation === incarnationOf(chat) ? c.seq > end : !earlier.includes(c.incarnation),
   );
   if (beyond === undefined) return;
+  if (beyond.incarnation !== incarnationOf(chat))
+    throw new Plane3Error('failed-precondition', {
+      detail: 'the copies are of another channel stream, as where that was lost before the backup',
+      help: 'take another backup, or give up the posts that were not copied: cotal up --accept-recreated',
+    });
   throw new Plane3Error('failed-precondition', {
     detail: `posts are copied up to ${beyond.seq}, the channel stream ends at ${end}`,
     help: 'take another backup',
