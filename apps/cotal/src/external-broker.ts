@@ -68,7 +68,10 @@ export async function awaitReplicas(mesh: MeshContext): Promise<void> {
     };
     const specs = streamSpecs(mesh.names);
     await awaitFollowers(specs.map((s) => () => api[s.account].streamInfo(s.config.name)));
-    await awaitCaughtUp(mesh);
+    await awaitCaughtUp(
+      mesh,
+      specs.map(({ account, config }) => ({ account, name: config.name })),
+    );
     await awaitDurables(listerOf(links), streamsWithDurables(mesh.names), mesh.record);
   }).catch((e: unknown) => {
     if (!isPlane3Error(e)) throw e;

@@ -179,9 +179,14 @@ it('a broker that catches up is waited for, while it comes nearer', async () => 
       stream: 'DM',
       replicas: 2,
       broker: `b${n}`,
+      isLeader: n === 1,
       lastSeq,
     }));
-  await awaitCaughtUp({} as never, time, async () => at(nowMs / 1_000));
+  const streams = [{ account: 'space', name: 'DM' }];
+  await awaitCaughtUp({} as never, [], time, async () => at(7));
+  await awaitCaughtUp({} as never, streams, time, async () => at(nowMs / 1_000));
   expect(nowMs).toBe(600_000);
-  await expect(awaitCaughtUp({} as never, time, async () => at(7))).rejects.toThrow('7 of 600');
+  await expect(awaitCaughtUp({} as never, streams, time, async () => at(7))).rejects.toThrow(
+    '7 of 600',
+  );
 });

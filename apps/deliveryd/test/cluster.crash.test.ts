@@ -399,10 +399,15 @@ async function makeWalk(): Promise<string | undefined> {
 
 test('ADR 129: each broker says how far it has the streams of both accounts', async () => {
   const holders = async (stream: string) =>
-    (await replicaEnds(cluster.links)).filter((e) => e.stream === stream && e.replicas === 3);
+    (await replicaEnds(cluster.links))
+      .filter((e) => e.stream === stream && e.replicas === 3)
+      .map((e) => e.isLeader)
+      .sort();
   const { serverVersion } = await cluster.links.get('health-reader');
   for (const stream of [names.streams.chat, names.streams.inbox])
-    await expect.poll(() => holders(stream)).toHaveLength(atLeast(serverVersion, '2.15.1') ? 3 : 0);
+    await expect
+      .poll(() => holders(stream))
+      .toEqual(atLeast(serverVersion, '2.15.1') ? [false, false, true] : []);
 });
 
 test('the broker that leads the member store is killed: nothing that was posted is lost', async () => {

@@ -36,7 +36,9 @@ export async function requireOfMesh(links: AdminLinks, server: string): Promise<
 export function recordMove(ctx: Context, before: MeshRecord, moved: MeshRecord): void {
   writeMeshRecord(ctx.root, moved);
   if (moved.server === before.server) return;
-  ctx.out.warn(`the mesh is now at ${moved.server}; what only ${before.server} has is left behind`);
+  ctx.out.warn(
+    `the mesh is now at ${moved.server}; what only ${before.server} has is left behind, also a right that was taken away there: cotal agent list`,
+  );
 }
 
 /** The one that was copied may still run on this very machine, or have run on another. */

@@ -242,7 +242,7 @@ async function bringBack(
     ctx.out.step('waiting until the other brokers have all of it');
     // Also what is kept: a restore that was cut off may have put it back a moment ago.
     await awaitFollowers(looksAt(links, set.streams));
-    await awaitCaughtUp(ctx);
+    await awaitCaughtUp(ctx, set.streams);
   }
   // While it takes nothing: an agent that is younger than the backup begins at this very end.
   const dm = replace.find((s) => s.role === 'dm');

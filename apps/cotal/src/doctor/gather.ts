@@ -27,7 +27,7 @@ import {
 import { absentPeer } from '../backup/cluster.ts';
 import { isRootMarked } from '../backup/cut-off.ts';
 import { brokerPart, strangerOf } from '../broker-look.ts';
-import { lastinglyBehind } from '../catching-up.ts';
+import { lastinglyApart } from '../catching-up.ts';
 import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
@@ -171,7 +171,7 @@ async function absentBroker(
   try {
     if (looks.length === 0) return {};
     // A refused key has its own finding.
-    const behind = lastinglyBehind(links).catch(() => undefined);
+    const behind = lastinglyApart(links).catch(() => undefined);
     return { absent: (await absentPeer(looks)) ?? (await behind) };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;

@@ -27,7 +27,7 @@ export {
   verifyStreams,
   writeDefaults,
 } from './provision.ts';
-export { type ReplicaEnd, replicaBehind, replicaEnds } from './replica-ends.ts';
+export { type ReplicaEnd, replicaAhead, replicaBehind, replicaEnds } from './replica-ends.ts';
 export { REVOKED_KEYS_MAX } from './revocation-room.ts';
 export { copyIn, copyOut, endSilentWalks, type SnapshotHead } from './snapshots.ts';
 export { moveStranded, type Stranded, type StuckReplica, stuckReplica } from './stranded.ts';

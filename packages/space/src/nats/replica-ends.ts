@@ -17,6 +17,7 @@ const answerSchema = z.object({
         name: z.string(),
         config: z.object({ num_replicas: z.number() }),
         state: z.object({ last_seq: z.number() }),
+        cluster: z.object({ leader: z.string().optional() }).optional(),
       }),
     ),
   }),
@@ -29,9 +30,11 @@ export interface ReplicaEnd {
   readonly replicas: number;
   readonly broker: string;
   readonly lastSeq: number;
+  /** By its own word. */
+  readonly isLeader: boolean;
 }
 
-/** By the brokers that answer in time; none where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
+/** In a fixed order, by the brokers that answer in time; none where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
 export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[]> {
   const { nc, isClustered, serverVersion } = await links.get('health-reader');
   if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return [];
@@ -44,35 +47,55 @@ export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[]> {
       const answer = parseRecord(answerSchema, m.data);
       if (answer === undefined) continue; // of a broker without a stream of that account
       const broker = answer.server.name;
-      for (const { name: stream, config, state } of answer.data.stream_detail)
+      for (const { name: stream, config, state, cluster } of answer.data.stream_detail)
         ends.push({
           account,
           stream,
           replicas: config.num_replicas,
           broker,
           lastSeq: state.last_seq,
+          isLeader: cluster?.leader === broker,
         });
     }
   };
   await Promise.allSettled(ACCOUNTS.filter((a) => a !== 'system').map(ask));
-  return ends;
+  const placeOf = (e: ReplicaEnd): string => `${e.account} ${e.stream} ${e.broker}`;
+  return ends.sort((a, b) => placeOf(a).localeCompare(placeOf(b)));
 }
 
+const ofSameStream = (one: ReplicaEnd, all: readonly ReplicaEnd[]): ReplicaEnd[] =>
+  all.filter((e) => e.account === one.account && e.stream === one.stream);
+
 /**
- * In words, which change as it catches up: a replica that has not `now` what another had `before`. Under load each is
- * behind for a moment, so those have to be of different times, unless they find nothing.
+ * In words, which change only as it catches up: a replica that has not `now` what its leader had `before`. Under load
+ * each is behind for a moment, so those have to be of different times, unless they find nothing.
  */
 export function replicaBehind(
   before: readonly ReplicaEnd[],
   now: readonly ReplicaEnd[],
 ): string | undefined {
-  for (const { account, stream, replicas, lastSeq } of before) {
-    const ends = now.filter((e) => e.account === account && e.stream === stream);
-    const behind = ends.find((e) => e.lastSeq < lastSeq);
-    if (behind !== undefined)
-      return `broker ${behind.broker} has ${stream} up to ${behind.lastSeq} of ${lastSeq}`;
+  for (const end of before) {
+    const { stream, replicas, lastSeq, isLeader } = end;
+    const ends = ofSameStream(end, now);
     if (ends.length < replicas)
       return `${ends.length} of ${replicas} brokers say that they have ${stream}`;
+    if (!ends.some((e) => e.isLeader)) return `${stream} has no leader`;
+    const behind = isLeader && ends.find((e) => e.lastSeq < lastSeq);
+    if (behind)
+      return `broker ${behind.broker} has ${stream} up to ${behind.lastSeq} of ${lastSeq}`;
+  }
+  return undefined;
+}
+
+/** The same for one that had more than its leader has now. No wait mends that (ADR 47). */
+export function replicaAhead(
+  before: readonly ReplicaEnd[],
+  now: readonly ReplicaEnd[],
+): string | undefined {
+  for (const end of before) {
+    const leaders = ofSameStream(end, now).filter((e) => e.isLeader);
+    if (leaders.length > 0 && leaders.every((e) => e.lastSeq < end.lastSeq))
+      return `broker ${end.broker} has more of ${end.stream} than its leader, as after a power cut of the others, and needs an empty store`;
   }
   return undefined;
 }
