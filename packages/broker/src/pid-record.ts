@@ -110,7 +110,9 @@ async function takeAway(file: string, wanted: string): Promise<boolean> {
     if ((e as NodeJS.ErrnoException).code === 'ENOENT') return false;
     throw e;
   }
-  const isWanted = (await readText(aside)) === wanted;
+  const text = await readText(aside);
+  if (text === undefined) return false; // gone with its folder
+  const isWanted = text === wanted;
   if (!isWanted) await linked(aside, file);
   await rm(aside, { force: true });
   return isWanted;

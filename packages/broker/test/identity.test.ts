@@ -1,5 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import fsp from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import {
   hostProbe,
@@ -13,7 +15,7 @@ import {
   writePidRecord,
 } from '@plane3/broker';
 import { pauseProcess } from '@plane3/testkit';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { tempDir } from './support/fakes.ts';
 import { isAlive, sleeper } from './support/processes.ts';
 
@@ -165,6 +167,24 @@ describe('the start lock', () => {
     await expect(takeStartLock(file)).rejects.toMatchObject({ code: 'conflict' });
     await lock.release();
     await (await takeStartLock(file)).release();
+  });
+
+  it('is released though its folder is moved away just then', async () => {
+    const folder = path.join(temp.dir, 'root');
+    await fsp.mkdir(folder);
+    const lock = await takeStartLock(path.join(folder, 'l'));
+    const { rename } = fsp;
+    const renames = vi.spyOn(fsp, 'rename').mockImplementationOnce(async (from, to) => {
+      await rename(from, to);
+      await rename(folder, `${folder}.moved`);
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      renames.mockRestore();
+      syncBuiltinESMExports();
+    });
+    await lock.release();
+    expect(renames).toHaveBeenCalledOnce();
   });
 
   it('of many that want it at once exactly one gets it', async () => {
