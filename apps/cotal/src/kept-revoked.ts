@@ -98,7 +98,9 @@ export async function learnOfOtherRoots(
   links: AdminLinks,
   who: Principal,
 ): Promise<void> {
-  if (mesh.record.broker === 'own' || !proved(await new Agents(links).find(who))) return;
+  if (mesh.record.broker === 'own') return;
+  const known = await new Agents(links).find(who);
+  if (known.kind !== 'done' || known.value === undefined) return; // the act tells of either
   await countMissed(links).catch((e: Error) =>
     mesh.out.warn(
       `if another root has revoked its key, the new credential is refused: ${e.message}`,
