@@ -175,9 +175,11 @@ test.each([
     await value(agents.renew(eve.lifecycle));
     await send('after');
     const api = new JetStreamApi(await links.get('deprovisioner'));
-    const states = await Promise.all(durables.map(([s, name]) => value(api.consumerInfo(s, name))));
+    const infos = () => Promise.all(durables.map(([s, name]) => value(api.consumerInfo(s, name))));
+    // The broker counts a message a moment after it has acknowledged it (ADR 50).
+    const counts = async () => (await infos()).map((s) => [s.num_waiting, s.num_pending]);
     // The direct message that was not confirmed is hers still; the daemon hands the entry over anew.
-    expect(states.map((s) => [s.num_waiting, s.num_pending])).toEqual([
+    await expect.poll(counts).toEqual([
       [0, 2],
       [0, 1],
     ]);
