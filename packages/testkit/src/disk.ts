@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, readFile, rename, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
+import { eventually } from './eventually.ts';
 
 /** The image is sparse. */
 const SIZE = '4G';
@@ -55,7 +56,13 @@ export async function mountDisk(folder: string, type = 'ext4'): Promise<Disk> {
     async cutPower() {
       const left = `${image}.left`;
       await copyAtOneMoment(folder, image, left);
-      await run('umount', folder); // writes the rest, to an image that is thrown away
+      // Writes the rest, to an image that is thrown away. Threads of a killed process hold its files for a moment longer.
+      await eventually(() =>
+        run('umount', folder).then(
+          () => true,
+          () => false,
+        ),
+      );
       await rename(left, image);
       await mount();
     },
