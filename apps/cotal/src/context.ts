@@ -107,8 +107,10 @@ export function requireReadable(path: string): void {
 }
 
 /** The first line on standard error. */
-export const sayWhere = ({ root, space, out }: Context, record: MeshRecord | undefined): void =>
+export function sayWhere({ root, space, out }: Context, record: MeshRecord | undefined): void {
+  out.isBrokerElsewhere = record?.broker === 'external';
   out.note(`root ${root}, space ${space}, broker ${record?.server ?? 'none yet'}`);
+}
 
 /**
  * Where a mesh was made there are its keys, or the folder of its broker if the keys were lost. Other

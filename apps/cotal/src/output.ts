@@ -1,4 +1,4 @@
-import { ERRORS } from '@plane3/protocol';
+import { ERRORS, type Plane3Error } from '@plane3/protocol';
 import { failureOf } from '@plane3/space';
 import type { Ora } from 'ora';
 import pc from 'picocolors';
@@ -22,6 +22,8 @@ export interface OutputOptions {
 const SLOW_MS = 1_000;
 
 export class Output {
+  /** Then no command here starts it. */
+  isBrokerElsewhere = false;
   readonly #o: OutputOptions;
   #place: Place = {};
   #spinner: Ora | undefined;
@@ -90,6 +92,13 @@ export class Output {
     return located(named(text, this.#o.agent), this.#place);
   }
 
+  /** The catalogue's advice for a broker that does not answer is about one's own. */
+  repairOf({ code, help }: Plane3Error): string {
+    return this.isBrokerElsewhere && code === 'broker-unreachable' && help === ERRORS[code].help
+      ? 'start it where it runs, or see to its address and the network'
+      : this.runnable(help);
+  }
+
   /** A message for the person at the terminal. */
   note(text: string): void {
     if (!this.#o.quiet) this.#say(this.runnable(text));
@@ -131,11 +140,11 @@ export const widthOf = (s: { readonly isTTY?: boolean; readonly columns?: number
   s.isTTY === true && s.columns !== undefined && s.columns > 0 ? s.columns : undefined;
 
 /** What happened, why, and the exact repair; then the exit code that the catalogue documents. */
-export function reportFailure(error: unknown, runnable = (text: string): string => text): number {
+export function reportFailure(error: unknown, out?: Output): number {
   const e = failureOf(error);
   process.stderr.write(`${pc.red('error:')} ${e.message} [${e.code}]\n`);
   if (e.code === 'defect' && error instanceof Error) process.stderr.write(`${error.stack}\n`);
-  process.stderr.write(`${pc.bold('repair:')} ${runnable(e.help)}\n`);
+  process.stderr.write(`${pc.bold('repair:')} ${out?.repairOf(e) ?? e.help}\n`);
   return ERRORS[e.code].exitCode;
 }
 

@@ -43,9 +43,6 @@ export async function runVerb(argv: readonly string[]): Promise<void> {
     out?.rest();
   } catch (e) {
     out?.rest();
-    process.exitCode =
-      e instanceof CommanderError
-        ? usageExit(e.exitCode)
-        : reportFailure(e, (text) => out?.runnable(text) ?? text);
+    process.exitCode = e instanceof CommanderError ? usageExit(e.exitCode) : reportFailure(e, out);
   }
 }

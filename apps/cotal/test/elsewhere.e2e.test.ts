@@ -33,6 +33,7 @@ describe('a mesh on a broker elsewhere', () => {
     expect((await mesh.run('up')).code).toBe(9); // nothing says where it was
     const taken = await mesh.run('up', '--server', 'nats://127.0.0.1:1');
     expect([taken.code, taken.stderr]).toEqual([3, expect.stringContaining('127.0.0.1:1')]);
+    expect(taken.stderr).toContain('repair: start it where it runs'); // a bare `up` would make one here
     await mesh.ok('up', '--server', `nats://${address}`);
     await mesh.ok('down');
     rmSync(paths.meshRecord);

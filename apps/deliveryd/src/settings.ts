@@ -4,7 +4,9 @@ import { isSpaceName, Plane3Error } from '@plane3/protocol';
 import * as z from 'zod';
 import { SHARDS_MAX } from './shard.ts';
 
+/** A password in one would be sent to no broker, and written to the log. */
 const areBrokers = (text: string): boolean =>
+  !text.includes('@') &&
   text.split(',').every((url) => z.url({ protocol: /^(nats|tls)$/ }).safeParse(url).success);
 
 /** A week. A timer of Node that is set to more than 24 days fires at once, and some times are doubled. */
@@ -37,7 +39,10 @@ const shardList = z.preprocess(
 export const settingsSchema = z.strictObject({
   space: z.string().refine(isSpaceName, { message: 'not a space name' }),
   root: z.string().min(1),
-  server: z.string().refine(areBrokers, { message: 'not broker addresses' }).optional(),
+  server: z
+    .string()
+    .refine(areBrokers, { message: 'not broker addresses such as nats://HOST:PORT' })
+    .optional(),
   tls: z.boolean().optional(),
   tlsCa: z.string().optional(),
   sync: z.enum(['interval', 'always']).optional(),

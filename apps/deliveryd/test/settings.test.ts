@@ -100,6 +100,7 @@ describe('what nobody can have meant', () => {
   it.each([
     ['shard', '1,'],
     ['brokers', 'a,,b'],
+    ['server', 'nats://a:1,nats://user:s3cret@b:1'],
     ['mentionsPerMinute', ''],
     ['catchUpMs', null],
     ['httpToken', 's3cret!pass#word:1234'],

@@ -53,8 +53,14 @@ export function numbered(text: string): number {
 }
 
 /** Of a broker, or of several with commas between. Other tools take `HOST:PORT`, so this one does too. */
-export const servers = (text: string): string =>
-  text
+export function servers(text: string): string {
+  // No broker is sent it, and every command would print it. So would the parser, with its own error.
+  if (text.includes('@'))
+    throw new Plane3Error('usage', {
+      detail: '--server takes no user, password or token',
+      help: 'name the address alone, nats://HOST:PORT: a mesh signs its own credentials, and an open one has none',
+    });
+  return text
     .split(',')
     .map((one) => {
       const url = one.includes('://') ? one : `nats://${one}`;
@@ -62,6 +68,7 @@ export const servers = (text: string): string =>
       throw new InvalidArgumentError('not an address such as nats://HOST:PORT');
     })
     .join(',');
+}
 
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
