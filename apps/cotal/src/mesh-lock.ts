@@ -11,18 +11,24 @@ import type { Context } from './context.ts';
 import { makeGivenFolder } from './given-folder.ts';
 import { takeTurn } from './turns.ts';
 
+async function holding<T>(
+  lock: { release(): Promise<void> } | undefined,
+  act: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await act();
+  } finally {
+    await lock?.release();
+  }
+}
+
 /**
  * One at a time changes what runs: a second `up` waits, and then finds what the first has started;
  * a `down` never takes a broker from under a daemon that is being started.
  */
 export async function inTurn<T>(ctx: Context, act: () => Promise<T>, take = takeTurn): Promise<T> {
   makeFolder(ctx);
-  const lock = await take(ctx.out, lockFile(ctx));
-  try {
-    return await act();
-  } finally {
-    await lock.release();
-  }
+  return holding(await take(ctx.out, lockFile(ctx)), act);
 }
 
 /** The same, unless somebody else has the turn: then `undefined`, at once. */
@@ -31,12 +37,7 @@ export async function ifFree<T>(ctx: Context, act: () => Promise<T>): Promise<T 
     if (isPlane3Error(e) && e.code === 'conflict') return undefined;
     throw e;
   });
-  if (lock === undefined) return undefined;
-  try {
-    return await act();
-  } finally {
-    await lock.release();
-  }
+  return lock && holding(lock, act);
 }
 
 /** The same for what has to happen: also where the turn has not come in that time, or the root is gone. */
@@ -45,12 +46,7 @@ export async function inTurnOrAfter<T>(
   waitMs: number,
   act: () => Promise<T>,
 ): Promise<T> {
-  const lock = await takeTurn(ctx.out, lockFile(ctx), waitMs).catch(() => undefined);
-  try {
-    return await act();
-  } finally {
-    await lock?.release();
-  }
+  return holding(await takeTurn(ctx.out, lockFile(ctx), waitMs).catch(() => undefined), act);
 }
 
 const lockFile = (ctx: Context): string => `${ctx.paths.meshRecord}.up.lock`;
@@ -62,16 +58,13 @@ export async function claimRecord(
   taken: (pid: number) => { readonly detail: string; readonly help?: string },
 ): Promise<PidRecord> {
   makeFolder(ctx);
-  const lock = await takeStartLock(`${file}.lock`);
-  try {
+  return holding(await takeStartLock(`${file}.lock`), async () => {
     const other = await runningOf(file);
     if (other !== undefined) throw new Plane3Error('already-exists', taken(other.pid));
     const self = await ownIdentity();
     await writePidRecord(file, self);
     return self;
-  } finally {
-    await lock.release();
-  }
+  });
 }
 
 /** The folder of the records. */

@@ -181,9 +181,9 @@ export class Items {
     for (const [gone, why] of mostFirst) {
       places -= placesOf(gone);
       this.#seqs.delete(gone);
-      this.#answered(gone);
       if (why.mayBeOutage) this.#letGo(gone);
       else {
+        this.#answered(gone);
         this.#giveUp(gone, why.reason);
         this.#p.mailbox.notice(why.notice);
       }
