@@ -1,11 +1,5 @@
 // What a broker of a cluster has yet to fetch only it knows (ADR 129).
-import {
-  type AdminLinks,
-  type ReplicaEnd,
-  replicaAhead,
-  replicaBehind,
-  replicaEnds,
-} from '@plane3/space/nats';
+import { type ReplicaEnd, replicaAhead, replicaBehind, replicaEnds } from '@plane3/space/nats';
 import { untilFollowed } from './backup/cluster.ts';
 import type { MeshContext } from './context.ts';
 import { ifAskable } from './failed-writes.ts';
@@ -15,9 +9,11 @@ const apart: typeof replicaBehind = (before, now) =>
   replicaBehind(before, now) ?? replicaAhead(before, now);
 
 /** In words. */
-export async function lastinglyApart(links: AdminLinks): Promise<string | undefined> {
-  const before = await replicaEnds(links);
-  return apart(before, before) && apart(before, await replicaEnds(links));
+export async function lastinglyApart(
+  ask: () => Promise<ReplicaEnd[]>,
+): Promise<string | undefined> {
+  const before = await ask();
+  return apart(before, before) && apart(before, await ask());
 }
 
 /** Until all have what the leaders of these have now. Each question has a credential of its own, which would not last the wait. */

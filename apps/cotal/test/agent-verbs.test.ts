@@ -136,6 +136,20 @@ test('evict --revoke fails where a connection had a key that is not refused', as
   expect(await evict(mesh, 'bob', { revoke: false })).toBe(0);
 });
 
+test('list tells the role, which a new life of the agent has to be given again', async () => {
+  const { mesh } = await issued(() => undefined);
+  const row = { keys: [], allowSubscribe: [], allowPublish: [] };
+  const agent = (actor: string, more: object) => ({
+    lifecycle: { owner: 'local', actor, uid: 'u' },
+    row: { ...row, ...more },
+  });
+  vi.mocked(context.withAdmin).mockResolvedValue([agent('a', { role: 'qa' }), agent('b', {})]);
+  await listAgents(mesh);
+  const [value, human] = vi.mocked(mesh.out.data).mock.lastCall ?? [];
+  expect(value).toMatchObject([{ role: 'qa' }, { role: null }]);
+  expect(human?.()).toContain('local.a (qa)');
+});
+
 test('list calls revoked what doctor does, and warns of a record that cannot be read', async () => {
   const { mesh, trust } = await issued(() => undefined);
   const [told, renewed] = [newUserKey().publicKey, newUserKey().publicKey];

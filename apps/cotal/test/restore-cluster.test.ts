@@ -11,7 +11,7 @@ import {
   requireLed,
   requirePeers,
 } from '../src/backup/cluster.ts';
-import { awaitCaughtUp } from '../src/catching-up.ts';
+import { awaitCaughtUp, lastinglyApart } from '../src/catching-up.ts';
 import { onceLed, type Time } from '../src/once-ready.ts';
 import { proved } from '../src/proved.ts';
 
@@ -172,16 +172,28 @@ it('a restore waits for durables that are not listed yet, and only warns of one 
   expect(await restored(2)).toContain('1 durables lack a replica');
 });
 
+const at = (follower: number, leader = 600) =>
+  [follower, leader].map((lastSeq, n) => ({
+    account: 'space',
+    stream: 'DM',
+    replicas: 2,
+    broker: `b${n}`,
+    isLeader: n === 1,
+    lastSeq,
+  }));
+
+it.each([
+  ['level', [at(600)], undefined],
+  ['behind under load', [at(590), at(600, 610)], undefined],
+  ['ahead of a leader that has answered first', [at(601), at(601, 601)], undefined],
+  ['still catching up', [at(7), at(9)], expect.stringContaining('up to 9 of 600')],
+  ['ahead for good', [at(700), at(700)], expect.stringContaining('needs an empty store')],
+])('doctor looks twice at a replica that is not level: %s', async (_, answers, told) => {
+  expect(await lastinglyApart(async () => answers.shift() ?? [])).toEqual(told);
+  expect(answers).toEqual([]);
+});
+
 it('a broker that catches up is waited for, while it comes nearer', async () => {
-  const at = (lastSeq: number) =>
-    [lastSeq, 600].map((lastSeq, n) => ({
-      account: 'space',
-      stream: 'DM',
-      replicas: 2,
-      broker: `b${n}`,
-      isLeader: n === 1,
-      lastSeq,
-    }));
   const streams = [{ account: 'space', name: 'DM' }];
   await awaitCaughtUp({} as never, [], time, async () => at(7));
   await awaitCaughtUp({} as never, streams, time, async () => at(nowMs / 1_000));

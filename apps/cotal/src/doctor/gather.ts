@@ -21,6 +21,7 @@ import {
   Agents,
   hiddenReads,
   missedRevocations,
+  replicaEnds,
   takesOtherSigner,
   verifyStreams,
 } from '@plane3/space/nats';
@@ -171,7 +172,7 @@ async function absentBroker(
   try {
     if (looks.length === 0) return {};
     // A refused key has its own finding.
-    const behind = lastinglyApart(links).catch(() => undefined);
+    const behind = lastinglyApart(() => replicaEnds(links)).catch(() => undefined);
     return { absent: (await absentPeer(looks)) ?? (await behind) };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
