@@ -3,9 +3,14 @@ import { PULL_BYTES_MAX } from './durable-reader.ts';
 
 /** A handler that takes nothing at all has an outage. After so long it is the messages that are bad. */
 const OUTAGE_MAX_MS = 3_600_000;
+/** In an outage each has its turn sooner. Of a longer pause nothing is known: the handler may have been well. */
+const PAUSE_COUNTED_MAX_MS = 600_000;
 
 interface Failures {
   readonly firstAtMs: number;
+  readonly lastAtMs: number;
+  /** The pauses between them in which nothing was taken, added up. */
+  readonly outageMs: number;
   /** How many messages were taken by the last one, and whether any since the one before. */
   readonly taken: number;
   readonly isBesideSuccess: boolean;
@@ -26,8 +31,12 @@ export class DirectFailures {
 
   /** Whether there is room to keep it for another try. There is for one, however large. */
   failed(seen: Seen, bytes: number): boolean {
-    const { firstAtMs = performance.now(), taken = this.#taken } = this.#of.get(seen) ?? {};
-    this.#of.set(seen, { firstAtMs, taken: this.#taken, isBesideSuccess: taken < this.#taken });
+    const [nowMs, taken] = [performance.now(), this.#taken];
+    const last = this.#of.get(seen) ?? { firstAtMs: nowMs, lastAtMs: nowMs, outageMs: 0, taken };
+    const isBesideSuccess = last.taken < taken;
+    const pauseMs = isBesideSuccess ? 0 : Math.min(nowMs - last.lastAtMs, PAUSE_COUNTED_MAX_MS);
+    const outageMs = last.outageMs + pauseMs;
+    this.#of.set(seen, { ...last, lastAtMs: nowMs, outageMs, taken, isBesideSuccess });
     this.drop(seen);
     if (this.#kept.size > 0 && this.#keptBytes + bytes > PULL_BYTES_MAX) return false;
     this.#kept.set(seen, bytes);
@@ -54,6 +63,7 @@ export class DirectFailures {
 
   /** Nothing was taken between its last two failures. */
   mayBeOutage(seen: Seen): boolean {
-    return this.#of.get(seen)?.isBesideSuccess === false && this.failingMs(seen) < OUTAGE_MAX_MS;
+    const failures = this.#of.get(seen);
+    return failures?.isBesideSuccess === false && failures.outageMs < OUTAGE_MAX_MS;
   }
 }

@@ -160,6 +160,11 @@ export class DurableReader {
     return info && Math.max(0, info.num_ack_pending - this.#here);
   }
 
+  /** Up to where all are confirmed, by whichever process; `undefined`: the broker did not say. */
+  async floor(): Promise<number | undefined> {
+    return (await this.#info())?.ack_floor.stream_seq;
+  }
+
   get #here(): number {
     return this.#p.held() + (this.#passed?.length ?? 0);
   }

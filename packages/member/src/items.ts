@@ -21,10 +21,13 @@ type Confirmed = Outcome<void, ConfirmRefusal>;
 const REFUSALS_MAX = 4;
 /** So long after its last refusal a stuck one is passed over where it would end the pulls for what is behind it. */
 const PASSED_OVER_MS = 600_000;
+/** No more often is the broker asked whether another process has taken stuck ones. */
+const FLOOR_ASKED_EVERY_MS = 10_000;
 
 const isVain = (o: Confirmed): boolean => o.kind !== 'done';
 
 interface Stuck {
+  readonly seq: number | undefined;
   readonly notice: Notice;
   readonly reason: string;
   /** Nothing says that it is the message which is bad, and not the handler. */
@@ -54,6 +57,7 @@ export class Items {
   stuckCame = 0;
   /** So not all direct messages that are out, and not here, are with another process. */
   hasLetGo = false;
+  #floorAskedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: ItemsPorts) {
     this.#p = ports;
@@ -128,6 +132,16 @@ export class Items {
     else this.#giveUp(seen, reason);
   }
 
+  /** Nothing tells of a confirm by another process. `floor`: up to where all direct messages are confirmed. */
+  async dropTakenElsewhere(floor: () => Promise<number | undefined>): Promise<void> {
+    const nowMs = performance.now();
+    if (this.#stuck.size === 0 || nowMs - this.#floorAskedAtMs < FLOOR_ASKED_EVERY_MS) return;
+    this.#floorAskedAtMs = nowMs;
+    const upTo = (await floor()) ?? 0;
+    for (const [seen, { seq = Infinity }] of this.#stuck)
+      if (seq <= upTo && seen.stage === 'handling') this.#letGo(seen);
+  }
+
   /**
    * The handler is stopped. What is idle, not begun or to be tried again, waits for whoever reads
    * next; a call that has not ended has its message as a host that read it.
@@ -166,8 +180,8 @@ export class Items {
   }
 
   /** Direct messages have no dead letters: they wait for the next process, but not so many that the broker gives out no others. */
-  #keepStuck({ from, id }: Item, seen: Seen, reason: string, mayBeOutage: boolean): void {
-    this.#stuck.set(seen, { notice: givenUp(from, id, reason), reason, mayBeOutage });
+  #keepStuck({ from, id, seq }: Item, seen: Seen, reason: string, mayBeOutage: boolean): void {
+    this.#stuck.set(seen, { seq, notice: givenUp(from, id, reason), reason, mayBeOutage });
     this.#boundStuck();
   }
 

@@ -116,6 +116,10 @@ export class Looks {
     return this.isDirect ? 0 : this.#handOver.waiting;
   }
 
+  directFloor(): Promise<number | undefined> {
+    return this.#direct.floor();
+  }
+
   async hasLeftovers(): Promise<boolean> {
     return ((await this.#handOver.elsewhere()) ?? 0) > 0;
   }

@@ -192,6 +192,7 @@ function statusOf(m: Msg, count: number, o: PullOptions): Outcome<number, PullRe
   if (code === CONFLICT && count > 0 && o.bytesMax !== undefined) return done(count);
   if (code === CONFLICT && o.bytesMax !== undefined && m.headers?.has(HEADER.unserved) === true)
     return refused('too-large', 'the next message is larger than the pull');
-  if (code === NO_RESPONDERS) return refused('binding-lost', 'the consumer is not there');
+  if (code === NO_RESPONDERS)
+    return refused('binding-lost', 'the consumer is not there, or on a cluster has no leader now');
   return unknown(`the broker ended the pull with ${code} ${m.headers?.description ?? ''}`.trim());
 }

@@ -146,7 +146,10 @@ export class Receiver {
   get forHandling(): HandlingPorts {
     const items = this.#items;
     return {
-      receive: (o) => this.receive(o, 'handling'),
+      receive: (o) => {
+        void items.dropTakenElsewhere(() => this.#looks.directFloor());
+        return this.receive(o, 'handling');
+      },
       has: (item) => items.has(item),
       failed: (item, reason, patienceMs) => items.failed(item, reason, patienceMs),
       givenUp: (item, reason) => {

@@ -92,17 +92,20 @@ function directMessages() {
   const mailbox = new Mailbox();
   const refused: string[] = [];
   const refuse = async (token: string) => void refused.push(token);
+  const held = new Held();
   const items = new Items({
     mailbox,
-    held: new Held(),
+    held,
     acks: { refuse, confirm: async () => ({ kind: 'done' }) } as never,
     isClosed: () => false,
   });
   const put = (n: number, redelivered: boolean, bytes = 9): string => {
     const message = { id: `${n}`, parts: [], from: { name: 'eve' } };
     const rest = { from: 'local.eve', message, bytes, seq: n, redelivered };
-    return mailbox.putDurable({ kind: 'direct', channel: undefined, ...rest } as never, `t${n}`)
-      .kind;
+    const copy = { kind: 'direct', channel: undefined, ...rest };
+    const kept = mailbox.putDurable(copy as never, `t${n}`);
+    if (kept.kind === 'held') held.add(kept.seen, copy);
+    return kept.kind;
   };
   /** The handler fails at all that waits. */
   const failAll = (patienceMs = 240_000): Item[] =>
@@ -121,7 +124,7 @@ function directMessages() {
     put(--others, false);
     for (const w of mailbox.take({ entries: 1, bytes: 1e9 })) await items.of(w).confirm();
   };
-  return { mailbox, items, refused, put, failAll, giveUp, takeAnother };
+  return { mailbox, items, held, refused, put, failAll, giveUp, takeAnother };
 }
 
 test('direct messages that are refused again and again do not keep all others away either', async () => {
@@ -163,9 +166,42 @@ test('a handler that takes nothing at all has an outage: for an hour none is giv
     giveUp(failed);
     return failed.length;
   };
-  expect([round(0), round(5), round(59), refused]).toEqual([600, 100, 100, []]);
-  for (const minute of [60, 65, 70, 75, 80, 85]) round(minute);
+  expect([round(0), round(1), round(2)]).toEqual([600, 100, 100]);
+  for (let minute = 3; minute < 60; minute++) round(minute);
+  expect(refused).toEqual([]);
+  for (let minute = 60; minute < 72; minute++) round(minute);
   expect(refused).toHaveLength(100);
+});
+
+test.each([
+  ['it takes others', true, 20],
+  ['nothing comes', false, 3],
+])('the hours between short outages, in which %s, are none', async (_, takes, outages) => {
+  const { refused, put, failAll, giveUp, takeAnother } = directMessages();
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  for (let outage = 0; outage < outages; outage++) {
+    now.mockReturnValue(outage * 7_200_000);
+    for (let n = 0; n < 1_000; n++) put(n, outage > 0);
+    giveUp(failAll());
+    if (takes) await takeAnother();
+  }
+  expect(refused).toEqual([]);
+});
+
+test('what it has given up, and another process has taken since, is not held any more', async () => {
+  const { items, mailbox, held, put, failAll, giveUp } = directMessages();
+  const floor = vi.fn(async () => 2);
+  await items.dropTakenElsewhere(floor);
+  expect(floor).not.toHaveBeenCalled();
+  for (const n of [1, 2, 3]) put(n, false);
+  giveUp(failAll());
+  await items.dropTakenElsewhere(floor);
+  await items.dropTakenElsewhere(floor); // not at every read
+  expect([held.facts.count, floor.mock.calls.length]).toEqual([1, 1]);
+  // Should the broker have lost that confirm, it is tried anew.
+  for (const n of [2, 3]) put(n, true);
+  expect(mailbox.size).toBe(1);
 });
 
 test('what an outage has left is tried again before it would be given up for good', async () => {
