@@ -17,6 +17,7 @@ import {
   LEASE_TTL_MS_DEFAULT,
   type MeshRecord,
   PAYLOAD_BYTES_MAX_DEFAULT,
+  prepareStore,
   readMeshRecord,
   serverConfig,
   serversOf,
@@ -293,6 +294,7 @@ export async function ensureBroker(
   if (trust !== undefined) {
     removePlanted(ctx, trust);
     mendTornStore(ctx, trust);
+    prepareStore(ctx.paths.jetStreamFolder, trust);
   }
   const config = await serverConfig(ctx.paths, trust, {
     host,

@@ -1,6 +1,12 @@
 import path from 'node:path';
 import { Plane3Error } from '@plane3/protocol';
-import { readMeshRecord, serverConfig, TrustStore, writeSecretFile } from '@plane3/space';
+import {
+  prepareStore,
+  readMeshRecord,
+  serverConfig,
+  TrustStore,
+  writeSecretFile,
+} from '@plane3/space';
 import { isRootMarked } from './backup/cut-off.ts';
 import { beforePort, LOOPBACK } from './broker-step.ts';
 import { type ClusterTlsFlags, nodesTls, placeTls } from './cluster-tls.ts';
@@ -70,6 +76,7 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     // Where the broker runs: the folder is copied to its host and is the working directory there.
     const paths = { key: ctx.paths.key, jetStreamFolder: 'store', resolverFolder: 'resolver' };
     makeGivenFolder(path.join(home, 'resolver'), { mode: 0o700 });
+    prepareStore(path.join(home, paths.jetStreamFolder), trust);
     const tls = given[i] && placeTls(home, given[i]);
     const config = await serverConfig(paths, trust, {
       host: node.host,

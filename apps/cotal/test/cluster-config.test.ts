@@ -36,6 +36,13 @@ it('for a mesh that is there it warns that a name goes by the place in the list'
   expect((await configure({ node: [...'bcd'] }, {})).warned).toContain('by its place');
 });
 
+it('each node has a store that makes it load the accounts before it listens', async () => {
+  await configure({ node: [...'abc'] });
+  const agents = new TrustStore(root).open('main').accountKey('space');
+  for (const n of [1, 2, 3])
+    expect(readdirSync(ofNode(n, `store/jetstream/${agents}`))).not.toEqual([]);
+});
+
 it('a node that is made again is taken by the others', async () => {
   const passwords = [];
   for (const folder of ['first', 'again']) {

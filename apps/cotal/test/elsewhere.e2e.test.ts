@@ -29,6 +29,12 @@ describe('a mesh on a broker elsewhere', () => {
     await mesh.end();
   });
 
+  it('was started by `up` on a store that made it load the accounts first (ADR 130)', () => {
+    const agents = new TrustStore(mesh.root).open('main').accountKey('space');
+    const folder = path.join(paths.jetStreamFolder, 'jetstream', agents, 'load-first');
+    expect(existsSync(folder)).toBe(true);
+  });
+
   it('is not recorded before it has answered: a mistyped address can be corrected', async () => {
     expect((await mesh.run('up')).code).toBe(9); // nothing says where it was
     const taken = await mesh.run('up', '--server', 'nats://127.0.0.1:1');

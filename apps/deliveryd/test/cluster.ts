@@ -3,7 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { JetStreamApi, type Link, openLink } from '@plane3/link';
 import type { Lifecycle, Outcome } from '@plane3/protocol';
-import { mint, serverConfig, spacePaths, streamSpecs, type Trust, TrustStore } from '@plane3/space';
+import {
+  mint,
+  prepareStore,
+  serverConfig,
+  spacePaths,
+  streamSpecs,
+  type Trust,
+  TrustStore,
+} from '@plane3/space';
 import { AdminLinks, Agents, provisionStreams, requireWhole } from '@plane3/space/nats';
 import {
   type EventuallyOptions,
@@ -148,6 +156,7 @@ export class Cluster {
       resolverFolder: join(folder, 'resolver'),
     };
     const text = await serverConfig(own, this.trust, { port: -1 });
+    if (hasStore) prepareStore(own.jetStreamFolder, this.trust);
     const kept = hasStore ? text : text.replace(/^jetstream \{[^}]*\}\n/m, '');
     const config = `${kept.replace(/^server_name:.*$/m, `server_name: ${name}`)}${cluster}`;
     this.#nodes.set(name, await startNats({ config, jetstream: false }));

@@ -78,6 +78,7 @@ export {
   type UserKey,
   userKeyOf,
 } from './mint.ts';
+export { prepareStore } from './prepare-store.ts';
 export { renderGrants } from './render.ts';
 export { keptRevocations } from './revoked-keys.ts';
 export {

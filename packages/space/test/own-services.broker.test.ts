@@ -31,6 +31,15 @@ async function withAllRights(account: Account): Promise<Link> {
   return link;
 }
 
+// First: nobody has asked for an account yet.
+test('on a prepared store a broker has all accounts before any client asks, who would meet a half-built one', async () => {
+  const { nc } = await withAllRights('system');
+  const answer = await nc.request('$SYS.REQ.SERVER.PING.ACCOUNTZ', '', { timeout: 10_000 });
+  expect(answer.json<{ data: { accounts: string[] } }>().data.accounts).toEqual(
+    expect.arrayContaining([broker.trust.accountKey('space'), broker.trust.accountKey('vault')]),
+  );
+});
+
 /** Those of `subjects` for which the broker does not say that nobody listens. */
 async function served(account: Account, subjects: readonly string[]): Promise<string[]> {
   const { nc } = await withAllRights(account);

@@ -8,6 +8,7 @@ import {
   mint,
   type ProfileArguments,
   type ProfileName,
+  prepareStore,
   type ServerSettings,
   type SpacePaths,
   type StreamSpec,
@@ -46,7 +47,9 @@ export class SpaceBroker {
   static async start(space = 'main', settings: Partial<ServerSettings> = {}): Promise<SpaceBroker> {
     const root = newRoot();
     const trust = await new TrustStore(root).create(space);
-    const text = await serverConfig(spacePaths(root, space), trust, { port: -1, ...settings });
+    const paths = spacePaths(root, space);
+    const text = await serverConfig(paths, trust, { port: -1, ...settings });
+    prepareStore(paths.jetStreamFolder, trust);
     const nats = await startNats({ config: text, jetstream: false });
     return new SpaceBroker(space, root, trust, nats);
   }
