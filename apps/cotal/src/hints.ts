@@ -13,7 +13,7 @@ export interface Place {
  * A command ends where the sentence goes on. The quotes are escaped: one wide character in the bundle
  * doubles what its text takes in memory.
  */
-const COMMAND = /\bcotal [a-z][^,;&()\u201c\u201d"\n]*/g;
+const COMMAND = /\bcotal [a-z](?:[^,;&()\u201c\u201d"\n]|,(?=[\w[]))*/g;
 const PLAIN = /^[\w@%+=:./-]+$/;
 
 export const quoted = (word: string): string =>

@@ -19,6 +19,7 @@ test('S84 a printed command names the mesh that it is about, wherever it stands 
       `cotal agent set a --write CH ${told} (the whole list)`,
     ],
     ['cotal up --root /x', 'cotal up --root /x --space main'],
+    ['cotal up --server a:1,b:2, or not', `cotal up --server a:1,b:2 ${told}, or not`],
     ['look at its log.', 'look at its log.'],
   ] as const)
     expect(located(text, place)).toBe(runnable);
