@@ -1,31 +1,62 @@
 // What a broker of a cluster has yet to fetch only it knows (ADR 129).
+import { isPlane3Error } from '@plane3/protocol';
 import { type ReplicaEnd, replicaAhead, replicaBehind, replicaEnds } from '@plane3/space/nats';
 import { untilFollowed } from './backup/cluster.ts';
-import type { MeshContext } from './context.ts';
-import { ifAskable } from './failed-writes.ts';
+import { type MeshContext, withAdmin } from './context.ts';
 import { REAL_TIME } from './once-ready.ts';
+
+/** `undefined`: these brokers do not tell, now or later. */
+type Ask = () => Promise<readonly ReplicaEnd[] | undefined>;
+
+interface Stream {
+  readonly account: string;
+  readonly name: string;
+}
+
+const isOf = (e: ReplicaEnd, s: Stream): boolean => e.account === s.account && e.stream === s.name;
 
 const apart: typeof replicaBehind = (before, now) =>
   replicaBehind(before, now) ?? replicaAhead(before, now);
 
 /** In words. */
-export async function lastinglyApart(
-  ask: () => Promise<ReplicaEnd[]>,
-): Promise<string | undefined> {
-  const before = await ask();
-  return apart(before, before) && apart(before, await ask());
+export async function lastinglyApart(ask: Ask): Promise<string | undefined> {
+  const before = (await ask()) ?? [];
+  return apart(before, before) && apart(before, (await ask()) ?? []);
 }
 
-/** Until all have what the leaders of these have now. Each question has a credential of its own, which would not last the wait. */
+/** Each question has a credential of its own, which would not last a wait. One that is refused keeps no restore from its end. */
+export const askEnds = (mesh: MeshContext): ReturnType<Ask> =>
+  withAdmin(mesh, replicaEnds).catch((e: unknown) => {
+    if (!isPlane3Error(e)) throw e;
+    return e.code === 'broker-unreachable' ? [] : undefined;
+  });
+
+/** Until all have what the leader of each of these has when it is first heard. */
 export async function awaitCaughtUp(
   mesh: MeshContext,
-  streams: readonly { readonly account: string; readonly name: string }[],
+  streams: readonly Stream[],
   time = REAL_TIME,
-  ask = async (): Promise<ReplicaEnd[]> => (await ifAskable(mesh, replicaEnds)) ?? [],
+  ask: Ask = () => askEnds(mesh),
 ): Promise<void> {
-  const first = (await ask()).filter((e) =>
-    streams.some((s) => s.account === e.account && s.name === e.stream),
+  const leaders: ReplicaEnd[] = [];
+  await untilFollowed(async () => {
+    const now = await ask();
+    if (now === undefined) return '';
+    for (const s of streams) {
+      if (leaders.some((e) => isOf(e, s))) continue;
+      leaders.push(...now.filter((e) => isOf(e, s) && e.isLeader));
+    }
+    const unled = streams.find((s) => !leaders.some((e) => isOf(e, s)));
+    if (unled !== undefined) return `no broker says that it leads ${unled.name}`;
+    return replicaBehind(leaders, now) ?? '';
+  }, time);
+}
+
+/** As where the broker is lost that alone had a copy: the others wait for it for ever, and have nothing to lose. */
+export function isOrphaned(stream: Stream, all: readonly ReplicaEnd[]): boolean {
+  const ends = all.filter((e) => isOf(e, stream));
+  return (
+    ends.length > 0 &&
+    ends.every((e) => e.lastSeq === 0 && !e.isLeader && e.replicas === ends.length)
   );
-  if (replicaBehind(first, first) === undefined) return;
-  await untilFollowed(async () => replicaBehind(first, await ask()) ?? '', time);
 }

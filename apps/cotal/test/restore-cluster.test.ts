@@ -1,5 +1,5 @@
 import type { ConsumerInfo, StreamInfo } from '@plane3/link';
-import { done, refused, unknown } from '@plane3/protocol';
+import { done, Plane3Error, refused, unknown } from '@plane3/protocol';
 import { beforeEach, expect, it } from 'vitest';
 import {
   awaitDurables,
@@ -11,7 +11,8 @@ import {
   requireLed,
   requirePeers,
 } from '../src/backup/cluster.ts';
-import { awaitCaughtUp, lastinglyApart } from '../src/catching-up.ts';
+import { withWayToBrokers } from '../src/backup/place.ts';
+import { awaitCaughtUp, isOrphaned, lastinglyApart } from '../src/catching-up.ts';
 import { onceLed, type Time } from '../src/once-ready.ts';
 import { proved } from '../src/proved.ts';
 
@@ -201,4 +202,39 @@ it('a broker that catches up is waited for, while it comes nearer', async () => 
   await expect(awaitCaughtUp({} as never, streams, time, async () => at(7))).rejects.toThrow(
     '7 of 600',
   );
+});
+
+it.each([
+  ['an election', at(7).map((e) => ({ ...e, isLeader: false }))],
+  ['a leader that is slow to answer', at(7).slice(0, 1)],
+  ['silence', []],
+])('and also where the first look has met %s', async (_, first) => {
+  const ask = async () => (nowMs === 0 ? first : at(nowMs / 1_000));
+  await awaitCaughtUp({} as never, [{ account: 'space', name: 'DM' }], time, ask);
+  expect(nowMs).toBe(600_000);
+});
+
+it('no more than the leader had at first, and not where brokers cannot tell', async () => {
+  const streams = [{ account: 'space', name: 'DM' }];
+  await awaitCaughtUp({} as never, streams, time, async () => undefined);
+  await awaitCaughtUp({} as never, streams, time, async () => at(nowMs, nowMs + 600));
+  expect(nowMs).toBe(1_000);
+});
+
+it.each([
+  ['is empty at all its brokers, and has no leader', at(0, 0), false, true],
+  ['has a leader', at(0, 0), true, false],
+  ['has something at one', at(0, 5), false, false],
+  ['may have something at one that is silent', at(0, 0).slice(1), false, false],
+])('a stream that %s: is it all that a lost broker has left?', (_, ends, isLed, is) => {
+  const told = ends.map((e) => ({ ...e, isLeader: isLed && e.isLeader }));
+  expect(isOrphaned({ account: 'space', name: 'DM' }, told)).toBe(is);
+  expect(isOrphaned({ account: 'vault', name: 'DM' }, told)).toBe(false);
+});
+
+it('only brokers that were not reached are taken for lost', () => {
+  const unreached = new Plane3Error('broker-unreachable');
+  expect(withWayToBrokers(unreached)).toMatchObject({ help: expect.stringContaining('anew') });
+  const unled = new Plane3Error('broker-unreachable', { help: 'repeat the command' });
+  expect(withWayToBrokers(unled)).toBe(unled);
 });

@@ -399,7 +399,7 @@ async function makeWalk(): Promise<string | undefined> {
 
 test('ADR 129: each broker says how far it has the streams of both accounts', async () => {
   const holders = async (stream: string) =>
-    (await replicaEnds(cluster.links))
+    ((await replicaEnds(cluster.links)) ?? [])
       .filter((e) => e.stream === stream && e.replicas === 3)
       .map((e) => e.isLeader)
       .sort();

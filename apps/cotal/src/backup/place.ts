@@ -1,5 +1,5 @@
 import { isAddressHere, isPortTaken } from '@plane3/broker';
-import { causeOf, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { causeOf, ERRORS, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import { type MeshRecord, readMeshRecord, writeMeshRecord } from '@plane3/space';
 import { type AdminLinks, missedRevocations } from '@plane3/space/nats';
 import { HOST } from '../broker-step.ts';
@@ -54,10 +54,12 @@ async function atFreePlace(ctx: Context, copied: MeshRecord): Promise<MeshRecord
   return isTaken ? { ...record, server: `nats://${hostname}:0` } : record;
 }
 
-/** `up`, which that error advises, starts no broker elsewhere, and is refused until the restore is finished. */
-export const withWayToBrokers = (e: unknown): unknown =>
-  withHelp(
+/** For brokers that have not let us in. The trouble of those that have comes with its own advice. */
+export function withWayToBrokers(e: unknown): unknown {
+  if (!isPlane3Error(e) || e.help !== ERRORS[e.code].help) return e;
+  return withHelp(
     e,
     'broker-unreachable',
     'start them, or make lost ones anew with the keys that are now in this root: cotal cluster-config FOLDER --node HOSTS; then: cotal restore DIR --server URLS',
   );
+}

@@ -22,14 +22,14 @@ import {
 } from '@plane3/space';
 import { type AdminLinks, endListedReads } from '@plane3/space/nats';
 import { ensureBroker, movedTo } from '../broker-step.ts';
-import { awaitCaughtUp } from '../catching-up.ts';
+import { askEnds, awaitCaughtUp, isOrphaned } from '../catching-up.ts';
 import { type Context, type MeshContext, openMeshContext, withAdmin } from '../context.ts';
 import { daemonProcess } from '../daemon-step.ts';
 import { requireNoneBehind, spawned } from '../left-behind.ts';
 import { noteIfRevocationsLost, revokeAnew } from '../lost-revocations.ts';
 import { inTurn } from '../mesh-lock.ts';
 import { ensureDurables } from '../missing-durables.ts';
-import { onceReady } from '../once-ready.ts';
+import { onceLed, onceReady } from '../once-ready.ts';
 import { proved } from '../proved.ts';
 import { accountsFolder, syncBelow } from '../store-files.ts';
 import { moveUnloadedAside } from '../torn-store.ts';
@@ -175,6 +175,7 @@ async function bringBack(
   ctx.out.step('looking at what the mesh has');
   if (!f.dryRun) await outwaitTransfers(await links.get('operator-vault'));
   await requireFree(links);
+  if (wasCutOff && !f.dryRun) await deleteOrphaned(ctx, links, set);
   const found = await lookAt(links, set, isRootMarked(ctx.paths));
   const keys = { mesh: ctx, links, set, isDryRun: f.dryRun === true };
   await meetNewerRights(keys, found);
@@ -263,6 +264,16 @@ async function bringBack(
   unmarkRoot(ctx.paths);
   await requireCursorsWithin(links, ctx.names);
   return { streams: [...keep, ...done], hasKeys };
+}
+
+/** Without a leader they cannot be looked at. One that only has an election is left. */
+async function deleteOrphaned(ctx: MeshContext, links: AdminLinks, set: BackupSet): Promise<void> {
+  const ends = (await askEnds(ctx)) ?? [];
+  for (const s of set.streams.filter((s) => isOrphaned(s, ends))) {
+    const api = await apiOf(links, s.account);
+    if ((await onceLed(() => api.streamInfo(s.name))).kind !== 'unknown') continue;
+    if (isOrphaned(s, (await askEnds(ctx)) ?? [])) await deleteStream(api, s.name);
+  }
 }
 
 async function letDurablesSettle(ctx: Context, links: AdminLinks, s: StreamCopy): Promise<void> {

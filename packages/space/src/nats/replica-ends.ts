@@ -34,10 +34,10 @@ export interface ReplicaEnd {
   readonly isLeader: boolean;
 }
 
-/** In a fixed order, by the brokers that answer in time; none where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
-export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[]> {
+/** In a fixed order, by the brokers that answer in time; `undefined` where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
+export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[] | undefined> {
   const { nc, isClustered, serverVersion } = await links.get('health-reader');
-  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return [];
+  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
   const ends: ReplicaEnd[] = [];
   const ask = async (account: (typeof ACCOUNTS)[number]): Promise<void> => {
     const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey(account)}.JSZ`;
