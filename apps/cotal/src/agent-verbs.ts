@@ -10,7 +10,13 @@ import {
   principalId,
   samePrincipal,
 } from '@plane3/protocol';
-import { credentialEnd, ensureSecretFolder, TrustStore, writeSecretFile } from '@plane3/space';
+import {
+  credentialEnd,
+  ensureSecretFolder,
+  isShutOut,
+  TrustStore,
+  writeSecretFile,
+} from '@plane3/space';
 import {
   type AdminLinks,
   type Agent,
@@ -22,7 +28,7 @@ import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { keptKey } from './credentials.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
-import { hasRevoked, isShutOut, learnOfOtherRoots } from './kept-revoked.ts';
+import { hasRevoked, learnOfOtherRoots } from './kept-revoked.ts';
 import { skippedText } from './missing-durables.ts';
 import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';

@@ -4,7 +4,6 @@ import { causeOf, isPlane3Error, Plane3Error, type Principal, unknown } from '@p
 import { type Trust, TrustStore } from '@plane3/space';
 import {
   type AdminLinks,
-  type Agent,
   Agents,
   endForbiddenReads,
   missedRevocations,
@@ -23,10 +22,6 @@ const REVOCATIONS_LOOK_MS = 5_000;
 
 export const hasRevoked = (trust: Trust): boolean =>
   Object.keys(trust.revocations('space')).length > 0;
-
-/** It has rights, and the last key that its row knows of is revoked. The others went with it, or had expired. */
-export const isShutOut = ({ row }: Agent, revoked: Readonly<Record<string, number>>): boolean =>
-  row.retiredAt === undefined && (row.keys.at(-1)?.key ?? '') in revoked;
 
 /** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
 export function unreadRevocations({ root, space }: MeshContext): string | undefined {

@@ -48,10 +48,11 @@ export function spaceImports(names: SpaceNames, system: string, privateHead: str
   const service = (name: string, subject: string, local: string) =>
     ({ name, type: 'service', account: system, subject, local_subject: local }) as const;
   return [
-    ...open.map((what) => service(what, `${API_HEAD}.${what}`, `${API_HEAD}.${what}`)),
-    service('private', `${API_HEAD}.>`, `${privateHead}.>`),
+    // First: while it is missing, another update that ends just then adds the whole API (ADR 131).
     // In this older form `subject` is the local name. The newer one is refused as overlapping.
     { name: 'closed', type: 'service', account: system, subject: `${API_HEAD}.>`, to: NOWHERE },
+    ...open.map((what) => service(what, `${API_HEAD}.${what}`, `${API_HEAD}.${what}`)),
+    service('private', `${API_HEAD}.>`, `${privateHead}.>`),
   ];
 }
 

@@ -67,6 +67,7 @@ export {
   writeMeshRecord,
 } from './layout.ts';
 export { type Lifetime, renewAtMs, shareSpent } from './lifetime.ts';
+export { isShutOut } from './lives.ts';
 export {
   credentialName,
   type Minted,

@@ -16,6 +16,10 @@ export interface IssuedKey extends CredentialKey {
 export const isRecorded = (a: Agent): boolean => a.revision > 0;
 export const isLiving = (a: Agent): boolean => isRecorded(a) && a.row.retiredAt === undefined;
 
+/** It has rights, and the last key that its row knows of is revoked. The others went with it, or had expired. */
+export const isShutOut = ({ row }: Agent, revoked: Readonly<Record<string, number>>): boolean =>
+  row.retiredAt === undefined && (row.keys.at(-1)?.key ?? '') in revoked;
+
 export const keysOf = (agents: readonly Agent[]): AgentRow['keys'] =>
   agents.flatMap((a) => a.row.keys);
 

@@ -82,7 +82,7 @@ export class Trust {
    * agents gets JetStream's API in the form that `api-imports.ts` describes.
    *
    * @param preloaded for a broker's configuration, with what the agents may store by it; else that is read from it
-   * @param replaced the token that a broker elsewhere holds
+   * @param replaced the token that the broker holds: this one differs from it, or would be skipped
    */
   async accountJwt(
     account: Account,
@@ -102,9 +102,12 @@ export class Trust {
       revocations: this.revocations(account),
     };
     const signer = keyOf(this.#file.operator.signingSeed);
-    const token = await encodeAccount(`${account} ${this.space}`, publicKey, claims, {
-      signer,
-    } as never);
+    const sign = (more?: Partial<JwtAccount>): Promise<string> =>
+      encodeAccount(`${account} ${this.space}`, publicKey, { ...claims, ...more }, {
+        signer,
+      } as never);
+    const plain = await sign();
+    const token = plain === replaced ? await sign({ tags: ['again'] }) : plain;
     return outranking(token, [replaced, this.toldBroker(account)], signer);
   }
 

@@ -23,9 +23,14 @@ async function pushedAfterS(
   const { publicKey } = newUserKey();
   trust.revoke('space', publicKey, Date.now() + 60_000);
   const afterS: number[] = [];
+  let held = { token: earlier, atMs: 0 };
   const request = async (subject: string, token: string) => {
     setImmediate(() => vi.runAllTimers());
-    if (subject.endsWith('LOOKUP')) return { string: () => earlier };
+    if (subject.endsWith('LOOKUP')) return { string: () => held.token };
+    // A broker skips the token that it has, and a connect that is under way needs its time to arrive.
+    expect(token).not.toBe(held.token);
+    expect(Date.now() - held.atMs).toBeGreaterThanOrEqual(100);
+    held = { token, atMs: Date.now() };
     const { iat, nats } = decode<Account>(token);
     expect(nats.revocations).toHaveProperty(publicKey);
     afterS.push(iat - decode(earlier).iat);
@@ -46,12 +51,12 @@ test('a cluster is told at once, and by a token that is newer than any without t
 test.each([0, 599, 600, 1_500])(
   'a token is newer than that of a configuration written %i ms before, and waits no longer',
   async (agoMs) => {
-    expect(await pushedAfterS(false, { agoMs })).toEqual([1]);
+    expect((await pushedAfterS(false, { agoMs }))[0]).toBe(1);
   },
 );
 
-test('a single broker is told once', async () => {
-  expect(await pushedAfterS(false)).toEqual([0]);
+test('a single broker is told twice too, for whoever was connecting at the first time (ADR 131)', async () => {
+  expect(await pushedAfterS(false)).toEqual([0, 0]);
 });
 
 test('where no answers come an own broker is told all the same, and one elsewhere, which may know more, is not', async () => {

@@ -98,6 +98,16 @@ test.each(
   expect([await left(), await value(hiddenReads(links))]).toEqual([0, []]);
 });
 
+test('the row of an agent that is shut out covers no read: a revoked key has begun it', async () => {
+  const mallory = await add(['secret']);
+  const left = await leakOf(mallory, {}, 1);
+  await value(endForbiddenReads(links));
+  expect(await left()).toBe(1);
+  broker.trust.revoke('space', mallory.minted.userKey, Date.now() + 60_000);
+  await value(endForbiddenReads(links));
+  expect(await left()).toBe(0);
+});
+
 test('a read whose deletion nobody answers shields no other, and is tried again', async () => {
   const left = await leakOf(await add(['secret']), { direct: true, sourcing: true }, 3);
   // As on a cluster, where its agent keeps making it anew and it has no leader yet.

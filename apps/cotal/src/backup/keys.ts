@@ -6,6 +6,7 @@ import {
   type BackupSet,
   COTAL_FOLDER,
   ensureSecretFolder,
+  isShutOut,
   PROFILES,
   type StreamCopy,
   TrustStore,
@@ -20,7 +21,7 @@ import {
   type MeshContext,
 } from '../context.ts';
 import { type Filed, issuedKeys, readFiled } from '../issued-keys.ts';
-import { hasRevoked, isShutOut, tellMissed } from '../kept-revoked.ts';
+import { hasRevoked, tellMissed } from '../kept-revoked.ts';
 import { namesIn } from '../names-in.ts';
 import { onceReady } from '../once-ready.ts';
 import { proved } from '../proved.ts';

@@ -9,6 +9,8 @@ const lookupSubject = (trust: Trust, account: Account = 'space'): string =>
 const PUSH_TIMEOUT_MS = 5_000;
 /** Another revocation may come while one is pushed; beyond this somebody revokes in a loop. */
 const PUSH_ROUNDS_MAX = 10;
+/** For a connect that has passed the broker's look at the revocations to be listed with its account. */
+const CONNECT_ENDS_WITHIN_MS = 100;
 /** By the wall clock. */
 const TIMER_EARLY_MS_MAX = 10;
 
@@ -27,8 +29,8 @@ const TOO_FEW = unknown('too few brokers of the cluster have taken the change of
 const turns = new OneAtATime<string>();
 
 /**
- * Makes the account's token of now known to the broker, which ends the connections of every
- * revoked user at once and refuses them from then on.
+ * Makes the account's token of now known to the broker, which ends the connections of every revoked user and
+ * refuses them from then on. Twice: it misses one that is being made just then, and looks only at a new token (ADR 131).
  *
  * `isOwnBroker`: it keeps its tokens in the root of `trust`, so it is told even where it answers nothing.
  * `replicas`: of the space's streams. A majority of so many brokers has to take it: one alone may be cut off (ADR 110).
@@ -53,9 +55,12 @@ export async function pushAccount(
     }
   };
   const pushed = await push();
-  if (pushed.kind !== 'done' || !systemLink.isClustered) return pushed;
-  // A broker that has missed this push could give all others an earlier token of the same second.
-  await endOfSecond(nowS());
+  if (pushed.kind !== 'done' || (account !== 'space' && !systemLink.isClustered)) return pushed;
+  await Promise.all([
+    new Promise((ok) => setTimeout(ok, CONNECT_ENDS_WITHIN_MS)),
+    // A broker that has missed this push could give all others an earlier token of the same second.
+    systemLink.isClustered && endOfSecond(nowS()),
+  ]);
   return push();
 }
 

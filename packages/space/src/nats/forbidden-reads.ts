@@ -6,13 +6,13 @@ import {
   type Outcome,
   patternContains,
 } from '@plane3/protocol';
-import { isLiving } from '../lives.ts';
+import { isLiving, isShutOut } from '../lives.ts';
 import { type AgentRefusal, Agents } from './agents.ts';
 import { endHiddenReads } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 /**
- * Ends the reads of history that no living agent's rights cover; answers how many. A revoked key can begin one at a broker
+ * Ends the reads of history that the rights of no living agent with a valid key cover; answers how many. A revoked key can begin one at a broker
  * that has missed or forgotten the revocation, and the agent's next key pulls from it for good (ADR 76).
  */
 export async function endForbiddenReads(links: AdminLinks): Promise<Outcome<number, AgentRefusal>> {
@@ -40,7 +40,9 @@ export async function endListedReads(links: AdminLinks): Promise<Outcome<number,
   if (filters.size === 0) return done(0);
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done') return agents;
-  for (const { lifecycle, row } of agents.value.filter(isLiving)) {
+  const revoked = links.trust.revocations('space');
+  const readers = agents.value.filter((a) => isLiving(a) && !isShutOut(a, revoked));
+  for (const { lifecycle, row } of readers) {
     const name = historyDurable(lifecycle);
     const filter = filters.get(name);
     if (filter === undefined) continue;
