@@ -7,7 +7,8 @@ const OUTAGE_MAX_MS = 3_600_000;
 const PAUSE_COUNTED_MAX_MS = 600_000;
 
 interface Failures {
-  readonly firstAtMs: number;
+  /** `undefined`: it is tried anew, and has not failed since. */
+  readonly firstAtMs: number | undefined;
   readonly lastAtMs: number;
   /** The pauses between them in which nothing was taken, added up. */
   readonly outageMs: number;
@@ -36,12 +37,24 @@ export class DirectFailures {
     const isBesideSuccess = last.taken < taken;
     const pauseMs = isBesideSuccess ? 0 : Math.min(nowMs - last.lastAtMs, PAUSE_COUNTED_MAX_MS);
     const outageMs = last.outageMs + pauseMs;
-    this.#of.set(seen, { ...last, lastAtMs: nowMs, outageMs, taken, isBesideSuccess });
+    this.#of.set(seen, {
+      firstAtMs: last.firstAtMs ?? nowMs,
+      lastAtMs: nowMs,
+      outageMs,
+      taken,
+      isBesideSuccess,
+    });
     this.drop(seen);
     if (this.#kept.size > 0 && this.#keptBytes + bytes > PULL_BYTES_MAX) return false;
     this.#kept.set(seen, bytes);
     this.#keptBytes += bytes;
     return true;
+  }
+
+  /** It has all its patience again. */
+  anew(seen: Seen): void {
+    const failures = this.#of.get(seen);
+    if (failures !== undefined) this.#of.set(seen, { ...failures, firstAtMs: undefined });
   }
 
   /** It waits for no try here. */

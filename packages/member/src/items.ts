@@ -195,8 +195,10 @@ export class Items {
     for (const [gone, why] of mostFirst) {
       places -= placesOf(gone);
       this.#seqs.delete(gone);
-      if (why.mayBeOutage) this.#letGo(gone);
-      else {
+      if (why.mayBeOutage) {
+        this.#letGo(gone);
+        this.#failures.anew(gone);
+      } else {
         this.#answered(gone);
         this.#giveUp(gone, why.reason);
         this.#p.mailbox.notice(why.notice);

@@ -189,6 +189,21 @@ test.each([
   expect(refused).toEqual([]);
 });
 
+test('nor does the time since the last outage use up the patience with one for which there is no room', async () => {
+  const { refused, put, failAll, giveUp, takeAnother } = directMessages();
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  for (let n = 0; n < 350; n++) put(n, false, 5_000);
+  giveUp(failAll());
+  await takeAnother();
+  for (let minute = 10; minute < 30; minute++) {
+    now.mockReturnValue(minute * 60_000);
+    for (let n = 0; n < 990; n++) put(n, true, 16_000);
+    failAll();
+  }
+  expect(refused).toEqual([]);
+});
+
 test('what it has given up, and another process has taken since, is not held any more', async () => {
   const { items, mailbox, held, put, failAll, giveUp } = directMessages();
   const floor = vi.fn(async () => 2);
