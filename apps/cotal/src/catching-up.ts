@@ -52,11 +52,13 @@ export async function awaitCaughtUp(
   }, time);
 }
 
-/** As where the broker is lost that alone had a copy: the others wait for it for ever, and have nothing to lose. */
+/**
+ * As where the broker is lost that alone had all of a copy: the others wait for it for ever. Nothing is lost with a
+ * stream that a restore has not finished, nor with one that is empty at all its brokers.
+ */
 export function isOrphaned(stream: Stream, all: readonly ReplicaEnd[]): boolean {
   const ends = all.filter((e) => isOf(e, stream));
-  return (
-    ends.length > 0 &&
-    ends.every((e) => e.lastSeq === 0 && !e.isLeader && e.replicas === ends.length)
-  );
+  if (ends.length === 0 || ends.some((e) => e.isLeader)) return false;
+  const isEmpty = ends.every((e) => e.lastSeq === 0 && e.replicas === ends.length);
+  return isEmpty || ends.every((e) => e.isRestoring);
 }

@@ -180,6 +180,7 @@ const at = (follower: number, leader = 600) =>
     replicas: 2,
     broker: `b${n}`,
     isLeader: n === 1,
+    isRestoring: false,
     lastSeq,
   }));
 
@@ -221,10 +222,14 @@ it('no more than the leader had at first, and not where brokers cannot tell', as
   expect(nowMs).toBe(1_000);
 });
 
+const marked = (ends: ReturnType<typeof at>) => ends.map((e) => ({ ...e, isRestoring: true }));
+
 it.each([
   ['is empty at all its brokers, and has no leader', at(0, 0), false, true],
   ['has a leader', at(0, 0), true, false],
   ['has something at one', at(0, 5), false, false],
+  ['is marked as unfinished, whatever it has', marked(at(7, 9).slice(1)), false, true],
+  ['is marked, and has a leader', marked(at(7, 9)), true, false],
   ['may have something at one that is silent', at(0, 0).slice(1), false, false],
 ])('a stream that %s: is it all that a lost broker has left?', (_, ends, isLed, is) => {
   const told = ends.map((e) => ({ ...e, isLeader: isLed && e.isLeader }));

@@ -272,7 +272,10 @@ async function deleteOrphaned(ctx: MeshContext, links: AdminLinks, set: BackupSe
   for (const s of set.streams.filter((s) => isOrphaned(s, ends))) {
     const api = await apiOf(links, s.account);
     if ((await onceLed(() => api.streamInfo(s.name))).kind !== 'unknown') continue;
-    if (isOrphaned(s, (await askEnds(ctx)) ?? [])) await deleteStream(api, s.name);
+    if (!isOrphaned(s, (await askEnds(ctx)) ?? [])) continue;
+    await deleteStream(api, s.name);
+    // Its followers take as long to give it up, and no new one of that name meanwhile.
+    await outwaitTransfers(await links.get('operator-vault'));
   }
 }
 

@@ -1,6 +1,8 @@
 // How far each broker of a cluster has a stream. Its leader, and its own health, call one current that lacks gigabytes (ADR 129).
+import { incarnationMark } from '@plane3/link';
 import { atLeast, parseRecord } from '@plane3/protocol';
 import * as z from 'zod';
+import { RESTORING } from '../stream-compare.ts';
 import { ACCOUNTS } from '../trust.ts';
 import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
@@ -15,7 +17,10 @@ const answerSchema = z.object({
     stream_detail: z.array(
       z.object({
         name: z.string(),
-        config: z.object({ num_replicas: z.number() }),
+        config: z.object({
+          num_replicas: z.number(),
+          metadata: z.record(z.string(), z.string()).optional(),
+        }),
         state: z.object({ last_seq: z.number() }),
         cluster: z.object({ leader: z.string().optional() }).optional(),
       }),
@@ -32,6 +37,8 @@ export interface ReplicaEnd {
   readonly lastSeq: number;
   /** By its own word. */
   readonly isLeader: boolean;
+  /** It bears {@link RESTORING}. */
+  readonly isRestoring: boolean;
 }
 
 /** In a fixed order, by the brokers that answer in time; `undefined` where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
@@ -55,6 +62,9 @@ export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[] | und
           broker,
           lastSeq: state.last_seq,
           isLeader: cluster?.leader === broker,
+          isRestoring: Object.entries(incarnationMark(RESTORING)).every(
+            ([key, mark]) => config.metadata?.[key] === mark,
+          ),
         });
     }
   };
