@@ -38,7 +38,7 @@ interface Node {
 }
 
 function nodeOf(text: string): Node {
-  const [, ipv6, other, digits] = /^(?:\[([\w:.]+)]|([^:[\]]+))(?::(\d+))?$/.exec(text) ?? [];
+  const [, ipv6, other, digits] = /^(?:\[([\w:.]+)]|([^:@[\]]+))(?::(\d+))?$/.exec(text) ?? [];
   const [host, port] = [ipv6 ?? other, Number(digits ?? CLIENT_PORT)];
   if (host === undefined || port < 1 || port + ROUTE_PORT_ABOVE > 65_535)
     throw new Plane3Error('usage', { detail: `not HOST or HOST:PORT: ${text}` });
@@ -76,7 +76,12 @@ export async function clusterConfig(ctx: Context, folder: string, o: ClusterFlag
     // Where the broker runs: the folder is copied to its host and is the working directory there.
     const paths = { key: ctx.paths.key, jetStreamFolder: 'store', resolverFolder: 'resolver' };
     makeGivenFolder(path.join(home, 'resolver'), { mode: 0o700 });
-    prepareStore(path.join(home, paths.jetStreamFolder), trust);
+    try {
+      prepareStore(path.join(home, paths.jetStreamFolder), trust);
+    } catch (e) {
+      // It may be another user's, or lie on its own host.
+      ctx.out.warn(`${(e as Error).message}; if that store is empty, take one from a new folder`);
+    }
     const tls = given[i] && placeTls(home, given[i]);
     const config = await serverConfig(paths, trust, {
       host: node.host,

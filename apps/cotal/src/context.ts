@@ -133,7 +133,8 @@ export function meshOf(ctx: Context): MeshContext {
   if (recorded === undefined)
     throw new Plane3Error('space-unknown', {
       detail: `no mesh of space ${ctx.space} in ${ctx.root}`,
-      help: `create it: cotal up --space ${ctx.space} --root ${ctx.root}`,
+      // Keys without a record are as a rule those of `cluster-config`.
+      help: `create it: cotal up --space ${ctx.space} --root ${ctx.root}${existsSync(ctx.paths.trustFile) ? ' (on brokers elsewhere: add --server URLS)' : ''}`,
     });
   const record: MeshRecord = isMadeHere(ctx) ? recorded : { ...recorded, broker: 'external' };
   return { ...ctx, record, servers: serversOf(record), transport: record.transport };

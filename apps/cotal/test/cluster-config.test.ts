@@ -1,5 +1,13 @@
 import { createHmac } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { TrustStore, writeMeshRecord } from '@plane3/space';
@@ -41,6 +49,17 @@ it('each node has a store that makes it load the accounts before it listens', as
   const agents = new TrustStore(root).open('main').accountKey('space');
   for (const n of [1, 2, 3])
     expect(readdirSync(ofNode(n, `store/jetstream/${agents}`))).not.toEqual([]);
+});
+
+it('a store that is only there on its own host keeps no configuration from being written', async () => {
+  await configure({ node: [...'abc'] });
+  rmSync(ofNode(1, 'store'), { recursive: true });
+  symlinkSync(path.join(root, 'no/such/disk'), ofNode(1, 'store'));
+  const { warned, config } = await configure({ node: [...'dbc'] });
+  expect([warned, config]).toEqual([
+    expect.stringContaining('node-1/store'),
+    expect.stringContaining('host: "d"'),
+  ]);
 });
 
 it('a node that is made again is taken by the others', async () => {

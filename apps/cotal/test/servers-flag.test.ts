@@ -10,6 +10,7 @@ describe('--server', () => {
   it.each([
     'nats://user:s3cret@a:1',
     's3cret@a:1',
+    'nats://a:1?token=s3cret',
     'a:1,tls://user:s3cret@b:1',
     'nats://user:s3cret,more@a:1',
     'nats://user:s3cret/more@a:1',

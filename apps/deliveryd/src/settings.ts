@@ -6,7 +6,7 @@ import { SHARDS_MAX } from './shard.ts';
 
 /** A password in one would be sent to no broker, and written to the log. */
 const areBrokers = (text: string): boolean =>
-  !text.includes('@') &&
+  !/[@?#]/.test(text) &&
   text.split(',').every((url) => z.url({ protocol: /^(nats|tls)$/ }).safeParse(url).success);
 
 /** A week. A timer of Node that is set to more than 24 days fires at once, and some times are doubled. */
