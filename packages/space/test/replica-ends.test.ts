@@ -9,6 +9,7 @@ const ends = (lastSeqs: readonly number[], account = 'space') =>
     replicas: 3,
     broker: `b${n}`,
     lastSeq,
+    isRestoring: false,
     isLeader: n === 0,
   }));
 
