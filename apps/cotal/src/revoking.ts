@@ -6,7 +6,7 @@ import {
   samePrincipal,
 } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
-import { type AdminLinks, Agents, unheardBrokers } from '@plane3/space/nats';
+import { type AdminLinks, Agents, unheardBrokers, wasClosedUnflushed } from '@plane3/space/nats';
 import { agentFiles, type MeshContext, withAdmin } from './context.ts';
 import { connectedKeys, issuedKeys, readFiled } from './issued-keys.ts';
 import { skippedText } from './missing-durables.ts';
@@ -55,6 +55,21 @@ async function warnOfUnheard({ out }: MeshContext, links: AdminLinks): Promise<v
   );
 }
 
+/** The same. `before`: the keys that were revoked already, whose closed connections may be long gone. */
+async function warnOfUnflushed(
+  { out, record }: MeshContext,
+  links: AdminLinks,
+  before: ReadonlySet<string>,
+): Promise<void> {
+  const keys = links.trust.revokedKeys().filter((key) => !before.has(key));
+  const told = await Promise.all(keys.map((key) => wasClosedUnflushed(links, key)));
+  if (!told.some((o) => o.kind === 'done' && o.value)) return;
+  const restart = record.broker === 'own' ? '' : 'restart the broker, and then ';
+  out.warn(
+    `a connection of the revoked key was behind with its reading, and the broker does what that sends until all is written to it: it can post, and begin reads of history, for minutes. If the agent is hostile, ${restart}run: cotal down && cotal up`,
+  );
+}
+
 /** An act that revokes keys. Nobody finishes one that failed, though the list of agents may look as if. */
 export async function revoking<T>(
   mesh: MeshContext,
@@ -64,8 +79,10 @@ export async function revoking<T>(
   const once = () =>
     withAdmin(mesh, async (links) => {
       signedBy = links.trust;
+      const before = new Set(links.trust.revokedKeys());
       const result = proved(await act(revokerOf(mesh, links), links));
       await warnOfUnheard(mesh, links);
+      await warnOfUnflushed(mesh, links, before).catch(() => undefined);
       return result;
     });
   try {

@@ -33,3 +33,4 @@ export { copyIn, copyOut, endSilentWalks, type SnapshotHead } from './snapshots.
 export { moveStranded, type Stranded, type StuckReplica, stuckReplica } from './stranded.ts';
 export { StreamApi, type StreamState } from './stream-api.ts';
 export { expireTombstones } from './tombstones.ts';
+export { wasClosedUnflushed } from './unflushed.ts';
