@@ -37,7 +37,7 @@ export interface ReplicaEnd {
   readonly lastSeq: number;
   /** By its own word. */
   readonly isLeader: boolean;
-  /** It bears {@link RESTORING}. */
+  /** It bears the mark of a restore that is not finished. */
   readonly isRestoring: boolean;
 }
 
