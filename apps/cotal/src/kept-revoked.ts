@@ -6,6 +6,7 @@ import {
   type AdminLinks,
   Agents,
   endForbiddenReads,
+  holdsOldBars,
   missedRevocations,
   unheardBrokers,
 } from '@plane3/space/nats';
@@ -171,6 +172,8 @@ export async function keepRevoked(
         { event: 'manager.reads-ended', component: 'manager', reads: reads.value },
         'ended reads',
       );
+    const old = await holdsOldBars(await links.get('claims-pusher'), links.trust);
+    if (old.kind === 'done' && old.value) await links.push('space'); // or at the next look
   };
   // While ours is dead the broker of a copy may have its address: each would take on the other's revocations (ADR 81).
   const isOurs = async () =>

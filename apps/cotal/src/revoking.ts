@@ -66,7 +66,7 @@ async function warnOfUnflushed(
   if (!told.some((o) => o.kind === 'done' && o.value)) return;
   const restart = record.broker === 'own' ? '' : 'restart the broker, and then ';
   out.warn(
-    `a connection of the revoked key was behind with its reading, and the broker does what that sends until all is written to it: it can post, and begin reads of history, for minutes. If the agent is hostile, ${restart}run: cotal down && cotal up`,
+    `a connection of the revoked key was behind with its reading, and the broker does what that sends until all is written to it: it can post, and in some cases read, for minutes. If the agent is hostile, ${restart}run: cotal down && cotal up`,
   );
 }
 

@@ -25,7 +25,7 @@ test.each([
 });
 
 /** So many looks of the manager at a broker that lets a revoked key in, and answers pushes so. */
-async function looksAt(broker: string, looks: number, pushes: Outcome<void>[]) {
+async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], missed = 1) {
   const stop = new AbortController();
   const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
   const links = {
@@ -35,7 +35,8 @@ async function looksAt(broker: string, looks: number, pushes: Outcome<void>[]) {
   vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
   vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(undefined);
   vi.spyOn(context, 'withAdmin').mockImplementation((_, look) => look(links));
-  const asks = vi.spyOn(nats, 'missedRevocations').mockResolvedValue(done(1));
+  const asks = vi.spyOn(nats, 'missedRevocations').mockResolvedValue(done(missed));
+  vi.spyOn(nats, 'holdsOldBars').mockResolvedValue(done(false));
   const endReads = vi.spyOn(nats, 'endForbiddenReads').mockResolvedValue(done(0));
   let left = looks;
   vi.spyOn(link, 'pause').mockImplementation(async () => void (--left === 0 && stop.abort()));
@@ -75,3 +76,11 @@ test.each([
     expect(asks).toHaveBeenCalledTimes(4);
   },
 );
+
+test('the manager replaces a token whose bars have had their time, and no other (ADR 132)', async () => {
+  vi.spyOn(ReadsDue.prototype, 'isDue').mockReturnValue(true);
+  vi.spyOn(nats, 'holdsOldBars').mockResolvedValueOnce(TIMEOUT).mockResolvedValueOnce(done(true));
+  const pushes = [done(undefined), done(undefined)];
+  const { events } = await looksAt('own', 4, pushes, 0);
+  expect([events, pushes.length]).toEqual([[], 1]);
+});

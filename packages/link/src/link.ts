@@ -6,7 +6,15 @@ import {
   PermissionViolationError,
   type Status,
 } from '@nats-io/nats-core';
-import { done, type Outcome, Plane3Error, refused, shownSubject, unknown } from '@plane3/protocol';
+import {
+  done,
+  type Outcome,
+  Plane3Error,
+  refused,
+  shownSubject,
+  unbarred,
+  unknown,
+} from '@plane3/protocol';
 import { abandonDial, dropUnsent, isGreetedUnproved } from './client-internals.ts';
 import { type Dialler, dial, isRefusal } from './dial.ts';
 import type { Denial, LinkEvent, LinkOptions, LinkSubscription } from './link-types.ts';
@@ -334,7 +342,8 @@ export class Link {
 
   #onError(error: Error): void {
     if (error instanceof PermissionViolationError) {
-      const { operation, subject, queue } = error;
+      const { operation, queue } = error;
+      const subject = operation === 'publish' ? unbarred(error.subject) : error.subject;
       const denial: Denial = { operation, subject, ...(queue === undefined ? {} : { queue }) };
       for (const listener of [...this.#denials]) this.guard(subject, listener, denial);
       const shown = { ...denial, subject: shownSubject(subject, this.privateHead) };

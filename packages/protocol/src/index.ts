@@ -76,9 +76,11 @@ export {
 export {
   API_HEAD,
   apiSubject,
+  BARRED_HEAD,
   privateHeadOf,
   privateHeadTag,
   shownSubject,
+  unbarred,
 } from './jetstream-api.ts';
 export {
   type Anomaly,

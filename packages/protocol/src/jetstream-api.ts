@@ -24,6 +24,13 @@ export const privateHeadTag = (head: string): string => `${HEAD_TAG}${head}`;
 export const apiSubject = (operation: string, privateHead: string): string =>
   `${DESTROYS.test(operation) ? privateHead : API_HEAD}.${operation}`;
 
+/** Where an account's token leads a call that is barred for a while: `<head>.<since, s>.<the call>` (ADR 132). */
+export const BARRED_HEAD = 'barred';
+const BARRED = new RegExp(`^${BARRED_HEAD}\\.\\d+\\.`);
+
+/** The subject as it was published, of one that a refusal of the broker names. */
+export const unbarred = (subject: string): string => subject.replace(BARRED, '');
+
 /** As a log or an answer may tell it: the private head is a secret. */
 export const shownSubject = (subject: string, privateHead: string): string =>
   subject.startsWith(`${privateHead}.`) ? API_HEAD + subject.slice(privateHead.length) : subject;

@@ -1,5 +1,6 @@
 import { type Account, type ClaimsData, decode } from '@nats-io/jwt';
 import type { KeyPair } from '@nats-io/nkeys';
+import type { Mappings } from './bars.ts';
 
 /** Marks the token in a broker's configuration. */
 export const PRELOADED_TAG = 'preloaded';
@@ -13,6 +14,9 @@ export function preloadedAtS(token: string): number | undefined {
 /** Those of an account's token: user key to seconds since the epoch. */
 export const revocationsIn = (token: string): Record<string, number> =>
   claimsOf(token)?.nats.revocations ?? {};
+
+export const mappingsIn = (token: string): Mappings =>
+  (claimsOf(token)?.nats as { mappings?: Mappings } | undefined)?.mappings ?? {};
 
 /**
  * Of two tokens that they meet by themselves brokers keep the one with the later date. Where one of

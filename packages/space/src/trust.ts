@@ -4,10 +4,11 @@ import { encodeAccount, type Account as JwtAccount } from '@nats-io/jwt';
 import { createAccount, type KeyPair } from '@nats-io/nkeys';
 import { spaceNames } from '@plane3/protocol';
 import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api-imports.ts';
+import { type ReadChange, withBars } from './bars.ts';
 import { readFileIfPresent, writeSecretFile } from './files.ts';
 import type { SpacePaths } from './layout.ts';
 import { circleExports, circleImports } from './own-services.ts';
-import { claimsOf, outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
+import { claimsOf, mappingsIn, outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
 import { agentsBytesAllowed } from './store-bytes.ts';
 import { type AccountKeys, keyOf, publicOf, seedOf, type TrustFile } from './trust-file.ts';
@@ -83,23 +84,28 @@ export class Trust {
    *
    * @param preloaded for a broker's configuration, with what the agents may store by it; else that is read from it
    * @param replaced the token that the broker holds: this one differs from it, or would be skipped
+   * @param changes what agents lose or get back by this token; the other bars of `replaced` stay
    */
   async accountJwt(
     account: Account,
     preloaded?: { readonly agentsBytesMax: number | undefined },
     replaced = '',
+    changes: readonly ReadChange[] = [],
   ): Promise<string> {
     const agentsBytesMax = preloaded
       ? preloaded.agentsBytesMax
       : agentsBytesAllowed(this.#paths.brokerConfig);
     const { publicKey, nextSigningSeed } = this.#file.accounts[account];
     const next = nextSigningSeed === undefined ? [] : [publicOf(nextSigningSeed)];
+    const nowS = Math.floor(Date.now() / 1_000);
+    const mappings = withBars(spaceNames(this.space), mappingsIn(replaced), changes, nowS);
     const claims: Partial<JwtAccount> = {
       signing_keys: [...new Set([this.signer(account).getPublicKey(), ...next])],
       ...this.#shared(account, agentsBytesMax),
       ...(preloaded && { tags: [PRELOADED_TAG] }),
       default_permissions: { pub: { deny: ['>'] }, sub: { deny: ['>'] } },
       revocations: this.revocations(account),
+      ...(Object.keys(mappings).length > 0 && { mappings }),
     };
     const signer = keyOf(this.#file.operator.signingSeed);
     const sign = (more?: Partial<JwtAccount>): Promise<string> =>

@@ -1,4 +1,4 @@
-import { type ApiRefusal, type PublishRefusal, readBucket } from '@plane3/link';
+import { readBucket } from '@plane3/link';
 import {
   done,
   type Lifecycle,
@@ -32,7 +32,6 @@ import {
   isLiving,
   isRecorded,
   keysOf,
-  unsharedRoles,
   withIssued,
 } from '../lives.ts';
 import { type Minted, mint, newUid, newUserKey, type UserKey } from '../mint.ts';
@@ -43,8 +42,9 @@ import {
   removeDurables,
   takeBack,
 } from './agent-durables.ts';
+import type { AgentRefusal } from './agent-refusal.ts';
+import { type CutOffOptions, cutOff, insisting } from './cut-off.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
-import { endReads, endTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 import { roomToRevoke } from './revocation-room.ts';
 
@@ -52,15 +52,6 @@ export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
   readonly minted: Minted;
 }
-
-export type AgentRefusal =
-  | ApiRefusal
-  | PublishRefusal
-  /** A living agent of that name has other rights. */
-  | 'already-exists'
-  /** See `REVOKED_KEYS_MAX`. Nothing has changed, but for the row of a retirement. */
-  | 'too-many-revoked'
-  | 'unknown-agent';
 
 export interface AgentSettings {
   readonly lifetimeMs?: number;
@@ -75,8 +66,6 @@ export interface AgentSettings {
   readonly onSkip?: (agent: Lifecycle) => void;
 }
 
-/** Tries of a step that clears up behind a revocation. */
-const UNANSWERED_MAX = 3;
 const encoder = new TextEncoder();
 
 /**
@@ -145,7 +134,7 @@ export class Agents {
     }
     const lost = known.value.filter((a) => !isRecorded(a));
     if (issued.kind !== 'done' || lost.length === 0) return issued;
-    const cut = await this.#cutOff(lost, keysOf(lost));
+    const cut = await this.#cutOff(lost, keysOf(lost), { keeps: [] });
     return cut.kind === 'done' ? issued : cut;
   }
 
@@ -178,7 +167,7 @@ export class Agents {
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
     const own = await this.#livesToKeepOut(who);
     if (own.kind !== 'done') return own;
-    const cut = await this.#cutOff(own.value, keysOf(own.value));
+    const cut = await this.#cutOff(own.value, keysOf(own.value), { keeps: [] });
     const retired: Agent[] = [];
     for (const agent of own.value) {
       const gone = await this.#bury(agent);
@@ -330,7 +319,8 @@ export class Agents {
     const row = changedRow(known, change ?? {}, { publicKey: key.publicKey, expiresAtMs }, nowMs);
     const { lifecycle } = agent;
     const minted = await this.#sign(lifecycle, row, key);
-    const cut = change && (await this.#cutOff([agent], known.keys));
+    const keeps = row.issuedAllowSubscribe;
+    const cut = change && (await this.#cutOff([agent], known.keys, { keeps }));
     const written = await this.#write(lifecycle, row, agent.revision);
     if (written.kind !== 'done') return written;
     if (cut !== undefined) {
@@ -385,34 +375,8 @@ export class Agents {
     return written.kind === 'done' ? done({ ...agent, row, revision: written.value }) : written;
   }
 
-  /**
-   * Refuses the keys, and ends the reads that were begun with them. Before the row, which would look like
-   * a change that is done. Where this fails the row is written all the same: the daemon goes by it.
-   * @param sparesOthers the pulls for a role that others have too stay: only all can be ended (ADR 79)
-   */
-  async #cutOff(
-    agents: readonly Agent[],
-    keys: AgentRow['keys'],
-    { sparesOthers = true } = {},
-  ): Promise<Outcome<void, AgentRefusal>> {
-    const { trust } = this.#links;
-    const room = await roomToRevoke(this.#links, 'revoke', keys);
-    if (room.kind !== 'done') return room;
-    // Also those that look expired: the broker goes by its own clock.
-    // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
-    for (const k of keys) trust.revoke('space', k.key, k.expiresAt);
-    const told = await this.#links.push('space');
-    if (told.kind !== 'done') return told;
-    const members = agents.map((a) => a.lifecycle);
-    const reads = await insisting(() => endReads(this.#links, members));
-    const isSpared = sparesOthers && agents.some((a) => a.row.role !== undefined);
-    const all = isSpared ? await insisting(() => this.list()) : done([]);
-    if (all.kind !== 'done') return all;
-    for (const role of unsharedRoles(agents, all.value)) {
-      const pulls = await insisting(() => endTaskPulls(this.#links, role));
-      if (pulls.kind !== 'done') return pulls;
-    }
-    return reads;
+  #cutOff(agents: readonly Agent[], keys: AgentRow['keys'], o: CutOffOptions = {}) {
+    return cutOff(this.#links, agents, keys, () => this.list(), o);
   }
 
   async #write(
@@ -429,15 +393,5 @@ export class Agents {
     if (put.kind === 'refused' && put.reason === 'wrong-sequence')
       return refused('conflict', put.detail);
     return put;
-  }
-}
-
-/** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
-async function insisting<T>(
-  step: () => Promise<Outcome<T, AgentRefusal>>,
-): Promise<Outcome<T, AgentRefusal>> {
-  for (let attempt = 1; ; attempt++) {
-    const answer = await step();
-    if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
   }
 }

@@ -1,6 +1,7 @@
 import type { Link } from '@plane3/link';
 import { done, OneAtATime, type Outcome, refused, unknown } from '@plane3/protocol';
-import { claimsOf, preloadedAtS, revocationsIn } from '../revocations.ts';
+import { areBarsOver, type ReadChange } from '../bars.ts';
+import { claimsOf, mappingsIn, preloadedAtS, revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
 
 const UPDATE_SUBJECT = '$SYS.REQ.CLAIMS.UPDATE';
@@ -34,19 +35,20 @@ const turns = new OneAtATime<string>();
  *
  * `isOwnBroker`: it keeps its tokens in the root of `trust`, so it is told even where it answers nothing.
  * `replicas`: of the space's streams. A majority of so many brokers has to take it: one alone may be cut off (ADR 110).
+ * `changes`: of rights to read, which the token is to bar or let through again (ADR 132).
  */
 export async function pushAccount(
   systemLink: Link,
   trust: Trust,
   account: Account,
   inTurn: PushTurn = (push) => push(),
-  { isOwnBroker = false, replicas = 1 } = {},
+  { isOwnBroker = false, replicas = 1, changes = [] as readonly ReadChange[] } = {},
 ): Promise<Pushed> {
   const quorum = systemLink.isClustered ? Math.floor(replicas / 2) + 1 : 1;
   const push = async (): Promise<Pushed> => {
     for (let tries = 1; ; tries++) {
       const pushed = await turns.run(trust.accountKey(account), () =>
-        inTurn(() => pushOver(systemLink, trust, account, { isOwnBroker, quorum })),
+        inTurn(() => pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes })),
       );
       if (pushed !== TOO_FEW || tries >= replicas) return pushed;
       const { brokerRun } = systemLink;
@@ -69,7 +71,11 @@ async function pushOver(
   systemLink: Link,
   trust: Trust,
   account: Account,
-  { isOwnBroker, quorum }: { readonly isOwnBroker: boolean; readonly quorum: number },
+  {
+    isOwnBroker,
+    quorum,
+    changes,
+  }: { isOwnBroker: boolean; quorum: number; changes: readonly ReadChange[] },
 ): Promise<Pushed> {
   const held = account === 'space' ? await heldToken(systemLink, trust, isOwnBroker) : done('');
   if (held.kind !== 'done') return held;
@@ -81,7 +87,7 @@ async function pushOver(
   // Repeated while other revocations were recorded meanwhile: of two pushes without a turn the last names them all.
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const before = fingerprint(trust, account);
-    const token = await trust.accountJwt(account, undefined, held.value);
+    const token = await trust.accountJwt(account, undefined, held.value, changes);
     const takenAt = await tell(systemLink, token, quorum);
     if (takenAt.kind !== 'done') return takenAt;
     if (fingerprint(trust, account) !== before) continue;
@@ -120,6 +126,15 @@ export async function missedRevocations(
   if (o.learns) trust.learn(held.value);
   const told = revocationsIn(held.value);
   return done(known.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
+}
+
+/** Whether the broker holds bars that have all had their time. They slow it until the next {@link pushAccount}. */
+export async function holdsOldBars(
+  systemLink: Link,
+  trust: Trust,
+): Promise<Outcome<boolean, PushRefusal>> {
+  const held = await ask(systemLink, lookupSubject(trust), '');
+  return held.kind === 'done' ? done(areBarsOver(mappingsIn(held.value), nowS())) : held;
 }
 
 /** Whether the broker takes a key for the account's users beside the one that signs here, as by a token that has landed late (ADR 124). */

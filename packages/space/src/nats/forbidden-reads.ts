@@ -7,7 +7,8 @@ import {
   patternContains,
 } from '@plane3/protocol';
 import { isLiving, isShutOut } from '../lives.ts';
-import { type AgentRefusal, Agents } from './agents.ts';
+import type { AgentRefusal } from './agent-refusal.ts';
+import { Agents } from './agents.ts';
 import { endHiddenReads } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 

@@ -1,13 +1,14 @@
 export type { Agent, IssuedKey } from '../lives.ts';
 export { type DurablesWish, endStrays, makeMissingDurables } from './agent-durables.ts';
+export type { AgentRefusal } from './agent-refusal.ts';
 export {
-  type AgentRefusal,
   type AgentSettings,
   Agents,
   type IssuedAgent,
 } from './agents.ts';
 export { type ConfiguredChannel, listChannels, setChannel } from './channels.ts';
 export {
+  holdsOldBars,
   missedRevocations,
   type PushRefusal,
   type PushTurn,

@@ -1,5 +1,6 @@
 import { Bucket, type Link, openLink, type Transport } from '@plane3/link';
 import { isPlane3Error, type Outcome, Plane3Error, type SpaceNames } from '@plane3/protocol';
+import type { ReadChange } from '../bars.ts';
 import { PROFILES, type ProfileArguments, type ProfileName } from '../grants.ts';
 import { mint } from '../mint.ts';
 import type { StreamSpec } from '../streams.ts';
@@ -73,11 +74,16 @@ export class AdminLinks {
   }
 
   /** {@link pushAccount} in its turn. `trust`: whose token, if not of the one that signs these connections. */
-  async push(account: Account, trust = this.trust): Promise<Outcome<void, PushRefusal>> {
+  async push(
+    account: Account,
+    trust = this.trust,
+    changes: readonly ReadChange[] = [],
+  ): Promise<Outcome<void, PushRefusal>> {
     const { pushTurn, isOwnBroker = false, replicas = 1 } = this.#options;
     return pushAccount(await this.get('claims-pusher'), trust, account, pushTurn, {
       isOwnBroker,
       replicas,
+      changes,
     });
   }
 

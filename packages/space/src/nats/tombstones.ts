@@ -1,7 +1,8 @@
 import { JetStreamApi } from '@plane3/link';
 import { done, handOverDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
 import { TOMBSTONE_MS } from '../agents.ts';
-import { type AgentRefusal, Agents } from './agents.ts';
+import type { AgentRefusal } from './agent-refusal.ts';
+import { Agents } from './agents.ts';
 import type { AdminLinks } from './links.ts';
 
 /** Rows written by one call: the daemon reads each of them again. */

@@ -1,0 +1,61 @@
+import { done, type Outcome } from '@plane3/protocol';
+import type { AgentRow } from '../agents.ts';
+import { type Agent, unsharedRoles } from '../lives.ts';
+import type { AgentRefusal } from './agent-refusal.ts';
+import { endReads, endTaskPulls } from './end-reads.ts';
+import type { AdminLinks } from './links.ts';
+import { roomToRevoke } from './revocation-room.ts';
+
+/** Tries of a step that clears up behind a revocation. */
+const UNANSWERED_MAX = 3;
+
+export interface CutOffOptions {
+  /** The pulls for a role that others have too stay: only all can be ended (ADR 79). Default: true. */
+  readonly sparesOthers?: boolean;
+  /** What these agents may read from now on, where that changes. The history of the rest is barred (ADR 132). */
+  readonly keeps?: readonly string[];
+}
+
+/**
+ * Refuses the keys, and ends the reads that were begun with them. Before the row, which would look like
+ * a change that is done. Where this fails the row is written all the same: the daemon goes by it.
+ */
+export async function cutOff(
+  links: AdminLinks,
+  agents: readonly Agent[],
+  keys: AgentRow['keys'],
+  listAll: () => Promise<Outcome<Agent[], AgentRefusal>>,
+  { sparesOthers = true, keeps }: CutOffOptions,
+): Promise<Outcome<void, AgentRefusal>> {
+  const { trust } = links;
+  const room = await roomToRevoke(links, 'revoke', keys);
+  if (room.kind !== 'done') return room;
+  // Also those that look expired: the broker goes by its own clock.
+  // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
+  for (const k of keys) trust.revoke('space', k.key, k.expiresAt);
+  const changes =
+    keeps &&
+    agents.map(({ lifecycle, row }) => ({ lifecycle, had: row.issuedAllowSubscribe, keeps }));
+  const told = await links.push('space', trust, changes);
+  if (told.kind !== 'done') return told;
+  const members = agents.map((a) => a.lifecycle);
+  const reads = await insisting(() => endReads(links, members));
+  const isSpared = sparesOthers && agents.some((a) => a.row.role !== undefined);
+  const all = isSpared ? await insisting(listAll) : done([]);
+  if (all.kind !== 'done') return all;
+  for (const role of unsharedRoles(agents, all.value)) {
+    const pulls = await insisting(() => endTaskPulls(links, role));
+    if (pulls.kind !== 'done') return pulls;
+  }
+  return reads;
+}
+
+/** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
+export async function insisting<T>(
+  step: () => Promise<Outcome<T, AgentRefusal>>,
+): Promise<Outcome<T, AgentRefusal>> {
+  for (let attempt = 1; ; attempt++) {
+    const answer = await step();
+    if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
+  }
+}

@@ -1,0 +1,61 @@
+import { historyDurable, type Lifecycle, patternsOverlap, spaceNames } from '@plane3/protocol';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { areBarsOver, BAR_S, BARS_BYTES_MAX, type Mappings, withBars } from '../src/bars.ts';
+import { newUid } from '../src/mint.ts';
+
+const names = spaceNames('main');
+const NOW_S = 1_800_000_000;
+const life = (actor: string): Lifecycle => ({ owner: 'local', actor, uid: newUid() });
+const [ann, bob] = [life('ann'), life('bob')];
+
+const barredOf = (mappings: Mappings, who: Lifecycle): string[] =>
+  Object.keys(mappings)
+    .filter((subject) => subject.includes(`.${historyDurable(who)}.`))
+    .map((subject) => subject.slice(subject.indexOf('.chat.*.*.') + '.chat.*.*.'.length));
+const retired = (held: Mappings, lifecycle: Lifecycle, atS: number): Mappings =>
+  withBars(names, held, [{ lifecycle, had: ['a'], keeps: [] }], atS);
+
+const rights = fc.subarray(['a', 'b', 'a.b', 'a.*', 'a.>', '*.b', '>'], { maxLength: 3 });
+
+test('after any changes no bar is in the way of a right, each plain loss has one, and others keep theirs', () => {
+  fc.assert(
+    fc.property(fc.array(rights, { minLength: 2 }), ([first = [], ...later]) => {
+      let [had, mappings] = [first, retired({}, bob, NOW_S)];
+      for (const keeps of later) {
+        mappings = withBars(names, mappings, [{ lifecycle: ann, had, keeps }], NOW_S);
+        const barred = barredOf(mappings, ann);
+        const isKept = (c: string) => keeps.some((k) => patternsOverlap(k, c));
+        expect(barred.filter(isKept)).toEqual([]);
+        for (const c of had.filter((c) => !isKept(c)))
+          expect(barred).toContain(keeps.length === 0 ? '>' : c);
+        expect(barredOf(mappings, bob)).toEqual(['>']);
+        had = keeps;
+      }
+    }),
+  );
+});
+
+test.each([
+  [BAR_S - 1, ['>']],
+  [BAR_S, []],
+  [-BAR_S, []],
+])('%i s after a bar a token has %j', (afterS, barred) => {
+  const held = retired({}, ann, NOW_S);
+  expect(barredOf(withBars(names, held, [], NOW_S + afterS), ann)).toEqual(barred);
+  expect(areBarsOver(held, NOW_S + afterS)).toBe(barred.length === 0);
+});
+
+test('no token is due without bars, or while one has time left', () => {
+  const held = retired(retired({}, ann, NOW_S), bob, NOW_S + 1);
+  expect([areBarsOver({}, NOW_S), areBarsOver(held, NOW_S + BAR_S)]).toEqual([false, false]);
+});
+
+test('of too many the newest stay', () => {
+  const all = Array.from({ length: 100 }, (_, n) => life(`a${100 + n}`));
+  const held = all.reduce<Mappings>((was, who, n) => retired(was, who, NOW_S + (n >> 2)), {});
+  const kept = all.filter((who) => barredOf(held, who).length > 0);
+  expect(kept).toEqual(all.slice(-kept.length));
+  expect(kept.length).toBeGreaterThan(15);
+  expect(Object.keys(held).join('').length).toBeLessThanOrEqual(BARS_BYTES_MAX);
+});
