@@ -41,7 +41,9 @@ function nodeOf(text: string): Node {
   const [, ipv6, other, digits] = /^(?:\[([\w:.]+)]|([^:@[\]]+))(?::(\d+))?$/.exec(text) ?? [];
   const [host, port] = [ipv6 ?? other, Number(digits ?? CLIENT_PORT)];
   if (host === undefined || port < 1 || port + ROUTE_PORT_ABOVE > 65_535)
-    throw new Plane3Error('usage', { detail: `not HOST or HOST:PORT: ${text}` });
+    throw new Plane3Error('usage', {
+      detail: `not HOST or HOST:PORT: ${text.replace(/.*@/s, '…@')}`,
+    });
   return { host, port };
 }
 

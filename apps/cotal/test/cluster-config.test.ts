@@ -44,6 +44,10 @@ it('for a mesh that is there it warns that a name goes by the place in the list'
   expect((await configure({ node: [...'bcd'] }, {})).warned).toContain('by its place');
 });
 
+it('a node with a password is refused, and the password is not said', async () => {
+  await expect(configure({ node: ['u:secret@a', 'b', 'c'] })).rejects.toThrow(/: …@a$/);
+});
+
 it('each node has a store that makes it load the accounts before it listens', async () => {
   await configure({ node: [...'abc'] });
   const agents = new TrustStore(root).open('main').accountKey('space');
