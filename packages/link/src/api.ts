@@ -49,6 +49,8 @@ export const CONSUMER_LIST_TIMEOUT_MS = 10_000;
 export const ELECTED_WITHIN_MS = 20_000;
 const EMPTY = new Uint8Array(0);
 const NO_RESPONDERS = 503;
+/** Nobody hears a call for a moment while the broker takes a token of the account, as at each revocation (ADR 133). */
+const UNHEARD = { repeatsMax: 5, everyMs: 10 };
 /** A page holds up to 100,000 subjects. */
 const SUBJECT_PAGES_MAX = 100;
 /** From there on a list of subjects is empty, and still says their number. */
@@ -59,7 +61,11 @@ const CONSUMER_PAGES_MAX = 1_000;
 const END_KNOWN_MS = 1_000;
 
 type StoredAt = Outcome<number | undefined, ApiRefusal>;
-type Settle = (answer: Answer<unknown>) => void;
+interface Call {
+  readonly request: Request;
+  readonly settle: (answer: Answer<unknown>) => void;
+  repeats: number;
+}
 
 /** By `<stream> <seq>`. No read waits for another's turn: those who ask bound their own. */
 const timeReads = new WeakMap<Link, SharedReads<string, StoredAt>>();
@@ -68,7 +74,7 @@ const timeReads = new WeakMap<Link, SharedReads<string, StoredAt>>();
  * JetStream's API as outcomes. Answered by the stream's leader, bounded in time. A denied subject
  * answers `permission-denied` as soon as the broker says so, not after the timeout.
  */
-export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
+export class JetStreamApi implements LeaderReads, ReplySink<Call> {
   readonly #link: Link;
   readonly #replies: Replies;
   readonly #privateHead: string;
@@ -390,9 +396,13 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
     read: (answer: Answer<T>) => Outcome<V, ApiRefusal> | Promise<Outcome<V, ApiRefusal>>,
   ): Promise<Outcome<V, ApiRefusal>> {
     return new Promise((ok) => {
-      const settle: Settle = (answer) => ok(read(answer as Answer<T>));
-      this.#replies.send(this.#request(operation, payload), undefined, this, settle);
+      const settle: Call['settle'] = (answer) => ok(read(answer as Answer<T>));
+      this.#send({ request: this.#request(operation, payload), settle, repeats: 0 });
     });
+  }
+
+  #send(call: Call): void {
+    this.#replies.send(call.request, undefined, this, call);
   }
 
   #request(operation: string, payload: unknown): Request {
@@ -404,15 +414,17 @@ export class JetStreamApi implements LeaderReads, ReplySink<Settle> {
   }
 
   /** Called by what reads the answers. */
-  onReply(settle: Settle, message: Msg): boolean {
-    if (message.data.length === 0 && message.headers?.code === NO_RESPONDERS)
-      settle(unknown('no JetStream answers')); // none for this account, or not up yet
-    else settle(answerIn(message));
+  onReply(call: Call, message: Msg): boolean {
+    if (message.data.length > 0 || message.headers?.code !== NO_RESPONDERS)
+      call.settle(answerIn(message));
+    else if (call.repeats++ < UNHEARD.repeatsMax)
+      setTimeout(() => this.#send(call), UNHEARD.everyMs);
+    else call.settle(unknown('no JetStream answers')); // none for this account, or not up yet
     return true;
   }
 
   /** Called by what reads the answers. */
-  onFailure(settle: Settle, failure: ReplyFailure, detail: string): void {
+  onFailure({ settle }: Call, failure: ReplyFailure, detail: string): void {
     if (failure !== 'denied') settle(unknown(failure));
     else settle(refused('permission-denied', shownSubject(detail, this.#privateHead)));
   }

@@ -1,6 +1,7 @@
-import type { Link } from '@plane3/link';
+import { randomBytes } from 'node:crypto';
+import { JetStreamApi, type Link } from '@plane3/link';
 import { bucketStream } from '@plane3/protocol';
-import { copyIn, copyOut, type SnapshotHead } from '@plane3/space/nats';
+import { Agents, copyIn, copyOut, type SnapshotHead } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 
@@ -53,3 +54,40 @@ test('one that is gone is not waited for', async () => {
   };
   expect(await putBack(never)).toMatchObject({ kind: 'unknown' });
 });
+
+test.each([
+  ['one piece', 1, 100],
+  ['many', 20, 500_000],
+])(
+  'a call that the broker does twice, as while it takes a token, gives no two copies of %s',
+  async (_, posts, bytes) => {
+    const added = await new Agents(broker.links).add({
+      owner: 'local',
+      actor: 'ann',
+      read: [],
+      write: ['a'],
+    });
+    if (added.kind !== 'done') throw new Error(JSON.stringify(added));
+    const { nc } = await broker.connect(added.value.minted);
+    const { prefix, streams } = broker.names;
+    for (let n = 0; n < posts; n++)
+      await nc.request(`${prefix}.chat.local.ann.a`, randomBytes(bytes), { timeout: 30_000 });
+    const { call } = JetStreamApi.prototype;
+    using _twice = vi.spyOn(JetStreamApi.prototype, 'call').mockImplementation(async function (
+      this: JetStreamApi,
+      ...args
+    ) {
+      const [first] = await Promise.all([call.apply(this, args), call.apply(this, args)]);
+      return first;
+    });
+    for (let round = 0; round < 5; round++) {
+      const got: Uint8Array[] = [];
+      const copied = await copyOut(await broker.links.get('backup'), streams.chat, (p) =>
+        got.push(p.slice()),
+      );
+      const archives = Buffer.concat(got).toString('latin1').split('S2sTwO').length - 1;
+      if (copied.kind === 'done') expect(archives).toBe(1);
+      else expect(copied).toEqual({ kind: 'unknown', cause: 'the broker sent two copies at once' });
+    }
+  },
+);

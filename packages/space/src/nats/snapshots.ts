@@ -39,10 +39,14 @@ export async function copyOut(
   { withConsumers = true } = {},
 ): Promise<Outcome<SnapshotHead, ApiRefusal>> {
   const subject = `${link.inboxPrefix}.copy.${crypto.randomUUID()}`;
+  let isOver = false;
   let settle: (o: Outcome<void, ApiRefusal>) => void = () => {};
   let fail: (e: unknown) => void = () => {};
   const whole = new Promise<Outcome<void, ApiRefusal>>((ok, no) => {
-    settle = ok;
+    settle = (o) => {
+      isOver = true;
+      ok(o);
+    };
     fail = no;
   });
   whole.catch(() => {}); // it may fail before anybody waits for it
@@ -51,7 +55,9 @@ export async function copyOut(
     clearTimeout(silence);
     silence = setTimeout(() => settle(unknown('the copy broke off')), SILENCE_MS);
   };
+  const isOfFirst = firstTransfer();
   const pieces = await link.subscribe(subject, (m) => {
+    if (isOver) return;
     heard();
     if (m.data.length === 0) {
       const status = m.headers?.code ?? 0;
@@ -62,6 +68,7 @@ export async function copyOut(
       );
       return;
     }
+    if (!isOfFirst(m)) return settle(unknown('the broker sent two copies at once'));
     try {
       write(m.data);
     } catch (e) {
@@ -88,6 +95,23 @@ export async function copyOut(
     clearTimeout(silence);
     pieces.value.unsubscribe();
   }
+}
+
+/**
+ * A broker that is taking a token may do a call twice (ADR 133). Each piece asks for an answer at
+ * `<its transfer>.<bytes>.<number>`, but for the last of a transfer, which asks for none.
+ */
+function firstTransfer(): (piece: Msg) => boolean {
+  let first: string | undefined;
+  let hasEnded = false;
+  return ({ reply }) => {
+    if (hasEnded) return false;
+    hasEnded = !reply;
+    if (!reply) return true;
+    const transfer = reply.split('.').slice(0, -2).join('.');
+    first ??= transfer;
+    return transfer === first;
+  };
 }
 
 /**
