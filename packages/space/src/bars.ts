@@ -12,8 +12,11 @@ import {
 
 /** With the broker's defaults such a connection lasts 22 minutes at most: 64 MiB in writes of 512 KiB, 10 s for each. */
 export const BAR_S = 1_800;
-/** Of all barred subjects, some twenty: the broker compares each message of the account with each. The oldest go first. */
+/** Of all barred subjects, some twenty: the broker compares each message of the account with each. */
 export const BARS_BYTES_MAX = 2_048;
+/** Before the source of a dormant bar: nobody publishes there. */
+const DORMANT = 'dormant.';
+const ANY_SENDER = '.chat.*.*.';
 
 /** As in an account's token: source to destinations. */
 export type Mappings = Record<string, readonly { readonly subject: string }[]>;
@@ -26,14 +29,15 @@ export interface ReadChange {
 }
 
 interface Bar {
-  readonly subject: string;
+  /** The call, up to the channel pattern: the same for all bars of a lifecycle. */
+  readonly head: string;
+  readonly pattern: string;
   readonly sinceS: number;
+  /** It overlaps a right, and the broker tries mappings in no fixed order. So it is only remembered, until that right goes. */
+  readonly isDormant: boolean;
 }
 
-/**
- * The mappings of the token that follows one with `held`. No bar is in the way of what a change keeps or gives back, so
- * a lost pattern that overlaps a kept one gets none: the broker tries mappings in no fixed order.
- */
+/** The mappings of the token that follows one with `held`. No bar is in the way of what a change keeps or gives back. */
 export function withBars(
   names: SpaceNames,
   held: Mappings,
@@ -43,23 +47,35 @@ export function withBars(
   let bars = barsIn(held).filter((bar) => isCurrent(bar, nowS));
   for (const { lifecycle, had, keeps } of changes) {
     const call = `${API_HEAD}.CONSUMER.CREATE.${names.streams.chat}.${historyDurable(lifecycle)}`;
-    const head = `${call}.${names.prefix}.chat.*.*.`;
-    const isInTheWay = ({ subject }: Bar): boolean =>
-      subject.startsWith(head) && keeps.some((c) => patternsOverlap(c, subject.slice(head.length)));
-    const lost = (keeps.length === 0 ? ['>'] : had).map((c) => ({
-      subject: head + c,
-      sinceS: nowS,
-    }));
-    bars = [...lost, ...bars].filter((bar) => !isInTheWay(bar));
+    const head = `${call}.${names.prefix}${ANY_SENDER}`;
+    const lost = new Set(keeps.length === 0 ? ['>', ...had] : had);
+    const earlier = bars.filter((bar) => bar.head === head && !lost.has(bar.pattern));
+    const own = [...[...lost].map((pattern) => ({ head, pattern, sinceS: nowS })), ...earlier]
+      .filter(({ pattern }) => !keeps.includes(pattern))
+      .map((bar) => ({ ...bar, isDormant: keeps.some((c) => patternsOverlap(c, bar.pattern)) }));
+    bars = [...own, ...bars.filter((bar) => bar.head !== head)];
   }
   const mappings: Mappings = {};
   let bytes = 0;
-  for (const bar of bars.sort((a, b) => b.sinceS - a.sinceS)) {
-    if (bar.subject in mappings || bytes + bar.subject.length > BARS_BYTES_MAX) continue;
-    bytes += bar.subject.length;
-    mappings[bar.subject] = [{ subject: destinationOf(bar) }];
+  for (const bar of inTurns(bars)) {
+    const source = `${bar.isDormant ? DORMANT : ''}${bar.head}${bar.pattern}`;
+    if (bytes + source.length > BARS_BYTES_MAX) continue;
+    bytes += source.length;
+    mappings[source] = [{ subject: destinationOf(bar) }];
   }
   return mappings;
+}
+
+/** The first bar of each lifecycle, then the second of each: one that loses much does not push the others out. */
+function inTurns(bars: readonly Bar[]): Bar[] {
+  const turns = new Map<string, number>();
+  const turnOf = ({ head }: Bar): number =>
+    turns.set(head, (turns.get(head) ?? 0) + 1).get(head) ?? 0;
+  return bars
+    .toSorted((a, b) => Number(a.isDormant) - Number(b.isDormant) || b.sinceS - a.sinceS)
+    .map((bar) => ({ bar, turn: turnOf(bar) }))
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ bar }) => bar);
 }
 
 /** There are bars, and each has had its time: a new token would be rid of all. */
@@ -72,13 +88,20 @@ export function areBarsOver(held: Mappings, nowS: number): boolean {
 const isCurrent = ({ sinceS }: Bar, nowS: number): boolean => Math.abs(nowS - sinceS) < BAR_S;
 
 /** Ends in the call as it was made, which the broker's refusal then names. */
-function destinationOf({ subject, sinceS }: Bar): string {
+function destinationOf({ head, pattern, sinceS }: Bar): string {
   let stars = 0;
-  return `${BARRED_HEAD}.${sinceS}.${subject.replaceAll('*', () => `$${++stars}`)}`;
+  return `${BARRED_HEAD}.${sinceS}.${(head + pattern).replaceAll('*', () => `$${++stars}`)}`;
 }
 
 const barsIn = (held: Mappings): Bar[] =>
-  Object.entries(held).map(([subject, to]) => ({
-    subject,
-    sinceS: Number(to[0]?.subject.split('.')[1]),
-  }));
+  Object.entries(held).map(([source, to]) => {
+    const isDormant = source.startsWith(DORMANT);
+    const at = source.indexOf(ANY_SENDER) + ANY_SENDER.length;
+    const head = source.slice(isDormant ? DORMANT.length : 0, at);
+    return {
+      head,
+      pattern: source.slice(at),
+      sinceS: Number(to[0]?.subject.split('.')[1]),
+      isDormant,
+    };
+  });

@@ -1,4 +1,10 @@
-import { historyDurable, type Lifecycle, patternsOverlap, spaceNames } from '@plane3/protocol';
+import {
+  historyDurable,
+  type Lifecycle,
+  patternContains,
+  patternsOverlap,
+  spaceNames,
+} from '@plane3/protocol';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { areBarsOver, BAR_S, BARS_BYTES_MAX, type Mappings, withBars } from '../src/bars.ts';
@@ -11,28 +17,34 @@ const [ann, bob] = [life('ann'), life('bob')];
 
 const barredOf = (mappings: Mappings, who: Lifecycle): string[] =>
   Object.keys(mappings)
-    .filter((subject) => subject.includes(`.${historyDurable(who)}.`))
+    .filter((subject) => subject.startsWith('$JS.') && subject.includes(`.${historyDurable(who)}.`))
     .map((subject) => subject.slice(subject.indexOf('.chat.*.*.') + '.chat.*.*.'.length));
 const retired = (held: Mappings, lifecycle: Lifecycle, atS: number): Mappings =>
-  withBars(names, held, [{ lifecycle, had: ['a'], keeps: [] }], atS);
+  withBars(names, held, [{ lifecycle, had: ['>'], keeps: [] }], atS);
 
 const rights = fc.subarray(['a', 'b', 'a.b', 'a.*', 'a.>', '*.b', '>'], { maxLength: 3 });
 
-test('after any changes no bar is in the way of a right, each plain loss has one, and others keep theirs', () => {
+test('after any changes no bar is in the way of a right, all else that was ever had has one, and others keep theirs', () => {
   fc.assert(
     fc.property(fc.array(rights, { minLength: 2 }), ([first = [], ...later]) => {
       let [had, mappings] = [first, retired({}, bob, NOW_S)];
+      const ever = new Set(first);
       for (const keeps of later) {
         mappings = withBars(names, mappings, [{ lifecycle: ann, had, keeps }], NOW_S);
         const barred = barredOf(mappings, ann);
         const isKept = (c: string) => keeps.some((k) => patternsOverlap(k, c));
         expect(barred.filter(isKept)).toEqual([]);
-        for (const c of had.filter((c) => !isKept(c)))
-          expect(barred).toContain(keeps.length === 0 ? '>' : c);
+        for (const c of [...ever].filter((c) => !isKept(c)))
+          expect(
+            barred.some((bar) => patternContains(bar, c)),
+            c,
+          ).toBe(true);
+        for (const c of keeps) ever.add(c);
         expect(barredOf(mappings, bob)).toEqual(['>']);
         had = keeps;
       }
     }),
+    { numRuns: 1_000 },
   );
 });
 
@@ -58,4 +70,16 @@ test('of too many the newest stay', () => {
   expect(kept).toEqual(all.slice(-kept.length));
   expect(kept.length).toBeGreaterThan(15);
   expect(Object.keys(held).join('').length).toBeLessThanOrEqual(BARS_BYTES_MAX);
+});
+
+test('one who loses many channels pushes out the bar of nobody else', () => {
+  const had = Array.from({ length: 50 }, (_, n) => `c${n}`);
+  const held = withBars(
+    names,
+    retired({}, bob, NOW_S),
+    [{ lifecycle: ann, had, keeps: [] }],
+    NOW_S + 1,
+  );
+  expect(barredOf(held, bob)).toEqual(['>']);
+  expect(barredOf(held, ann).length).toBeGreaterThan(15);
 });

@@ -4,6 +4,8 @@ import type { Link } from '@plane3/link';
 import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { newUid } from '../src/mint.ts';
+import { mappingsIn } from '../src/revocations.ts';
 import { newRoot } from './support/broker.ts';
 
 /** Seconds after an earlier token at which those were signed that name a new revocation. */
@@ -115,4 +117,34 @@ test.each([
     replicas: 3,
   });
   expect([pushed.kind, dialAnother.mock.calls.length]).toEqual([kind, hops]);
+});
+
+test('a broker of a cluster that answers first with an old token takes no bar away (ADR 132)', async () => {
+  const root = newRoot();
+  const trust = await new TrustStore(root).create('main');
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  using now = vi.spyOn(Date, 'now').mockReturnValue(1_800_000_000_999);
+  const old = await trust.accountJwt('space');
+  now.mockReturnValue(1_800_000_005_999);
+  const lifecycle = { owner: 'local', actor: 'ann', uid: newUid() };
+  const barring = await trust.accountJwt('space', undefined, old, [
+    { lifecycle, had: ['a'], keeps: [] },
+  ]);
+  const told: object[] = [];
+  const requestMany = async (subject: string, token: string) => {
+    if (subject.endsWith('LOOKUP')) return [old, barring].map((held) => ({ string: () => held }));
+    told.push(mappingsIn(token));
+    return ['a', 'b'].map((id) => ({
+      string: () => JSON.stringify({ server: { id }, data: { code: 200 } }),
+    }));
+  };
+  const link = {
+    isClustered: true,
+    connected: true,
+    onDenied: () => () => {},
+    nc: { requestMany },
+  };
+  await pushAccount(link as unknown as Link, trust, 'space', undefined, { replicas: 3 });
+  expect(mappingsIn(barring)).not.toEqual({});
+  expect(told).toEqual([mappingsIn(barring), mappingsIn(barring)]);
 });

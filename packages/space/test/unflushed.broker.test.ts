@@ -69,20 +69,20 @@ test('a revoked connection that has stopped reading is told from one that reads'
 });
 
 test.each([
-  ['a retirement', ['open', 'secret'], 'secret', undefined],
-  ['a narrowing', ['open', 'secret'], 'secret', ['open']],
-  ['the loss of a pattern', ['open', 'ops.>'], 'ops.>', ['open']],
-  ['the loss of a pattern with a star', ['open', 'ops.*.keys'], 'ops.db.keys', ['open']],
-])('after %s it begins no read of what was lost', async (_, had, lost, read) => {
+  ['a retirement', ['open', 'secret'], 'secret', []],
+  ['a narrowing', ['open', 'secret'], 'secret', [['open']]],
+  ['the loss of a pattern', ['open', 'ops.>'], 'ops.>', [['open']]],
+  ['the loss of a pattern with a star', ['open', 'ops.*.keys'], 'ops.db.keys', [['open']]],
+  ['a loss in two steps', ['ops.>'], 'ops.keys', [['ops.db'], ['open']]],
+])('after %s it begins no read of what was lost', async (_, had, lost, steps) => {
   const [mallory, pal] = [await add(had), await add([])];
   const to = `${broker.names.prefix}.hand.${lifecycleKey(pal.lifecycle)}`;
   const answers: string[] = [];
   const palLink = await broker.connect(pal.minted);
   await value(palLink.subscribe(to, (m) => void answers.push(m.json<{ type: string }>().type)));
   const socket = await deaf(mallory);
-  await value<unknown>(
-    read ? agents.set(mallory.lifecycle, { read }) : agents.retire(mallory.lifecycle),
-  );
+  for (const read of steps) await value(agents.set(mallory.lifecycle, { read }));
+  if (steps.length === 0) await value(agents.retire(mallory.lifecycle));
   const { call, body } = historyCall(mallory, lost);
   const [json, { chat }] = [JSON.stringify(body), broker.names.streams];
   socket.write(`PUB $JS.API.${call} ${to} ${json.length}\r\n${json}\r\n`);

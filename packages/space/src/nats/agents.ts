@@ -134,7 +134,7 @@ export class Agents {
     }
     const lost = known.value.filter((a) => !isRecorded(a));
     if (issued.kind !== 'done' || lost.length === 0) return issued;
-    const cut = await this.#cutOff(lost, keysOf(lost), { keeps: [] });
+    const cut = await this.#cutOff(lost, keysOf(lost), { keeps: 'never again' });
     return cut.kind === 'done' ? issued : cut;
   }
 
@@ -167,7 +167,7 @@ export class Agents {
   async retire(who: Principal): Promise<Outcome<Agent[], AgentRefusal>> {
     const own = await this.#livesToKeepOut(who);
     if (own.kind !== 'done') return own;
-    const cut = await this.#cutOff(own.value, keysOf(own.value), { keeps: [] });
+    const cut = await this.#cutOff(own.value, keysOf(own.value), { keeps: 'never again' });
     const retired: Agent[] = [];
     for (const agent of own.value) {
       const gone = await this.#bury(agent);

@@ -12,6 +12,8 @@ const PUSH_TIMEOUT_MS = 5_000;
 const PUSH_ROUNDS_MAX = 10;
 /** For a connect that has passed the broker's look at the revocations to be listed with its account. */
 const CONNECT_ENDS_WITHIN_MS = 100;
+/** Once one broker of a cluster has answered. */
+const NEXT_ANSWER_WITHIN_MS = 1_000;
 /** By the wall clock. */
 const TIMER_EARLY_MS_MAX = 10;
 
@@ -77,7 +79,8 @@ async function pushOver(
     changes,
   }: { isOwnBroker: boolean; quorum: number; changes: readonly ReadChange[] },
 ): Promise<Pushed> {
-  const held = account === 'space' ? await heldToken(systemLink, trust, isOwnBroker) : done('');
+  const held =
+    account === 'space' ? await heldToken(systemLink, trust, isOwnBroker, quorum) : done('');
   if (held.kind !== 'done') return held;
   trust.learn(held.value);
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
@@ -102,8 +105,12 @@ async function heldToken(
   systemLink: Link,
   trust: Trust,
   isOwnBroker: boolean,
+  quorum: number,
 ): Promise<Outcome<string, PushRefusal>> {
-  const held = await ask(systemLink, lookupSubject(trust), '');
+  const subject = lookupSubject(trust);
+  const held = await (quorum === 1
+    ? ask(systemLink, subject, '')
+    : newestOf(systemLink, subject, quorum));
   const stored = held.kind === 'unknown' && isOwnBroker ? trust.toldBroker('space') : '';
   return stored === '' ? held : done(stored);
 }
@@ -164,6 +171,21 @@ const ask = (systemLink: Link, subject: string, body: string) =>
   asking(systemLink, subject, async () =>
     done((await systemLink.nc.request(subject, body, { timeout: PUSH_TIMEOUT_MS })).string()),
   );
+
+/** Of the tokens of a majority, or of those who answer. A broker that is just back has an old one, without the latest bars. */
+const newestOf = (systemLink: Link, subject: string, quorum: number) =>
+  asking(systemLink, subject, async (): Promise<Outcome<string, PushRefusal>> => {
+    const tokens: string[] = [];
+    const answers = await systemLink.nc.requestMany(subject, '', {
+      maxWait: PUSH_TIMEOUT_MS,
+      strategy: 'stall',
+      stall: NEXT_ANSWER_WITHIN_MS,
+    });
+    for await (const answer of answers) if (tokens.push(answer.string()) === quorum) break;
+    const dateOf = (token: string): number => claimsOf(token)?.iat ?? 0;
+    const [newest] = tokens.sort((a, b) => dateOf(b) - dateOf(a));
+    return newest === undefined ? unknown('timeout') : done(newest);
+  });
 
 /** Each broker that hears it answers for itself. Gives the time of one of them in ms; 0 where that tells none. */
 const tell = (systemLink: Link, token: string, quorum: number) =>

@@ -1,5 +1,6 @@
 import { done, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
+import type { ReadChange } from '../bars.ts';
 import { type Agent, unsharedRoles } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { endReads, endTaskPulls } from './end-reads.ts';
@@ -13,7 +14,7 @@ export interface CutOffOptions {
   /** The pulls for a role that others have too stay: only all can be ended (ADR 79). Default: true. */
   readonly sparesOthers?: boolean;
   /** What these agents may read from now on, where that changes. The history of the rest is barred (ADR 132). */
-  readonly keeps?: readonly string[];
+  readonly keeps?: readonly string[] | 'never again';
 }
 
 /**
@@ -33,9 +34,10 @@ export async function cutOff(
   // Also those that look expired: the broker goes by its own clock.
   // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
   for (const k of keys) trust.revoke('space', k.key, k.expiresAt);
-  const changes =
-    keeps &&
-    agents.map(({ lifecycle, row }) => ({ lifecycle, had: row.issuedAllowSubscribe, keeps }));
+  const changes = agents.flatMap(({ lifecycle, row }): ReadChange[] => {
+    if (keeps === 'never again') return [{ lifecycle, had: ['>'], keeps: [] }];
+    return keeps === undefined ? [] : [{ lifecycle, had: row.issuedAllowSubscribe, keeps }];
+  });
   const told = await links.push('space', trust, changes);
   if (told.kind !== 'done') return told;
   const members = agents.map((a) => a.lifecycle);
