@@ -57,7 +57,8 @@ export function withBars(
   }
   const mappings: Mappings = {};
   let bytes = 0;
-  for (const bar of inTurns(bars)) {
+  const [holding, dormant] = [bars.filter((b) => !b.isDormant), bars.filter((b) => b.isDormant)];
+  for (const bar of [...inTurns(holding), ...inTurns(dormant)]) {
     const source = `${bar.isDormant ? DORMANT : ''}${bar.head}${bar.pattern}`;
     if (bytes + source.length > BARS_BYTES_MAX) continue;
     bytes += source.length;
@@ -72,7 +73,7 @@ function inTurns(bars: readonly Bar[]): Bar[] {
   const turnOf = ({ head }: Bar): number =>
     turns.set(head, (turns.get(head) ?? 0) + 1).get(head) ?? 0;
   return bars
-    .toSorted((a, b) => Number(a.isDormant) - Number(b.isDormant) || b.sinceS - a.sinceS)
+    .toSorted((a, b) => b.sinceS - a.sinceS)
     .map((bar) => ({ bar, turn: turnOf(bar) }))
     .sort((a, b) => a.turn - b.turn)
     .map(({ bar }) => bar);

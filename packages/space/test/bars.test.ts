@@ -83,3 +83,15 @@ test('one who loses many channels pushes out the bar of nobody else', () => {
   expect(barredOf(held, bob)).toEqual(['>']);
   expect(barredOf(held, ann).length).toBeGreaterThan(15);
 });
+
+test('dormant bars push out none that holds', () => {
+  let held = withBars(names, {}, [{ lifecycle: ann, had: ['a', 'b', 'c'], keeps: ['c'] }], NOW_S);
+  for (let n = 0; n < 30; n++)
+    held = withBars(
+      names,
+      held,
+      [{ lifecycle: life(`b${n}`), had: ['ops.>'], keeps: ['ops.db'] }],
+      NOW_S + 1,
+    );
+  expect(barredOf(held, ann)).toEqual(['a', 'b']);
+});
