@@ -61,14 +61,15 @@ export async function clientLoop(broker, { members, posts, body, open }) {
     finish = ok;
   });
   const runs = [];
+  let isOver = false;
   const stage = async (nc, stream, name, each) => {
     const consumer = await jetstream(nc).consumers.get(stream, name);
     const messages = await consumer.consume();
-    runs.push(messages);
-    void (async () => {
+    const ended = (async () => {
       const window = new Window(open);
-      for await (const m of messages) await each(m, window);
+      for await (const m of messages) if (!isOver) await each(m, window);
     })();
+    runs.push({ messages, ended });
   };
   const js = jetstream(work.nc);
   await stage(work.nc, chat, 'loop', async (m, window) => {
@@ -91,8 +92,12 @@ export async function clientLoop(broker, { members, posts, body, open }) {
     await window.add(poster.publish(`${names.prefix}.chat.local.s${i % 16}.team`, body));
   await Promise.race([all, sleep(RUN_MS_MAX, undefined, { ref: false })]);
   const seconds = (performance.now() - began) / 1_000;
-  for (const run of runs) run.stop();
+  const copiesPerS = confirmed / seconds;
+  isOver = true;
+  for (const { messages } of runs) messages.stop();
+  // A pull may be queued before the stop, and throws on a connection that is closing.
+  await Promise.all(runs.map((run) => run.ended));
   await work.close();
   await side.close();
-  return confirmed / seconds;
+  return copiesPerS;
 }
