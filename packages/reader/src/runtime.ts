@@ -1,13 +1,12 @@
 import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
 import type { Attached, AttachRefusal, AttachRequest } from './attaching.ts';
-import { isHeldBack } from './backlog.ts';
 import { newCounters } from './counters.ts';
 import { pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
 import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
 import type { Amount } from './leaving.ts';
-import { isReady } from './machine.ts';
 import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
 import type { ReaderPorts, StoreRefusal } from './ports.ts';
+import { awaitsRemovals, outWhenQuiet } from './quiet.ts';
 import type { Verdict } from './release-policy.ts';
 import { findEntry, type Released, release } from './releasing.ts';
 import { type ReaderSettings, settingsOf } from './settings.ts';
@@ -32,13 +31,6 @@ import {
  * other takes longer, and a daemon that ends by that costs it another start of everything.
  */
 const START_TRIES_MAX = 4;
-
-const isQuiet = (s: MemberState): boolean =>
-  s.issuing === 0 &&
-  s.reading === undefined &&
-  s.holds === 0 &&
-  !isReady(s) &&
-  (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
 
 export type ReaderRefusal = StoreRefusal | 'not-started' | 'already-started';
 
@@ -223,7 +215,7 @@ export class Reader {
   /**
    * Waits until nothing more can be handed over to an attached member at this moment (its store
    * is read to the end, or its window is full), and answers how many copies wait for it.
-   * `cannot-tell`: more may be owed, once its store can be read or its rights are known again.
+   * `cannot-tell`: more may be owed, once its store can be read or has let confirmed entries go, or its rights are known again.
    */
   async whenHandedOver(
     member: LifecycleKey,
@@ -232,12 +224,12 @@ export class Reader {
     const term = this.#serving();
     if (term === undefined) return refused('not-started');
     const desk = term.desks.get(member);
-    const look = (s: MemberState): number | 'cannot-tell' | undefined => {
-      if (!isQuiet(s)) return undefined;
-      return s.retryAtMs === undefined ? s.byCopy.size : 'cannot-tell';
-    };
-    const out = desk && (await untilSeen(term, desk, look, term.nowMs() + waitMs));
-    return out === undefined ? unknown('what waits was not handed over in time') : done(out);
+    const out = desk && (await untilSeen(term, desk, outWhenQuiet, term.nowMs() + waitMs));
+    if (out !== undefined) return done(out);
+    // It is attached all the same, and gets the rest when the store has made room.
+    const state = this.#serving()?.desks.get(member)?.state;
+    const isHeldUp = state !== undefined && awaitsRemovals(state);
+    return isHeldUp ? done('cannot-tell') : unknown('what waits was not handed over in time');
   }
 
   /**
