@@ -1,14 +1,8 @@
 // A broker goes on doing what a revoked connection sends, by its old rights, until it has written all that it has for it.
 // It maps a subject before it checks the right to it. So for that long the account's token maps the calls that begin a
 // read of lost channels to subjects that nobody may write: a *bar* (ADR 132). Pure; the token is the only record.
-import {
-  API_HEAD,
-  BARRED_HEAD,
-  historyDurable,
-  type Lifecycle,
-  patternsOverlap,
-  type SpaceNames,
-} from '@plane3/protocol';
+import { BARRED_HEAD, type Lifecycle, patternsOverlap, type SpaceNames } from '@plane3/protocol';
+import { historyLine } from './grants/agent.ts';
 
 /** With the broker's defaults such a connection lasts 22 minutes at most: 64 MiB in writes of 512 KiB, 10 s for each. */
 export const BAR_S = 1_800;
@@ -46,8 +40,7 @@ export function withBars(
 ): Mappings {
   let bars = barsIn(held).filter((bar) => isCurrent(bar, nowS));
   for (const { lifecycle, had, keeps } of changes) {
-    const call = `${API_HEAD}.CONSUMER.CREATE.${names.streams.chat}.${historyDurable(lifecycle)}`;
-    const head = `${call}.${names.prefix}${ANY_SENDER}`;
+    const head = historyLine(names, lifecycle, '').subject;
     const lost = new Set(keeps.length === 0 ? ['>', ...had] : had);
     const earlier = bars.filter((bar) => bar.head === head && !lost.has(bar.pattern));
     const own = [...[...lost].map((pattern) => ({ head, pattern, sinceS: nowS })), ...earlier]

@@ -2,6 +2,7 @@ import {
   anycastSubject,
   bucketStream,
   bucketSubject,
+  chatFilter,
   directDurable,
   directSubject,
   handOverDurable,
@@ -79,6 +80,15 @@ export function agentLines(names: SpaceNames, rights: AgentRights, userKey: stri
   ];
 }
 
+/** The right to begin a read of history. A bar is laid on its very subject (ADR 132). */
+export const historyLine = (names: SpaceNames, member: Lifecycle, pattern: string): GrantLine =>
+  consumerCreate(
+    names.streams.chat,
+    historyDurable(member),
+    chatFilter(names.prefix, pattern),
+    `reads the history of ${pattern}`,
+  );
+
 function reading(names: SpaceNames, member: Lifecycle, patterns: readonly string[]): GrantLine[] {
   const { prefix: P, streams } = names;
   const history = historyDurable(member);
@@ -88,9 +98,7 @@ function reading(names: SpaceNames, member: Lifecycle, patterns: readonly string
       ? [denySub(`${P}.chat.*.*.${c}.>`, `${c} ends there: the broker would let > through`)]
       : []),
   ]);
-  const past = historyPatterns(patterns).map((c) =>
-    consumerCreate(streams.chat, history, `${P}.chat.*.*.${c}`, `reads the history of ${c}`),
-  );
+  const past = historyPatterns(patterns).map((c) => historyLine(names, member, c));
   if (past.length === 0) return live;
   return [
     ...live,
