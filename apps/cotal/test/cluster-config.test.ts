@@ -15,7 +15,7 @@ import { makeCertificates } from '@plane3/testkit';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { decideRecord, type UpFlags } from '../src/broker-step.ts';
 import { type ClusterFlags, clusterConfig } from '../src/cluster-config.ts';
-import { openContext } from '../src/context.ts';
+import { meshOf, openContext } from '../src/context.ts';
 import { Output } from '../src/output.ts';
 
 let root: string;
@@ -42,6 +42,14 @@ const configOf = (n: number, folder: string) =>
 it('for a mesh that is there it warns that a name goes by the place in the list', async () => {
   expect((await configure({ node: [...'abc'] })).warned).not.toContain('by its place');
   expect((await configure({ node: [...'bcd'] }, {})).warned).toContain('by its place');
+});
+
+it('a verb before the first `up` then names the brokers elsewhere: a bare `up` would make one here', async () => {
+  const ctx = openContext({ root, space: 'main' }, new Output({ json: true, quiet: true }));
+  const advising = (help: unknown) => expect.objectContaining({ code: 'space-unknown', help });
+  expect(() => meshOf(ctx)).toThrow(advising(expect.not.stringContaining('--server')));
+  await configure({ node: [...'abc'] });
+  expect(() => meshOf(ctx)).toThrow(advising(expect.stringContaining('--server URLS')));
 });
 
 it('a node with a password is refused, and the password is not said', async () => {

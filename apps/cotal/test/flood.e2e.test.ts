@@ -1,4 +1,5 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { JetStreamApi, Link, Publisher } from '@plane3/link';
@@ -86,6 +87,24 @@ test('doctor names an agent whose history feeds itself, and its eviction is the 
     .toEqual([expect.stringContaining('local.eve')]);
   await mesh.ok('evict', 'local.eve', '--revoke');
   expect(await found('replay')).toEqual([]);
+});
+
+test('a revocation warns of a connection that has stopped reading, and of no other', async () => {
+  await mesh.ok('up');
+  const connected = async (name: string) =>
+    linkOf((await mesh.ok<{ creds: string }>('agent', 'add', name, '--read', 'team')).creds);
+  const { nc } = await connected('deaf');
+  await connected('sound');
+  const { socket } = Reflect.get(nc, 'protocol').transport as { socket: Socket };
+  // Their answers are more than the kernel keeps for a socket.
+  await new Promise((ok) => socket.pause().write('PING\r\n'.repeat(3_000_000), ok));
+  const [deaf, sound] = [
+    await mesh.run('agent', 'retire', 'deaf').finally(() => socket.destroy()),
+    await mesh.run('agent', 'retire', 'sound'),
+  ];
+  expect([deaf.code, sound.code]).toEqual([0, 0]);
+  expect(deaf.stderr).toMatch(/behind with its reading.*hostile, run: cotal down && cotal up/);
+  expect(sound.stderr).not.toContain('behind with its reading');
 });
 
 // Last: the mesh is of no use afterwards.
