@@ -15,6 +15,8 @@ export class Backlog {
   #behind = 0;
   /** Handed over by the time of the answer and not here yet. */
   #underWay = 0;
+  /** Without that number nothing that comes is known to be of those behind. */
+  #isUnderWayKnown = true;
   #came = 0;
   #window = Number.POSITIVE_INFINITY;
   #atMs = Number.NEGATIVE_INFINITY;
@@ -23,6 +25,7 @@ export class Backlog {
   answered(data: AttachData, held: number, nowMs: number): void {
     this.#behind = data.behind ?? 0;
     this.#underWay = Math.max(0, (data.handedOver ?? 0) - held);
+    this.#isUnderWayKnown = data.handedOver !== undefined;
     this.#window = data.window;
     this.#came = 0;
     this.#atMs = nowMs;
@@ -38,6 +41,7 @@ export class Backlog {
 
   /** `onDurable`: those have left the daemon too, and are not here. */
   behind(onDurable: number): number {
+    if (!this.#isUnderWayKnown) return this.#behind;
     return Math.max(0, this.#behind - Math.max(0, this.#came + onDurable - this.#underWay));
   }
 

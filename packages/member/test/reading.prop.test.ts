@@ -303,6 +303,13 @@ describe('what waits at the daemon', () => {
     expect(backlog.behind(0)).toBe(0);
   });
 
+  test('stays as it was told where the daemon could not say what was under way', () => {
+    const backlog = new Backlog();
+    backlog.answered({ ...answer, behind: 24 }, 0, 0);
+    for (let n = 0; n < 36; n++) backlog.came();
+    expect(backlog.behind(0)).toBe(24);
+  });
+
   test('is asked for again only behind a full window, and once a second', () => {
     const backlog = new Backlog();
     expect(backlog.isDue(64, 0, 5_000)).toBe(false);

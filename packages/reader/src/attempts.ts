@@ -65,12 +65,15 @@ export function chargeRefusal(
   charge(s, facts, { reason: 'refused', detail, copySeq }, handOver, nowMs, out);
 }
 
+/** So many wait for their next try that no other is tried: its failure could not be written down. */
+export const hasNoPlace = (s: MemberState): boolean => s.charges.size >= s.limits.refusedMax;
+
 /** Whether the entry may be tried now, as far as its own failures go; if not it is dealt with. */
 export function mayTry(s: MemberState, facts: EntryFacts, nowMs: number, out: Decision[]): boolean {
   if (isOfOlderEntry(s.charges.get(facts.entryId), facts)) s.charges.delete(facts.entryId);
   const known = s.charges.get(facts.entryId);
   if (known === undefined) {
-    if (s.charges.size < s.limits.refusedMax) return true;
+    if (!hasNoPlace(s)) return true;
     passOver(s, facts.storeSeq, 'behind-refusals');
     return false;
   }

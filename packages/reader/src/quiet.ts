@@ -1,23 +1,60 @@
-// When nothing more can be handed over to a member: the answer to its attach waits for that, and "no mail" rests on it.
+// When nothing more can be handed over to a member, and what waits then: the answer to its attach, on which "no mail" rests.
 import { isHeldBack } from './backlog.ts';
+import { type Desk, type Term, untilSeen } from './desk.ts';
 import { isReady } from './machine.ts';
 import type { MemberState } from './model.ts';
-import { isFull } from './window.ts';
+import type { EntryStore } from './ports.ts';
 
-/** More may be owed and its window has room, but too many of its entries have yet to leave the store. */
-export const awaitsRemovals = (s: MemberState): boolean =>
-  s.held.size >= s.limits.heldMax && !isFull(s) && (s.queue.length > 0 || !s.atEnd);
+/** Removals take some milliseconds. Where they stall, the answer still has to reach a member that is far away. */
+const REMOVALS_WAIT_MS = 300;
+
+/** Nothing is out and more may be owed, but too many of its entries have yet to leave the store. */
+const awaitsRemovals = (s: MemberState): boolean =>
+  s.openEntries === 0 && isOverloaded(s) && (s.queue.length > 0 || !s.atEnd);
+
+const isOverloaded = (s: MemberState): boolean => s.held.size >= s.limits.heldMax;
+
+/** Never tried, for lack of a place among the refused. */
+const behindRefusals = (s: MemberState): number => s.passedOver.get('behind-refusals') ?? 0;
 
 const isQuiet = (s: MemberState): boolean =>
   s.issuing === 0 &&
   s.reading === undefined &&
   s.holds === 0 &&
   !isReady(s) &&
-  !awaitsRemovals(s) &&
-  (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
+  (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s) || isOverloaded(s));
 
 /** How many copies are out; `undefined`: more are about to follow. */
-export function outWhenQuiet(s: MemberState): number | 'cannot-tell' | undefined {
+function outIfQuiet(s: MemberState): number | 'cannot-tell' | undefined {
   if (!isQuiet(s)) return undefined;
-  return s.retryAtMs === undefined ? s.byCopy.size : 'cannot-tell';
+  const isHeldUp = awaitsRemovals(s) || (s.openEntries === 0 && behindRefusals(s) > 0);
+  return s.retryAtMs !== undefined || isHeldUp ? 'cannot-tell' : s.byCopy.size;
+}
+
+/** The same once none is about to follow; `undefined`: not by the deadline. */
+export async function outWhenQuiet(
+  term: Term,
+  desk: Desk,
+  deadlineMs: number,
+): Promise<number | 'cannot-tell' | undefined> {
+  const out = await untilSeen(term, desk, outIfQuiet, deadlineMs);
+  if (out !== 'cannot-tell' || !awaitsRemovals(desk.state)) return out;
+  const afterRemovals = (s: MemberState) => (awaitsRemovals(s) ? undefined : outIfQuiet(s));
+  const untilMs = Math.min(deadlineMs, term.nowMs() + REMOVALS_WAIT_MS);
+  return (await untilSeen(term, desk, afterRemovals, untilMs)) ?? out;
+}
+
+/** Entries that wait behind those that are handed over. It may be short, but is 0 only where that is known. */
+export async function countBehind(store: EntryStore, s: MemberState): Promise<number> {
+  const seen = (): number => s.queue.length + s.issuing + behindRefusals(s);
+  if (s.atEnd) return seen();
+  const stored = await store.count(s.member);
+  if (s.atEnd) return seen(); // by now
+  if (stored.kind !== 'done') return Math.max(seen(), 1);
+  let notWaiting = s.byCopy.size - behindRefusals(s);
+  for (const n of s.passedOver.values()) notWaiting += n;
+  const atMost = stored.value - notWaiting;
+  // An entry that has left the store is held until that is answered.
+  const leaving = s.held.size - s.openEntries;
+  return Math.max(seen(), atMost - leaving, Math.min(atMost, 1));
 }

@@ -6,14 +6,13 @@ import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
 import type { Amount } from './leaving.ts';
 import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
 import type { ReaderPorts, StoreRefusal } from './ports.ts';
-import { awaitsRemovals, outWhenQuiet } from './quiet.ts';
+import { countBehind, outWhenQuiet } from './quiet.ts';
 import type { Verdict } from './release-policy.ts';
 import { findEntry, type Released, release } from './releasing.ts';
 import { type ReaderSettings, settingsOf } from './settings.ts';
 import { conditionOf, type ReaderCondition, type ReaderStatus, statusOf } from './status.ts';
 import { ReaderTerm } from './term.ts';
 import {
-  countBehind,
   countPending,
   type Disposing,
   disposeOf,
@@ -215,7 +214,8 @@ export class Reader {
   /**
    * Waits until nothing more can be handed over to an attached member at this moment (its store
    * is read to the end, or its window is full), and answers how many copies wait for it.
-   * `cannot-tell`: more may be owed, once its store can be read or has let confirmed entries go, or its rights are known again.
+   * `cannot-tell`: more may be owed, once its store can be read or has let confirmed entries go, its rights are known again,
+   * or there is a place among its refused entries.
    */
   async whenHandedOver(
     member: LifecycleKey,
@@ -224,21 +224,19 @@ export class Reader {
     const term = this.#serving();
     if (term === undefined) return refused('not-started');
     const desk = term.desks.get(member);
-    const out = desk && (await untilSeen(term, desk, outWhenQuiet, term.nowMs() + waitMs));
-    if (out !== undefined) return done(out);
-    // It is attached all the same, and gets the rest when the store has made room.
-    const state = this.#serving()?.desks.get(member)?.state;
-    const isHeldUp = state !== undefined && awaitsRemovals(state);
-    return isHeldUp ? done('cannot-tell') : unknown('what waits was not handed over in time');
+    const out = desk && (await outWhenQuiet(term, desk, term.nowMs() + waitMs));
+    return out === undefined ? unknown('what waits was not handed over in time') : done(out);
   }
 
   /**
    * How many entries wait for an attached member behind those that are handed over. Where its store
    * is not read to the end it is counted, and what may turn out to be unreadable is among them.
+   * Where that count fails it is at least 1.
    */
   async behind(member: LifecycleKey): Promise<Outcome<number, ReaderRefusal>> {
     const state = this.#serving()?.desks.get(member)?.state;
-    return state === undefined ? refused('not-started') : countBehind(this.#ports.store, state);
+    if (state === undefined) return refused('not-started');
+    return done(await countBehind(this.#ports.store, state));
   }
 
   /**

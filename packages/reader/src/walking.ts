@@ -1,10 +1,11 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
+import { hasNoPlace } from './attempts.ts';
 import { add } from './counters.ts';
 import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
-import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
-import type { EntryStore, StorePage, StoreRefusal } from './ports.ts';
+import type { EntryFacts, StoredEntry } from './model.ts';
+import type { StorePage, StoreRefusal } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
 import { factsOf, isFull } from './window.ts';
 
@@ -135,22 +136,6 @@ export async function countPending(
   return done({ ...counts, deferred, withheld, disposing, attempts, oldestAgeMs });
 }
 
-/** Entries that wait behind those that are handed over. */
-export async function countBehind(
-  store: EntryStore,
-  state: MemberState,
-): Promise<Outcome<number, StoreRefusal>> {
-  const inMemory = (): number => state.queue.length + state.issuing;
-  if (state.atEnd) return done(inMemory());
-  const stored = await store.count(state.member);
-  if (stored.kind !== 'done') return stored;
-  if (state.atEnd) return done(inMemory()); // by now
-  let known = state.held.size - state.issuing;
-  for (const n of state.passedOver.values()) known += n;
-  // It is short of those that have left the store and are held until that is answered.
-  return done(Math.max(inMemory(), stored.value - known));
-}
-
 export type EntryState =
   | { readonly kind: 'confirmed' }
   /** Without a reason its turn comes at once. */
@@ -183,6 +168,7 @@ export function stateOf(term: Term, e: EntryFacts): EntryState {
   if (charge !== undefined)
     return { kind: 'deferred', reason: charge.reason, attempts: charge.attempts };
   if (desk?.state.attachment !== 'attached') return { kind: 'pending', reason: 'recipient-away' };
+  if (hasNoPlace(desk.state)) return { kind: 'deferred', reason: 'behind-refusals' };
   return isFull(desk.state) ? { kind: 'pending', reason: 'recipient-full' } : state;
 }
 

@@ -418,30 +418,6 @@ test.each(['its rights are not proved current', 'its store cannot be read'])(
   },
 );
 
-test.each([
-  ['in time', 10_000, 64],
-  ['too late', 500, 'cannot-tell'],
-])(
-  'who waits for the hand-over is not told of an empty window while confirmed entries leave %s',
-  async (_, waitMs, told) => {
-    const { w, bob } = await world();
-    w.mayLeave = () => false;
-    for (let n = 0; n < 400; n++) w.post(bob);
-    await attach(w, bob);
-    for (let confirmed = 0; confirmed < tokens(w, bob).length; await w.time.settle()) {
-      const mine = tokens(w, bob).slice(confirmed);
-      confirmed += mine.length;
-      w.direct.confirm(bob, mine);
-    }
-    expect(tokens(w, bob).length).toBeLessThan(400 - 64);
-    const answer = w.reader.whenHandedOver(bob, waitMs);
-    await w.time.advance(1_000);
-    w.mayLeave = () => true;
-    await w.time.advance(10_000);
-    expect(await answer).toEqual(done(told));
-  },
-);
-
 test('a pull that waits brings what comes, however long ago it was heard, also when the daemon is another one', async () => {
   const { w, bob } = await world();
   w.looksAtDurables = true;

@@ -1,0 +1,93 @@
+// What the answer to an attach is made of, while entries wait that neither the window nor the rights hold back.
+import { done, unknown } from '@plane3/protocol';
+import { beforeEach, expect, test } from 'vitest';
+import { World } from './world.ts';
+
+let w: World;
+let bob: string;
+beforeEach(async () => {
+  w = new World({ ackWaitMs: 600_000 });
+  await w.boot();
+  bob = w.member('bob');
+});
+
+async function attachWith(entries: number): Promise<void> {
+  for (let n = 0; n < entries; n++) w.post(bob);
+  void w.reader.attach(bob, { mode: 'direct', forMs: 600_000, window: 64, bytes: 1 << 20 });
+  await w.time.settle();
+}
+
+/** Of 400 entries 256 are handed over, and none that is confirmed leaves the store. */
+async function stallRemovals(out: number): Promise<void> {
+  w.mayLeave = () => false;
+  await attachWith(400);
+  for (let confirmed = 0; confirmed < 256 - out; await w.time.settle()) {
+    const tokens = w.direct.of(bob).map((f) => f.token);
+    w.direct.confirm(bob, tokens.slice(confirmed, 256 - out));
+    confirmed = Math.min(tokens.length, 256 - out);
+  }
+  expect(w.direct.of(bob)).toHaveLength(256);
+}
+
+/** `undefined`: there is no answer after `withinMs`, though its caller would wait much longer. */
+async function toldWithin(withinMs: number) {
+  let told: unknown;
+  void w.reader.whenHandedOver(bob, 10_000).then((o) => {
+    told = o;
+  });
+  await w.time.advance(withinMs);
+  return told;
+}
+
+test.each([1, 36, 64])('%i copies that are out are told at once behind removals', async (out) => {
+  await stallRemovals(out);
+  expect(await toldWithin(0)).toEqual(done(out));
+  expect(await w.reader.behind(bob)).toEqual(done(144));
+});
+
+test('an empty window is not told: the answer waits for the removals', async () => {
+  await stallRemovals(0);
+  const answer = w.reader.whenHandedOver(bob, 10_000);
+  await w.time.advance(10);
+  w.mayLeave = () => true;
+  w.reader.progressed();
+  await w.time.advance(10_000);
+  expect(await answer).toEqual(done(64));
+});
+
+test('where they take long it says soon that nobody can tell: it has a way to go', async () => {
+  await stallRemovals(0);
+  expect(await toldWithin(500)).toEqual(done('cannot-tell'));
+});
+
+test.each([
+  ['is short of those whose removal is not answered', done(144 + 36)],
+  ['fails', unknown('lost')],
+])('something is behind where the count of the store %s', async (_, counted) => {
+  const read = w.store.read.bind(w.store);
+  w.store.read = (member, fromSeq, max) =>
+    fromSeq > 256 ? new Promise(() => {}) : read(member, fromSeq, { ...max, entries: 64 });
+  await stallRemovals(36);
+  w.store.count = async () => counted;
+  expect(await w.reader.behind(bob)).toEqual(done(1));
+});
+
+test('entries that wait for a place among the refused are no "no mail", are counted, and explained', async () => {
+  await attachWith(1_200);
+  for (let refused = 0; refused < w.direct.of(bob).length; await w.time.settle()) {
+    const frames = w.direct.of(bob).slice(refused);
+    refused += frames.length;
+    const refusals = frames.map(({ token }) => ({ token, refuse: 'no' }));
+    w.direct.say(bob, Buffer.from(JSON.stringify(refusals)));
+  }
+  const last = w.post(bob);
+  const neverShown = 1_201 - w.direct.of(bob).length;
+  expect(neverShown).toBeGreaterThan(100);
+  expect(await toldWithin(0)).toEqual(done('cannot-tell'));
+  expect(await w.reader.behind(bob)).toEqual(done(neverShown));
+  const asked = w.reader.explain(bob, (e) => e.entryId === last.entryId);
+  await w.time.settle();
+  expect(await asked).toMatchObject({
+    value: { state: { kind: 'deferred', reason: 'behind-refusals' } },
+  });
+});
