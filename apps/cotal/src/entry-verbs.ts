@@ -98,17 +98,19 @@ export async function deadLetterShow(mesh: MeshContext, id: number): Promise<voi
   if (letter === undefined) throw new Plane3Error('not-found', { detail: `dead letter ${id}` });
   const body = Buffer.concat(parts);
   const json = parseJson(body);
+  // Parsing rounds large numbers and drops repeated keys, which may be why it was put aside.
+  const isExact = json.ok && body.equals(Buffer.from(JSON.stringify(json.value)));
   const value = {
     ...shown(letter),
     body: json.ok ? json.value : null,
-    body_base64: json.ok ? null : body.toString('base64'),
+    body_base64: isExact ? null : body.toString('base64'),
   };
   const facts = Object.entries(shown(letter)).filter(([, v]) => v !== null);
   mesh.out.data(value, () =>
     [
       ...facts.map(([k, v]) => `${k.padEnd(9)} ${printable(String(v))}`),
       '',
-      json.ok ? printable(JSON.stringify(json.value, undefined, 2)) : printable(body.toString()),
+      printable(body.toString()),
     ].join('\n'),
   );
 }
@@ -135,6 +137,7 @@ export async function onDeadLetters(
     const results = named.map((id) => {
       const letter = known.get(id);
       if (letter === undefined) return { id, result: 'not-found' };
+      if (act === 'retry' && letter.kind === 'post') return { id, result: 'no-entry' };
       const { member = 'nobody', channel = '', seq } = letter;
       return { id, result: `would-${act}`, detail: `${member} ${channel} ${seq}` };
     });

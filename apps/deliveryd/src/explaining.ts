@@ -48,6 +48,8 @@ export interface ExplainerParts {
 }
 
 const why = (state: string, detail: string): Why => ({ state, detail });
+const noMember = (now: string): Why =>
+  why('not-a-member', `${now}; it may have been one before: ended memberships are forgotten`);
 const RETIRED = why('not-a-member', 'it is retired: whatever still waited for it is disposed of');
 
 /**
@@ -184,7 +186,7 @@ export class Explainer {
   #ofMembership(lifecycle: Lifecycle, { channel, seq, incarnation }: Place): Why {
     const member = lifecycleKey(lifecycle);
     const row = this.#p.registry.membershipOf(member, channel);
-    if (row === undefined) return why('not-a-member', 'it was no durable member of the channel');
+    if (row === undefined) return noMember('it is no durable member of the channel');
     const isCurrent = row.state === 'active' || row.state === 'joining';
     const { joinCursor } = row.past.find((i) => i.incarnation === incarnation) ?? row;
     if (isCurrent && seq > joinCursor)
@@ -197,7 +199,7 @@ export class Explainer {
       (i) => i.joinCursor < seq && i.leaveCursor !== undefined && seq <= i.leaveCursor,
     );
     if (past !== undefined) return why('left', 'posted during a membership that has ended');
-    if (isCurrent) return why('not-a-member', `it is a durable member from ${joinCursor} on`);
+    if (isCurrent) return noMember(`it is a durable member from ${joinCursor} on`);
     const until = row.leaveCursor ?? 'its leave';
     return why('not-a-member', `it was last a durable member from ${row.joinCursor} to ${until}`);
   }
@@ -207,13 +209,18 @@ export class Explainer {
     const { gaps, registry } = this.#p;
     const member = lifecycleKey(lifecycle);
     const concerned = [...registry.earlierOf(lifecycle), ...registry.membershipsOf(lifecycle)];
-    const reason = gaps.lossOf(
+    const gap = gaps.lossOf(
       member,
       concerned.filter((m) => m.incarnation === at.incarnation),
       at,
     );
-    if (reason !== undefined)
-      return { ...why('lost', 'it was not stored for the member, which is told so'), reason };
+    if (gap !== undefined) {
+      const detail =
+        gap.from === gap.to
+          ? 'it was not stored for the member, which is told so'
+          : `the member is told of lost posts from ${gap.from} to ${gap.to}: it is one of them, or ${ways}`;
+      return { ...why('lost', detail), reason: gap.reason };
+    }
     const lost = ', or it was never stored and the member has acknowledged the gap';
     return why('gone', gaps.hasRowOf(member) ? ways + lost : ways);
   }

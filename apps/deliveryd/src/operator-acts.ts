@@ -1,7 +1,9 @@
 import type { DeliveryHandlers, HandlerContext, HandlerResult } from '@plane3/endpoint';
 import {
+  done,
   isChannel,
   type LifecycleKey,
+  type Outcome,
   parseEntryId,
   parseLifecycle,
   parsePrincipal,
@@ -25,6 +27,8 @@ export interface OperatorActParts
   readonly log: Logger;
 }
 
+const UNREAD = no('unavailable', 'the dead letters cannot be read');
+
 /** What an operator does with single entries: looks, explains, releases, retries, drops. */
 export function operatorActs(p: OperatorActParts): DeliveryHandlers {
   const explainer = new Explainer(p);
@@ -33,16 +37,17 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
     ...pausing({ ...p, lifecyclesOf: (asked) => lifecyclesOf(p, asked) }),
     'dead-letters': async (_, a) => {
       if (a.id !== undefined) return oneLetter(p, a.id, a.from ?? 0);
-      const members = a.member === undefined ? undefined : lifecyclesOf(p, a.member);
+      const members = a.member === undefined ? undefined : await ownersOf(p, a.member);
+      if (members !== undefined && members.kind !== 'done') return UNREAD;
       const listed = await p.letters.list(
         {
-          ...(members === undefined ? {} : { members }),
+          ...(members === undefined ? {} : { members: members.value }),
           ...(a.reason === undefined ? {} : { reason: a.reason }),
         },
         a.after ?? 0,
         a.max ?? LETTERS_MAX,
       );
-      if (listed.kind !== 'done') return no('unavailable', 'the dead letters cannot be read');
+      if (listed.kind !== 'done') return UNREAD;
       return yes({ ...listed.value, asOf: Date.now() });
     },
     'dead-letter-retry': (c, a) => onLetters(p, c, a, 'retry'),
@@ -82,7 +87,7 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
 
 async function oneLetter(p: OperatorActParts, id: number, from: number) {
   const found = await p.letters.find(id);
-  if (found.kind !== 'done') return no('unavailable', 'the dead letters cannot be read');
+  if (found.kind !== 'done') return UNREAD;
   if (found.value === undefined) return no('not-found', `no dead letter ${id}`);
   const { facts, body } = found.value;
   const slice = Buffer.from(body.subarray(from, from + BODY_SLICE_MAX)).toString('base64');
@@ -138,6 +143,15 @@ function lifecyclesOf(p: OperatorActParts, asked: string): LifecycleKey[] {
   const head = `${principalId(principal)}.`;
   const keys = [...p.rights.view.entries()].map(([key]) => key).filter((k) => k.startsWith(head));
   return keys.sort((a, b) => Number(p.rights.isLive(a)) - Number(p.rights.isLive(b)));
+}
+
+/** One lifecycle, or every one of a principal that has dead letters, whatever became of its rights row. */
+async function ownersOf(p: OperatorActParts, asked: string): Promise<Outcome<LifecycleKey[]>> {
+  if (parseLifecycle(asked) !== undefined) return done([asked]);
+  const all = await p.letters.members();
+  return all.kind === 'done'
+    ? done([...all.value].filter((k) => k.slice(0, k.lastIndexOf('.')) === asked))
+    : all;
 }
 
 function resultOf(r: Released): { result: string; reason?: string; handOver?: number } {

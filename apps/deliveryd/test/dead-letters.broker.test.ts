@@ -1,9 +1,9 @@
 import type { DeadLetterFacts } from '@plane3/endpoint';
-import { JetStreamApi, Publisher } from '@plane3/link';
+import { Bucket, JetStreamApi, Publisher } from '@plane3/link';
 import { HEADER, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { entriesOf } from './behind.ts';
+import { editRights, entriesOf } from './behind.ts';
 import type { ForeignAgent } from './foreign-agent.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, World } from './world.ts';
@@ -217,4 +217,32 @@ test('a letter waits while another post has its id, as where the channel stream 
   const { results } = await world.ask('dead-letter-retry', { ids: [id, seq] });
   expect(results.map((r) => r.result)).toEqual(['retried', 'leaving']);
   expect(await idsOf(agent)).toEqual([seq]);
+});
+
+test('a letter that its member may not read now stays one: in the store it would take the room of what it may', async () => {
+  const [agent] = await refusing('m22', 'bad');
+  await expect.poll(() => entriesOf(world, agent)).toBe(0);
+  const ids = await idsOf(agent);
+  const retriedWith = async (read: string[]) => {
+    await world.settled(must(await world.agents.set(agent.lifecycle, { read })).revision);
+    return (await world.ask('dead-letter-retry', { ids })).results;
+  };
+  expect(await retriedWith(['talk'])).toMatchObject([{ result: 'withheld', detail: 'no-right' }]);
+  await world.settled(await editRights(world, agent, ['team', 'talk']));
+  const { results } = await world.ask('dead-letter-retry', { ids });
+  expect(results).toMatchObject([{ result: 'withheld', detail: 'over-ceiling' }]);
+  expect([await entriesOf(world, agent), await idsOf(agent)]).toEqual([0, ids]);
+  expect(await retriedWith(['team'])).toMatchObject([{ result: 'retried' }]);
+  expect(await entriesOf(world, agent)).toBe(1);
+});
+
+// Last: the daemon is degraded afterwards.
+test('the letters of a member whose rights row is unreadable are listed by its name: a retirement would take them', async () => {
+  const [agent] = await refusing('m23', 'bad');
+  await refusing('m230', 'bad');
+  const bucket = new Bucket(await world.links.get('operator-vault'), undefined, NAMES.buckets.acl);
+  const key = lifecycleKey(agent.lifecycle);
+  must(await bucket.put(key, Buffer.from('garbage'), must(await bucket.get(key))?.revision));
+  await expect.poll(async () => JSON.stringify(await world.ask('status', {}))).toContain(key);
+  expect(await lettersOf(agent)).toMatchObject([{ member: 'local.m23' }]);
 });

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { runProgram } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { World } from './world.ts';
+import { NAMES, World } from './world.ts';
 
 const COTAL = fileURLToPath(new URL('../../cotal/bundle/main.js', import.meta.url));
 
@@ -67,4 +67,20 @@ test('S23 dead letters and single entries on the command line: looked at, explai
   expect((await cotal('hold', 'nobody')).code).toBe(2);
   expect((await cotal('backup', '/dev/null/x')).code).toBe(9);
   expect((await cotal('release', 'nonsense')).code).not.toBe(0);
+});
+
+test('a post that was put aside is shown as it was written, and a dry run does not promise to retry it', async () => {
+  const { link } = await world.foreign(await world.agent('odd'));
+  const body = '{"n":12345678901234567891,"m":1e999,"m":2}';
+  link.publish(`${NAMES.prefix}.chat.local.odd.team`, Buffer.from(body));
+  const listed = async () => JSON.parse((await cotal('dead-letters', '--json')).stdout);
+  await expect.poll(listed).toMatchObject([{ kind: 'post' }]);
+  const id = String((await listed())[0].id);
+  expect((await cotal('dead-letters', 'show', id)).stdout).toContain(body);
+  const shown = JSON.parse((await cotal('dead-letters', 'show', id, '--json')).stdout);
+  expect(shown).toMatchObject({ body: { m: 2 }, body_base64: btoa(body) });
+  for (const how of [['--dry-run'], []]) {
+    const { code, stdout } = await cotal('dead-letters', 'retry', id, '--json', ...how);
+    expect([code, JSON.parse(stdout)]).toMatchObject([1, [{ result: 'no-entry' }]]);
+  }
 });

@@ -77,15 +77,25 @@ function explained({ rights, ...others }: Record<string, object>) {
   return new Explainer(parts as unknown as ExplainerParts).explain(BOB, 'lobby', 7);
 }
 
+const DURABLE = { classOf: () => 'durable' };
 const LEFT = { state: 'left', joinCursor: 2, leaveCursor: 5, past: [] };
 
 test.each([
   ['may have had a copy', 'live-only', { rights: { mayRead: () => false } }],
+  ['may have been one before', 'not-a-member', { classes: DURABLE }],
+  [
+    'may have been one before',
+    'not-a-member',
+    {
+      classes: DURABLE,
+      registry: { membershipOf: () => ({ state: 'active', joinCursor: 8, past: [] }) },
+    },
+  ],
   ['is retired', 'not-a-member', { rights: { rowOf: () => ({ retiredAt: 1 }) } }],
   [
     'was last a durable member from 2 to 5',
     'not-a-member',
-    { classes: { classOf: () => 'durable' }, registry: { membershipOf: () => LEFT } },
+    { classes: DURABLE, registry: { membershipOf: () => LEFT } },
   ],
 ])('now is not taken for then, nor then for now: it %s', async (words, state, parts) => {
   expect(await explained(parts)).toMatchObject({
@@ -104,14 +114,18 @@ test.each([
   ['live', undefined],
   ['durable', { state: 'active', joinCursor: 0, past: [] }],
 ])('what may never have been stored is not called confirmed, on a %s channel', async (is, row) => {
-  const told = (loss: string | undefined, hasRow: boolean) =>
+  const told = (loss: object | undefined, hasRow: boolean) =>
     explained({
       classes: { classOf: () => is },
       registry: { membershipOf: () => row, membershipsOf: () => [], earlierOf: () => [] },
       gaps: { lossOf: () => loss, hasRowOf: () => hasRow },
     });
-  expect(await told('store-limit', true)).toMatchObject({
-    value: { state: 'lost', reason: 'store-limit' },
+  expect(await told({ reason: 'store-limit', from: 7, to: 7 }, true)).toMatchObject({
+    value: { state: 'lost', reason: 'store-limit', detail: expect.not.stringMatching('confirmed') },
+  });
+  // A gap that was merged has posts between its ends that came.
+  expect(await told({ reason: 'too-large', from: 6, to: 8 }, true)).toMatchObject({
+    value: { state: 'lost', detail: expect.stringMatching(/6 to 8.*confirmed/) },
   });
   expect(await told(undefined, true)).toMatchObject({
     value: { state: 'gone', detail: expect.stringContaining('gap') },

@@ -165,16 +165,16 @@ export class GapLedger implements LossNotes {
     return gaps;
   }
 
-  /** Why the member has no copy of that post, as it is told; asking shows it nothing. */
+  /** The gap that the post lies in, as the member is told; asking shows it nothing. Not all of a gap's posts need be lost. */
   lossOf(
     member: LifecycleKey,
     memberships: readonly Concerned[],
     at: { readonly channel: string; readonly seq: number },
-  ): string | undefined {
+  ): { readonly reason: string; readonly from: number; readonly to: number } | undefined {
     const gap = this.#open(member, memberships).find(
       (o) => o.channel === at.channel && o.from <= at.seq && at.seq <= o.notice.to,
     );
-    return gap?.notice.reason;
+    return gap && { reason: gap.notice.reason, from: gap.from, to: gap.notice.to };
   }
 
   /** How many `gapsOf` would tell. A number shows nobody anything: it makes none acknowledgeable. */

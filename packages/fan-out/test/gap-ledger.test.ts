@@ -131,7 +131,10 @@ describe('the book of lost posts', () => {
       l.gapsOf(BOB, team);
       await l.acknowledge(BOB, team, 12);
       await note(l, loss({ from: seq, to: seq }));
-      expect(l.lossOf(BOB, team, { channel: 'team', seq })).toBe('evicted');
+      expect(l.lossOf(BOB, team, { channel: 'team', seq })).toMatchObject({
+        reason: 'evicted',
+        to: seq,
+      });
     }
   });
 
