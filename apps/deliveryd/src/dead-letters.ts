@@ -36,7 +36,6 @@ const PAGE = { entries: 128, bytes: 1 << 20 };
 const PAGES_MAX = 32;
 /** Of a body, in one answer; in base64 it stays below what a broker takes by default. */
 export const BODY_SLICE_MAX = 512 << 10;
-const LACKS_RIGHT: ReadonlySet<string> = new Set(['no-right', 'over-ceiling']);
 
 export interface LetterFilter {
   /** Lifecycles; absent: everybody's letters, and posts that became nobody's copy. */
@@ -304,7 +303,7 @@ export class DeadLetterBook {
     if (there.value?.state.kind === 'dead-lettered') return done({ id, result: 'leaving' });
     if (there.value === undefined) {
       // It could not be confirmed, and would take the room of posts that may be read (ADR 134). A write in doubt is finished.
-      if (verdict.kind === 'refuse' && LACKS_RIGHT.has(verdict.reason) && !this.#writing.has(id))
+      if (verdict.kind === 'refuse' && !this.#writing.has(id))
         return done({ id, result: 'withheld', detail: verdict.reason });
       // After a power cut. Its entry could not leave the store, and another post may be given its id.
       const cursor = this.#p.cursor();

@@ -71,10 +71,11 @@ export function operatorActs(p: OperatorActParts): DeliveryHandlers {
       const unknown = await late.unlessKnown(c, a.member, hasRow, nobody);
       let key = lifecyclesOf(p, a.member).at(-1);
       if (key === undefined || !p.rights.isLive(key)) {
-        // Entries wait for a lifecycle whose row is missing or unreadable.
-        const stored = await p.entries.members();
-        if (stored.kind !== 'done') return no('unavailable', 'a store did not answer');
-        const own = [...stored.value.keys()].filter((k) => k.startsWith(`${a.member}.`));
+        // Entries and letters wait for a lifecycle whose row is missing or unreadable.
+        const [stored, dead] = await Promise.all([p.entries.members(), p.letters.members()]);
+        if (stored.kind !== 'done' || dead.kind !== 'done')
+          return no('unavailable', 'a store did not answer');
+        const own = [...stored.value.keys(), ...dead.value].filter(isLifeOf(a.member));
         key = own.find((k) => p.rights.rowOf(k) === undefined) ?? key;
       }
       const lifecycle = key === undefined ? undefined : parseLifecycle(key);
@@ -149,10 +150,13 @@ function lifecyclesOf(p: OperatorActParts, asked: string): LifecycleKey[] {
 async function ownersOf(p: OperatorActParts, asked: string): Promise<Outcome<LifecycleKey[]>> {
   if (parseLifecycle(asked) !== undefined) return done([asked]);
   const all = await p.letters.members();
-  return all.kind === 'done'
-    ? done([...all.value].filter((k) => k.slice(0, k.lastIndexOf('.')) === asked))
-    : all;
+  return all.kind === 'done' ? done([...all.value].filter(isLifeOf(asked))) : all;
 }
+
+const isLifeOf =
+  (principal: string) =>
+  (key: LifecycleKey): boolean =>
+    key.slice(0, key.lastIndexOf('.')) === principal;
 
 function resultOf(r: Released): { result: string; reason?: string; handOver?: number } {
   if (r.kind === 'handed-over') return { result: r.kind, handOver: r.handOver };

@@ -231,18 +231,26 @@ test('a letter that its member may not read now stays one: in the store it would
   await world.settled(await editRights(world, agent, ['team', 'talk']));
   const { results } = await world.ask('dead-letter-retry', { ids });
   expect(results).toMatchObject([{ result: 'withheld', detail: 'over-ceiling' }]);
+  // The rule answers a pause before it looks at rights.
+  await world.ask('hold', { member: 'local.m22' });
+  expect(await retriedWith(['talk'])).toMatchObject([{ result: 'withheld', detail: 'on-hold' }]);
+  await world.ask('resume', { member: 'local.m22' });
   expect([await entriesOf(world, agent), await idsOf(agent)]).toEqual([0, ids]);
   expect(await retriedWith(['team'])).toMatchObject([{ result: 'retried' }]);
   expect(await entriesOf(world, agent)).toBe(1);
 });
 
 // Last: the daemon is degraded afterwards.
-test('the letters of a member whose rights row is unreadable are listed by its name: a retirement would take them', async () => {
-  const [agent] = await refusing('m23', 'bad');
+test('the letters of a member whose rights row is unreadable are listed and explained by its name: a retirement would take them', async () => {
   await refusing('m230', 'bad');
+  const [agent] = await refusing('m23', 'bad');
+  await expect.poll(() => entriesOf(world, agent)).toBe(0);
   const bucket = new Bucket(await world.links.get('operator-vault'), undefined, NAMES.buckets.acl);
   const key = lifecycleKey(agent.lifecycle);
   must(await bucket.put(key, Buffer.from('garbage'), must(await bucket.get(key))?.revision));
   await expect.poll(async () => JSON.stringify(await world.ask('status', {}))).toContain(key);
-  expect(await lettersOf(agent)).toMatchObject([{ member: 'local.m23' }]);
+  const [{ id, seq } = { id: 0, seq: 0 }] = await lettersOf(agent);
+  expect(await idsOf(agent)).toEqual([id]);
+  const why = await world.ask('explain', { member: 'local.m23', channel: 'team', seq });
+  expect(why).toMatchObject({ state: 'dead-lettered', letter: id });
 });

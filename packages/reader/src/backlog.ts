@@ -119,8 +119,9 @@ export const isHeldBack = (s: MemberState): boolean => isLaden(s) && !s.readsOn;
 /** Asks for more where there is room for more; at most one read is under way. */
 export function wantRead(s: MemberState, out: Decision[]): void {
   if (s.attachment !== 'attached' || s.holds > 0 || s.stalled) return;
-  if (s.atEnd || s.reading !== undefined || s.held.size >= s.limits.heldMax || isHeldBack(s))
-    return;
+  if (s.atEnd || s.reading !== undefined || isHeldBack(s)) return;
+  // Nothing more is handed over then, but whether anything waits has to be known.
+  if (s.held.size >= s.limits.heldMax && s.queue.length > 0) return;
   if (s.queue.length * 2 >= s.limits.queueEntries || s.queueBytes * 2 >= s.limits.queueBytes)
     return;
   s.reading = ++s.readCount;

@@ -1,18 +1,18 @@
 // When nothing more can be handed over to a member, and what waits then: the answer to its attach, on which "no mail" rests.
+import type { LifecycleKey } from '@plane3/protocol';
 import { isHeldBack } from './backlog.ts';
 import { type Desk, type Term, untilSeen } from './desk.ts';
 import { isReady } from './machine.ts';
 import type { MemberState } from './model.ts';
-import type { EntryStore } from './ports.ts';
 
 /** Removals take some milliseconds. Where they stall, the answer still has to reach a member that is far away. */
 const REMOVALS_WAIT_MS = 300;
+/** Half of what our client gives an attach: without that answer it takes no direct copy. */
+const COUNT_WAIT_MS = 1_000;
 
-/** Nothing is out and more may be owed, but too many of its entries have yet to leave the store. */
+/** Nothing is out and more waits, but too many of its entries have yet to leave the store. */
 const awaitsRemovals = (s: MemberState): boolean =>
-  s.openEntries === 0 && isOverloaded(s) && (s.queue.length > 0 || !s.atEnd);
-
-const isOverloaded = (s: MemberState): boolean => s.held.size >= s.limits.heldMax;
+  s.openEntries === 0 && s.held.size >= s.limits.heldMax && s.queue.length > 0;
 
 /** Never tried, for lack of a place among the refused. */
 const behindRefusals = (s: MemberState): number => s.passedOver.get('behind-refusals') ?? 0;
@@ -22,7 +22,7 @@ const isQuiet = (s: MemberState): boolean =>
   s.reading === undefined &&
   s.holds === 0 &&
   !isReady(s) &&
-  (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s) || isOverloaded(s));
+  (s.queue.length > 0 || s.atEnd || s.retryAtMs !== undefined || isHeldBack(s));
 
 /** How many copies are out; `undefined`: more are about to follow. */
 function outIfQuiet(s: MemberState): number | 'cannot-tell' | undefined {
@@ -45,16 +45,25 @@ export async function outWhenQuiet(
 }
 
 /** Entries that wait behind those that are handed over. It may be short, but is 0 only where that is known. */
-export async function countBehind(store: EntryStore, s: MemberState): Promise<number> {
+export async function countBehind(term: Term, s: MemberState): Promise<number> {
   const seen = (): number => s.queue.length + s.issuing + behindRefusals(s);
   if (s.atEnd) return seen();
-  const stored = await store.count(s.member);
+  const stored = await countInTime(term, s.member);
   if (s.atEnd) return seen(); // by now
-  if (stored.kind !== 'done') return Math.max(seen(), 1);
+  if (stored === undefined) return Math.max(seen(), 1);
   let notWaiting = s.byCopy.size - behindRefusals(s);
   for (const n of s.passedOver.values()) notWaiting += n;
-  const atMost = stored.value - notWaiting;
+  const atMost = stored - notWaiting;
   // An entry that has left the store is held until that is answered.
   const leaving = s.held.size - s.openEntries;
   return Math.max(seen(), atMost - leaving, Math.min(atMost, 1));
+}
+
+async function countInTime({ ports }: Term, member: LifecycleKey): Promise<number | undefined> {
+  let cancel = (): void => undefined;
+  const late = new Promise<undefined>((resolve) => {
+    cancel = ports.timers.after(COUNT_WAIT_MS, () => resolve(undefined));
+  });
+  const counted = await Promise.race([ports.store.count(member), late]).finally(cancel);
+  return counted?.kind === 'done' ? counted.value : undefined;
 }

@@ -231,12 +231,12 @@ export class Reader {
   /**
    * How many entries wait for an attached member behind those that are handed over. Where its store
    * is not read to the end it is counted, and what may turn out to be unreadable is among them.
-   * Where that count fails it is at least 1.
+   * Where that count fails, or takes over a second, it is at least 1.
    */
   async behind(member: LifecycleKey): Promise<Outcome<number, ReaderRefusal>> {
-    const state = this.#serving()?.desks.get(member)?.state;
-    if (state === undefined) return refused('not-started');
-    return done(await countBehind(this.#ports.store, state));
+    const term = this.#serving();
+    const state = term?.desks.get(member)?.state;
+    return term && state ? done(await countBehind(term, state)) : refused('not-started');
   }
 
   /**

@@ -17,10 +17,10 @@ async function attachWith(entries: number): Promise<void> {
   await w.time.settle();
 }
 
-/** Of 400 entries 256 are handed over, and none that is confirmed leaves the store. */
-async function stallRemovals(out: number): Promise<void> {
+/** Of the entries 256 are handed over, and none that is confirmed leaves the store. */
+async function stallRemovals(out: number, entries = 400): Promise<void> {
   w.mayLeave = () => false;
-  await attachWith(400);
+  await attachWith(entries);
   for (let confirmed = 0; confirmed < 256 - out; await w.time.settle()) {
     const tokens = w.direct.of(bob).map((f) => f.token);
     w.direct.confirm(bob, tokens.slice(confirmed, 256 - out));
@@ -61,15 +61,27 @@ test('where they take long it says soon that nobody can tell: it has a way to go
 });
 
 test.each([
-  ['is short of those whose removal is not answered', done(144 + 36)],
-  ['fails', unknown('lost')],
-])('something is behind where the count of the store %s', async (_, counted) => {
+  ['is short of those whose removal is not answered', async () => done(144 + 36)],
+  ['fails', async () => unknown('lost')],
+  ['is not answered', () => new Promise<never>(() => {})],
+])('something is behind where the count of the store %s', async (_, count) => {
   const read = w.store.read.bind(w.store);
   w.store.read = (member, fromSeq, max) =>
     fromSeq > 256 ? new Promise(() => {}) : read(member, fromSeq, { ...max, entries: 64 });
   await stallRemovals(36);
-  w.store.count = async () => counted;
-  expect(await w.reader.behind(bob)).toEqual(done(1));
+  w.store.count = count;
+  const behind = w.reader.behind(bob);
+  await w.time.advance(1_000);
+  expect(await Promise.race([behind, 'late'])).toEqual(done(1));
+});
+
+test('a member that comes back to nothing but entries that cannot leave is told that nothing waits', async () => {
+  await stallRemovals(0, 256);
+  void w.reader.detach(bob);
+  await w.time.settle();
+  await attachWith(0);
+  expect(await toldWithin(0)).toEqual(done(0));
+  expect(await w.reader.behind(bob)).toEqual(done(0));
 });
 
 test('entries that wait for a place among the refused are no "no mail", are counted, and explained', async () => {
