@@ -116,7 +116,7 @@ export class Output {
   /** The result of the verb: `value` with --json, else what `human` renders. */
   data(value: unknown, human: () => string): void {
     this.rest();
-    process.stdout.write(`${this.#o.json ? JSON.stringify(value) : human()}\n`);
+    process.stdout.write(`${this.#o.json ? jsonLine(value) : human()}\n`);
   }
 
   /**
@@ -125,7 +125,7 @@ export class Output {
    */
   line(value: unknown, human: () => string): Promise<boolean> {
     this.rest();
-    const text = `${this.#o.json ? JSON.stringify(value) : human()}\n`;
+    const text = `${this.#o.json ? jsonLine(value) : human()}\n`;
     return new Promise((told) => {
       process.stdout.write(text, (error) => told(error == null));
     });
@@ -163,3 +163,10 @@ export function ago(ms: number): string {
 /** What others wrote, for a terminal: control characters cannot move the cursor or change colours. */
 export const printable = (text: string): string =>
   text.replace(/(?![\t\n])\p{Cc}/gu, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`);
+
+/** JSON may hold these as they are, but a terminal obeys U+009B, and Python's `splitlines` ends a line at U+0085 and U+2028. */
+const jsonLine = (value: unknown): string =>
+  JSON.stringify(value).replace(
+    /[\p{Cc}\u2028\u2029]/gu,
+    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
