@@ -50,6 +50,11 @@ export class Backlog {
     return this.#behind === 0;
   }
 
+  /** All that the daemon told of is here, and its number may have been short. */
+  isUsedUp(onDurable: number): boolean {
+    return !this.isAtEnd && onDurable === 0 && this.behind(0) === 0;
+  }
+
   /** More has come than the daemon had told of, and fills the window: that nothing waits would be a guess. */
   isOutrun(held: number, onDurable: number): boolean {
     return (

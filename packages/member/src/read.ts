@@ -63,7 +63,7 @@ export class Read {
 
   /** `give` runs within the read's turn, and is told whether all that was asked has answered. */
   async run<T>(give: (asked: Asked) => Promise<T>): Promise<T> {
-    const { mailbox, attachment, looks, backlog, held, overtaking, turns } = this.#p;
+    const { mailbox, attachment, looks, overtaking, turns } = this.#p;
     const { max, isAtOnce, isEnded } = this.#wish;
     this.#endTurn = await turns.begin();
     try {
@@ -71,8 +71,7 @@ export class Read {
       let asked = await this.#untilMail();
       if (wasSilent && attachment.isSilent && isAtOnce && mailbox.empty && !isEnded())
         asked = await this.#afterOneAttach();
-      if (!looks.isDirect && !isEnded() && backlog.isOutrun(held.posts, looks.postsWaiting))
-        await attachment.ask();
+      if (!isEnded() && this.#isMoreAGuess) await attachment.ask();
       const ask = async (ms: number): Promise<boolean> => (await looks.ask(max, ms)).answered;
       await overtaking.prevent(ask, isEnded);
       if (asked.answered && mailbox.size === 0 && !isEnded()) {
@@ -83,6 +82,13 @@ export class Read {
     } finally {
       this.#endTurn();
     }
+  }
+
+  /** That nothing waits beyond what is here. Live posts are not held up for it by a daemon that is silent. */
+  get #isMoreAGuess(): boolean {
+    const { attachment, looks, backlog, held } = this.#p;
+    if (!looks.isDirect && backlog.isOutrun(held.posts, looks.postsWaiting)) return true;
+    return !attachment.isSilent && backlog.isUsedUp(looks.postsWaiting);
   }
 
   /** Or until its time is over. A notice ends the wait too, but says nothing of whether there is mail. */

@@ -191,6 +191,35 @@ test('a member is handed over to directly, and confirms in batches what the host
   expect(daemon.confirmed).toEqual(tokens);
 });
 
+// The daemon's `behind` may be short, as where the count of its store was late.
+test.each([
+  ['direct', 500],
+  ['direct', 0],
+  ['dlv', 500],
+  ['dlv', 0],
+] as const)('a count that is used up is asked for anew (%s, %i wait)', async (handOver, rest) => {
+  let [counts, asked] = [{ handedOver: 0, behind: 1 }, 0];
+  const daemon = await DirectDaemon.start('7', {
+    handlers: {
+      attach: async (_, { mode, window }) => {
+        asked++;
+        return { ok: true, data: { mode, window, renewMs: 600_000, ...counts } };
+      },
+    },
+  });
+  const alice = await open({ handOver });
+  expect((await alice.receive()).more).toBe(1);
+  counts = { handedOver: 1, behind: rest };
+  asked = 0;
+  if (handOver === 'dlv') await handOverSigned(messageOf({}));
+  else {
+    daemon.hand(messageOf({}));
+    await eventually(() => alice.state().waiting.durable === 1 || undefined);
+  }
+  const got = await alice.receive();
+  expect([got.items.length, got.more, asked]).toEqual([1, rest, 1]);
+});
+
 test('what no daemon of this epoch has signed for this member is dropped and counted, each by why', async () => {
   const daemon = await DirectDaemon.start();
   const alice = await open();
