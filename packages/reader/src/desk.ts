@@ -119,6 +119,15 @@ export const pause = (term: Pick<Term, 'ports'>, ms: number): Promise<void> =>
     term.ports.timers.after(ms, resolve);
   });
 
+/** What `work` answers, or `undefined` when it takes longer by the term's clock. The work itself goes on. */
+export function inTime<T>(term: Term, ms: number, work: Promise<T>): Promise<T | undefined> {
+  let cancel = (): void => undefined;
+  const late = new Promise<undefined>((resolve) => {
+    cancel = term.ports.timers.after(ms, () => resolve(undefined));
+  });
+  return Promise.race([work, late]).finally(cancel);
+}
+
 /** First delay and ceiling of calls that are repeated until they are answered. */
 const REPEAT_FIRST_MS = 50;
 const REPEAT_CEILING_MS = 2_000;

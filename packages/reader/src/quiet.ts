@@ -1,7 +1,6 @@
 // When nothing more can be handed over to a member, and what waits then: the answer to its attach, on which "no mail" rests.
-import type { LifecycleKey } from '@plane3/protocol';
 import { isHeldBack } from './backlog.ts';
-import { type Desk, type Term, untilSeen } from './desk.ts';
+import { type Desk, inTime, type Term, untilSeen } from './desk.ts';
 import { isReady } from './machine.ts';
 import type { MemberState } from './model.ts';
 
@@ -48,22 +47,13 @@ export async function outWhenQuiet(
 export async function countBehind(term: Term, s: MemberState): Promise<number> {
   const seen = (): number => s.queue.length + s.issuing + behindRefusals(s);
   if (s.atEnd) return seen();
-  const stored = await countInTime(term, s.member);
+  const stored = await inTime(term, COUNT_WAIT_MS, term.ports.store.count(s.member));
   if (s.atEnd) return seen(); // by now
-  if (stored === undefined) return Math.max(seen(), 1);
+  if (stored?.kind !== 'done') return Math.max(seen(), 1);
   let notWaiting = s.byCopy.size - behindRefusals(s);
   for (const n of s.passedOver.values()) notWaiting += n;
-  const atMost = stored - notWaiting;
+  const atMost = stored.value - notWaiting;
   // An entry that has left the store is held until that is answered.
   const leaving = s.held.size - s.openEntries;
   return Math.max(seen(), atMost - leaving, Math.min(atMost, 1));
-}
-
-async function countInTime({ ports }: Term, member: LifecycleKey): Promise<number | undefined> {
-  let cancel = (): void => undefined;
-  const late = new Promise<undefined>((resolve) => {
-    cancel = ports.timers.after(COUNT_WAIT_MS, () => resolve(undefined));
-  });
-  const counted = await Promise.race([ports.store.count(member), late]).finally(cancel);
-  return counted?.kind === 'done' ? counted.value : undefined;
 }

@@ -1,7 +1,7 @@
 import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
 import type { Attached, AttachRefusal, AttachRequest } from './attaching.ts';
 import { newCounters } from './counters.ts';
-import { pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
+import { inTime, pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
 import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
 import type { Amount } from './leaving.ts';
 import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
@@ -143,14 +143,9 @@ export class Reader {
       const o = await term.recaller.recall(desk, () => true, 'stopped', this.#settings.stopMs);
       if (o.kind === 'done') count += o.value;
     });
-    let cancel: () => void = () => {};
-    const late = new Promise<void>((ok) => {
-      cancel = this.#ports.timers.after(Math.max(1, deadlineMs - term.nowMs()), ok);
-    });
     // What is confirmed and still stored would be handed over again, too.
     const removed = Promise.all(all).then(() => term.leaver.finish());
-    await Promise.race([Promise.all([removed, calm]), late]);
-    cancel();
+    await inTime(term, Math.max(1, deadlineMs - term.nowMs()), Promise.all([removed, calm]));
     term.end();
     return count;
   }
