@@ -6,7 +6,6 @@ import {
   type Outcome,
   parseEntryId,
   parseLifecycle,
-  parsePrincipal,
   principalId,
 } from '@plane3/protocol';
 import type { EntryStore, Released } from '@plane3/reader';
@@ -139,10 +138,7 @@ const callerOf = (c: HandlerContext): string => principalId(c.caller);
 /** One lifecycle, or every one of a principal that has a rights row, the living ones last. */
 function lifecyclesOf(p: OperatorActParts, asked: string): LifecycleKey[] {
   if (parseLifecycle(asked) !== undefined) return [asked];
-  const principal = parsePrincipal(asked);
-  if (principal === undefined) return [];
-  const head = `${principalId(principal)}.`;
-  const keys = [...p.rights.view.entries()].map(([key]) => key).filter((k) => k.startsWith(head));
+  const keys = [...p.rights.view.entries()].map(([key]) => key).filter(isLifeOf(asked));
   return keys.sort((a, b) => Number(p.rights.isLive(a)) - Number(p.rights.isLive(b)));
 }
 
