@@ -66,3 +66,11 @@ test('S102 a durable that a daemon made anew before it saw the retirement goes t
   value(await expireTombstones(links, gone.revision));
   expect(await api.consumerInfo(dlv, config.durable_name)).toMatchObject({ reason: 'not-found' });
 });
+
+test('calls at once all succeed, and each row is counted by one of them', async () => {
+  await retired('first', 1);
+  const settled = await retired('second', 1);
+  const calls = [1, 2, 3].map(() => expireTombstones(links, settled));
+  const counts = (await Promise.all(calls)).map((o) => value(o));
+  expect(counts.reduce((sum, n) => sum + n)).toBe(2);
+});

@@ -42,5 +42,7 @@ export async function expireTombstones(
     writes.push(write());
   }
   const written = await Promise.all(writes);
-  return written.find((o) => o.kind !== 'done') ?? done(written.length);
+  // A row that has changed meanwhile is another call's, or the next one's.
+  const ours = written.filter((o) => o.kind !== 'refused' || o.reason !== 'wrong-sequence');
+  return ours.find((o) => o.kind !== 'done') ?? done(ours.length);
 }
