@@ -16,7 +16,7 @@ const BATCH = 512;
 const PULL_NS = 5e9;
 const AT_ONCE = 100;
 const EMPTY = new Uint8Array(0);
-const WINDOW = { mode: 'direct', window: 64, bytes: 1 << 20 };
+export const WINDOW = { mode: 'direct', window: 64, bytes: 1 << 20 };
 const encode = (value) => new TextEncoder().encode(JSON.stringify(value));
 const must = (o) => {
   if (o.kind !== 'done') throw new Error(JSON.stringify(o));
@@ -42,6 +42,8 @@ export class Crowd {
     this.firstMs = undefined;
     /** Of each copy from its post on, while somebody has put a list here. */
     this.latencies = undefined;
+    /** What is to be confirmed, while they are busy. */
+    this.putOff = undefined;
   }
 
   /** @param channels patterns that all of them may read */
@@ -127,6 +129,15 @@ export class Crowd {
     );
   }
 
+  /** They take what comes, and confirm it only after `run`. */
+  async busyDuring(run) {
+    this.putOff = [];
+    const result = await run();
+    for (const confirm of this.putOff) confirm();
+    this.putOff = undefined;
+    return result;
+  }
+
   async detach() {
     clearInterval(this.renewing);
     for (const ear of this.ears.splice(0)) ear.unsubscribe();
@@ -157,7 +168,9 @@ export class Crowd {
       const token = tokenOf(m);
       if (token === undefined) return;
       this.#take(m);
-      if (tokens.push(token) === 1) setImmediate(confirm);
+      if (tokens.push(token) > 1) return;
+      if (this.putOff === undefined) setImmediate(confirm);
+      else this.putOff.push(confirm);
     });
   }
 
@@ -174,7 +187,8 @@ export class Crowd {
     this.#hear(inbox, (m) => {
       if (m.subject === inbox) return pull(); // a status: its time is over
       this.#take(m);
-      m.respond(EMPTY);
+      if (this.putOff === undefined) m.respond(EMPTY);
+      else this.putOff.push(() => m.respond(EMPTY));
       if (--left === 0) pull();
     });
     pull();
