@@ -56,14 +56,34 @@ export function noteStored(s: MemberState, entry: StoredEntry): void {
   } else s.atEnd = false;
 }
 
+/** In a crowd what can go out now, and one more: whether anything waits has to be known (ADR 135). */
+const entriesMax = ({ limits, openEntries }: MemberState, isCrowded: boolean): number =>
+  isCrowded
+    ? Math.min(limits.queueEntries, Math.max(0, limits.windowEntries - openEntries) + 1)
+    : limits.queueEntries;
+
+const bytesMax = ({ limits, openBytes }: MemberState, isCrowded: boolean): number =>
+  isCrowded ? Math.max(1, limits.windowBytes - openBytes) : limits.queueBytes;
+
+/** What a read may bring; one entry always may. `isCrowded`: now, which may be long after it was asked for. */
+export function pageMax(s: MemberState, isCrowded: boolean): { entries: number; bytes: number } {
+  const entries = entriesMax(s, isCrowded) - (isCrowded ? s.queue.length : 0);
+  return { entries: Math.max(1, entries), bytes: bytesMax(s, isCrowded) };
+}
+
+/** Of the bodies that it keeps in memory and has not handed over. */
+export const waitingBytes = (s: MemberState): number => s.queueBytes + s.tailBytes;
+
 const hasRoom = (s: MemberState, e: StoredEntry): boolean =>
-  s.queue.length < s.limits.queueEntries && s.queueBytes + e.body.length <= s.limits.queueBytes;
+  s.queue.length < entriesMax(s, s.isCrowded) &&
+  s.queueBytes + e.body.length <= bytesMax(s, s.isCrowded);
 
 function keepTail(s: MemberState, e: StoredEntry): void {
   if (s.storedMeanwhile) return;
   s.tail.push(e);
   s.tailBytes += e.body.length;
-  if (s.tail.length <= s.limits.queueEntries && s.tailBytes <= s.limits.queueBytes) return;
+  if (s.tail.length <= entriesMax(s, s.isCrowded) && s.tailBytes <= bytesMax(s, s.isCrowded))
+    return;
   s.storedMeanwhile = true;
   dropTail(s);
 }
@@ -107,6 +127,7 @@ export function takeRead(
   const reachesTail = s.readTo < read.nextSeq && s.tail.some((e) => e.storeSeq < read.nextSeq);
   s.atEnd = (read.complete || reachesTail) && !s.storedMeanwhile && takeTail(s);
   if (s.atEnd) s.storedTo = s.cursor - 1;
+  dropTail(s);
   s.leftMeanwhile.clear();
 }
 
@@ -122,8 +143,8 @@ export function wantRead(s: MemberState, out: Decision[]): void {
   if (s.atEnd || s.reading !== undefined || isHeldBack(s)) return;
   // Nothing more is handed over then, but whether anything waits has to be known.
   if (s.held.size >= s.limits.heldMax && s.queue.length > 0) return;
-  if (s.queue.length * 2 >= s.limits.queueEntries || s.queueBytes * 2 >= s.limits.queueBytes)
-    return;
+  if (s.queue.length * 2 >= entriesMax(s, s.isCrowded)) return;
+  if (s.queueBytes * 2 >= bytesMax(s, s.isCrowded)) return;
   s.reading = ++s.readCount;
   s.storedMeanwhile = false;
   s.readTo = s.storedTo;

@@ -94,6 +94,7 @@ export function initial(
     openEntries: 0,
     openBytes: 0,
     readsOn: false,
+    isCrowded: false,
     passedOver: new Map(),
     passedOverFrom: undefined,
     hasPassedLast: false,

@@ -188,6 +188,8 @@ export interface MemberState {
   openBytes: number;
   /** Also with half a window in hand. */
   readsOn: boolean;
+  /** The queues of all members together are at their bound in bytes. */
+  isCrowded: boolean;
   /** Entries passed over in the current pass, by reason, and the first of them. */
   passedOver: Map<PassedOver | Doubt, number>;
   passedOverFrom: number | undefined;

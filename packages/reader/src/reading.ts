@@ -1,4 +1,5 @@
 import { done, type Outcome } from '@plane3/protocol';
+import { pageMax } from './backlog.ts';
 import { answerOf, type Desk, type Term } from './desk.ts';
 import type { Decision, EntryFacts, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
@@ -36,6 +37,8 @@ interface Outflow {
   hasRoom(): boolean;
   /** Whether work of our own waits: turns of members, removals of what they have confirmed. */
   isBehind(): boolean;
+  /** Whether what waits in memory is at its bound. */
+  isCrowded(): boolean;
 }
 
 /**
@@ -96,7 +99,8 @@ export class StoreReads {
     const { pageEntries, turnEntries, pageBytes } = term.settings;
     // Else its first entry would come behind the whole pages of all who attached together with it.
     const most = isAtItsFirst(desk) ? turnEntries : pageEntries;
-    const max = { entries: Math.min(most, desk.state.limits.queueEntries), bytes: pageBytes };
+    const room = pageMax(desk.state, this.#outflow.isCrowded());
+    const max = { entries: Math.min(most, room.entries), bytes: Math.min(pageBytes, room.bytes) };
     const o = await term.ports.store.read(desk.member, fromSeq, max);
     this.#open--;
     if (term.ended) return;
@@ -179,7 +183,8 @@ export class StoreReads {
    * queue holds falls behind the pass. Answers what part of the page was of use.
    */
   #handOut(sharing: readonly Asked[], { members, nextSeq, complete }: SharedPage): number {
-    const { turnEntries, pageBytes } = this.#term.settings;
+    const { turnEntries, pageBytes, sharedBytesMax } = this.#term.settings;
+    const enoughBytes = Math.min(pageBytes, sharedBytesMax / sharing.length);
     let [read, used] = [0, 0];
     for (const { entries } of members.values()) read += entries.length;
     for (const a of sharing) {
@@ -193,7 +198,7 @@ export class StoreReads {
       a.foreign += mine?.foreign ?? 0;
       used += mine?.entries.length ?? 0;
       const enough = isAtItsFirst(a.desk) ? 1 : turnEntries / 2;
-      if (complete || a.entries.length >= enough || a.bytes >= pageBytes)
+      if (complete || a.entries.length >= enough || a.bytes >= enoughBytes)
         this.#tellShared(a, nextSeq, complete);
       else if (a.entries.length === 0 && !a.isApart) this.#setApart(a);
     }
@@ -201,7 +206,7 @@ export class StoreReads {
   }
 
   #tellShared({ desk, read, entries, foreign }: Asked, nextSeq: number, complete: boolean): void {
-    const some = entries.slice(0, desk.state.limits.queueEntries);
+    const some = firstOf(entries, pageMax(desk.state, this.#outflow.isCrowded()));
     const last = some.at(-1);
     const page =
       last === undefined || some.length === entries.length
@@ -226,6 +231,16 @@ const asking = (desk: Desk, read: Read): Asked => ({
   foreign: 0,
   isApart: false,
 });
+
+/** As many as fit, and one at least. */
+function firstOf(entries: readonly StoredEntry[], max: { entries: number; bytes: number }) {
+  let bytes = 0;
+  const tooMuch = entries.findIndex((e, n) => {
+    bytes += e.body.length;
+    return n > 0 && (n >= max.entries || bytes > max.bytes);
+  });
+  return tooMuch < 0 ? entries : entries.slice(0, tooMuch);
+}
 
 const isAsked = ({ desk, read }: Asked): boolean => desk.state.reading === read.readId;
 

@@ -24,6 +24,8 @@ export interface ReaderSettings {
    * A thousand that come back at once must not fill the memory.
    */
   readonly sharedEntriesMax: number;
+  /** With so many bytes of bodies in all queues together, none takes more than its window does, and one entry. */
+  readonly sharedBytesMax: number;
   /** A page of the store at most. */
   readonly pageEntries: number;
   readonly pageBytes: number;
@@ -66,6 +68,7 @@ const READER_DEFAULTS: ReaderSettings = {
   refusedFirstMs: 1_000,
   refusedCeilingMs: 60_000,
   sharedEntriesMax: 16_384,
+  sharedBytesMax: 16 << 20,
   pageEntries: 128,
   pageBytes: 1 << 20,
   publishesOpenMax: 4_096,

@@ -2,7 +2,6 @@ import { done, type LifecycleKey, OneAtATime, type Outcome, unknown } from '@pla
 import { adoptAll } from './adopting.ts';
 import { Attacher } from './attaching.ts';
 import { wakeAtMs } from './attempts.ts';
-import { isLaden } from './backlog.ts';
 import { Charges } from './charges.ts';
 import type { AckSeen } from './confirmation.ts';
 import { add, type Counters, count } from './counters.ts';
@@ -15,11 +14,12 @@ import { Issuer } from './issuing.ts';
 import { Layouts } from './layouts.ts';
 import { Leaver } from './leaving.ts';
 import { Listener } from './listening.ts';
-import { initial, isReady, step } from './machine.ts';
+import { initial, isReady } from './machine.ts';
 import { Marker } from './marking.ts';
 import { MissingCopies } from './missing.ts';
 import type { Decision, EntryFacts, Event } from './model.ts';
 import type { AttachmentNews, ReaderPorts, StoreRefusal } from './ports.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { StoreReads } from './reading.ts';
 import { Recaller } from './recalling.ts';
 import { lookAtRefused, reckon } from './reckoning.ts';
@@ -32,8 +32,6 @@ import { confirmUnremoved, keepUnremoved } from './unremoved.ts';
 
 /** Sweeps between two looks at what a member has in hand. Each takes a part of the members: all wait for it. */
 const SWEEPS_PER_REJUDGE = 10;
-/** Of the members with half a window in hand so many are read on for; each may fill a window's bytes. */
-const LADEN_MAX = 16;
 /** So many repairs of the watchdog in a row are no accident. */
 const REPAIRS_UNHEALTHY = 2;
 const ENDED_AT_START = 'the term ended while it began';
@@ -81,7 +79,7 @@ export class ReaderTerm implements Term {
   readonly #emit: (event: ReaderEvent) => void;
   readonly #turns = new Turns(this, () => this.#reads.goOn());
   readonly #reads: StoreReads;
-  readonly #laden = new Set<Desk>();
+  readonly #readAhead: ReadAhead;
   readonly #closers: (() => void)[] = [];
   #ended = false;
   #adopted = false;
@@ -98,7 +96,9 @@ export class ReaderTerm implements Term {
     this.counters = o.counters;
     this.incarnation = o.incarnation;
     this.#emit = o.emit;
+    this.#readAhead = new ReadAhead(o.settings.sharedBytesMax);
     this.#reads = new StoreReads(this, {
+      isCrowded: () => this.#readAhead.isCrowded,
       hasRoom: () => this.issuer.hasRoom,
       isBehind: () => this.#turns.isBehind || this.leaver.isBehind,
     });
@@ -257,10 +257,7 @@ export class ReaderTerm implements Term {
 
   tell(desk: Desk, event: Event): void {
     if (this.#ended) return;
-    const { state, decisions } = step(desk.state, event, this.judge);
-    if (!isLaden(state)) this.#laden.delete(desk);
-    else if (this.#laden.size < LADEN_MAX) this.#laden.add(desk);
-    state.readsOn = this.#laden.has(desk);
+    const { state, decisions } = this.#readAhead.step(desk.state, event, this.judge);
     if (state.repairs < REPAIRS_UNHEALTHY) this.untold.delete(desk);
     else if (this.desks.get(desk.member) === desk) this.untold.add(desk);
     for (const d of decisions) this.#carryOut(desk, d);

@@ -15,6 +15,7 @@ function message(member: string, seq: number): StoredMessage {
     [HEADER.entry, entry],
     [HEADER.channel, 'announcements.of.all'],
     [HEADER.from, SENDER],
+    [HEADER.keptSignature, 'a signature of some length'],
     ['X-Rest', String(seq).padEnd(BLOCK_BYTES, 'x')],
   ];
   const block = Buffer.from(lines.map(([, value]) => value).join('\n')).toString();
@@ -28,18 +29,19 @@ function message(member: string, seq: number): StoredMessage {
     subject: '',
     seq,
     time,
-    body: new Uint8Array(0),
+    body: new Uint8Array(BLOCK_BYTES).fill(7).subarray(100, 400), // of one read from the socket
     header,
     bytes: 0,
     headerNames: () => [],
   };
 }
 
-test('an entry that is known keeps nothing of the header block that it came with', () => {
+test('an entry that is known keeps nothing of the header block or the read that it came with', () => {
   const bob = memberKey('bob');
   const entries: ReturnType<typeof entryOf>[] = [];
   const bytes = keptBytesEach(ENTRIES, (i) => entries.push(entryOf(message(bob, i + 1), bob)));
   expect(entries.every((e) => e?.channel === 'announcements.of.all')).toBe(true);
+  expect([...(entries[0]?.body ?? [])]).toEqual(new Array(300).fill(7));
   expect(bytes).toBeLessThan(BLOCK_BYTES / 5);
 });
 

@@ -5,6 +5,7 @@ import { INCARNATION, World } from './world.ts';
 
 const NAMES = ['ann', 'bob'] as const;
 const CHANNELS = ['a', 'b'] as const;
+const ROOM_FOR_ALL = 1 << 20;
 const SETTINGS = {
   windowEntries: 3,
   windowBytes: 100,
@@ -137,8 +138,8 @@ class Auditor {
   #faultEvery = 0;
   #calls = 0;
 
-  constructor(attemptsMax = 2) {
-    this.w = new World({ ...SETTINGS, attemptsMax });
+  constructor(attemptsMax = 2, sharedBytesMax = ROOM_FOR_ALL) {
+    this.w = new World({ ...SETTINGS, attemptsMax, sharedBytesMax });
     const { w } = this;
     for (const n of NAMES) {
       this.keys.set(n, w.member(n, [...CHANNELS]));
@@ -405,8 +406,9 @@ test('whatever happens: released only when allowed, gone only when confirmed, a 
     fc.asyncProperty(
       fc.array(act, { minLength: 30, maxLength: 90, size: 'max' }),
       fc.integer({ min: 1, max: 3 }),
-      async (acts, attemptsMax) => {
-        const a = new Auditor(attemptsMax);
+      fc.constantFrom(ROOM_FOR_ALL, 1, 50),
+      async (acts, attemptsMax, sharedBytesMax) => {
+        const a = new Auditor(attemptsMax, sharedBytesMax);
         await a.w.boot();
         for (const x of acts) {
           await a.run(x);

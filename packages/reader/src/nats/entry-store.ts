@@ -20,7 +20,7 @@ import {
 import type { StoredEntry } from '../model.ts';
 import type { EntryStore, SharedPage, StorePage, StoreRefusal } from '../ports.ts';
 import { type MemberIn, membersIn } from './members-in.ts';
-import { sharedText } from './own-text.ts';
+import { ownBytes, ownText, sharedText } from './own-memory.ts';
 import { inOurWords } from './refusals.ts';
 
 /**
@@ -72,8 +72,8 @@ export class NatsEntryStore implements EntryStore {
         mine = { entries: [], foreign: 0 };
         members.set(member, mine);
       }
-      // Copies of a post lie side by side. Each body would keep all that the socket read with it.
-      if (body === undefined || Buffer.compare(body, m.body) !== 0) body = m.body;
+      // Copies of a post lie side by side.
+      if (body === undefined || Buffer.compare(body, m.body) !== 0) body = ownBytes(m.body);
       const entry = entryOf(m, member, body);
       if (entry === undefined) mine.foreign++;
       else mine.entries.push(entry);
@@ -131,7 +131,7 @@ export class NatsEntryStore implements EntryStore {
 export function entryOf(
   m: StoredMessage,
   member: LifecycleKey,
-  body = m.body,
+  body = ownBytes(m.body),
 ): StoredEntry | undefined {
   const id = storedEntryId((name) => m.header(name));
   const entry = id === undefined ? undefined : parseEntryId(id);
@@ -141,6 +141,7 @@ export function entryOf(
   if (channel === undefined || !isChannel(channel)) return undefined;
   if (from === undefined || parsePrincipal(from) === undefined) return undefined;
   const { incarnation, seq, generation } = entry;
+  const signature = m.header(HEADER.keptSignature);
   return {
     entry: { member, incarnation: sharedText(incarnation), seq, generation },
     entryId: entryId(entry), // the same text, which does not keep the header block
@@ -151,6 +152,6 @@ export function entryOf(
     body,
     bodyBytes: body.length,
     storedAt: Date.parse(m.time),
-    signature: m.header(HEADER.keptSignature),
+    signature: signature === undefined ? undefined : ownText(signature),
   };
 }

@@ -1,5 +1,5 @@
 import { type Lifecycle, type LifecycleKey, lifecycleKey } from '@plane3/protocol';
-import { ownText } from './own-text.ts';
+import { ownText } from './own-memory.ts';
 
 /** With more than so many all are forgotten. */
 const MEMBERS_KEPT = 16_384;

@@ -17,3 +17,7 @@ export function sharedText(text: string): string {
   shared.set(own, own);
   return own;
 }
+
+/** A body that is cut from what the socket has read keeps all of that, up to 64 KiB. */
+export const ownBytes = (bytes: Uint8Array): Uint8Array =>
+  2 * bytes.length >= bytes.buffer.byteLength ? bytes : Buffer.from(bytes);
