@@ -9,6 +9,10 @@ import type { Doubt, Withholding } from './release-policy.ts';
 /** The routine look reads again what is withheld at 100 entries or 100 kB a second; the watchdog has its own pace. */
 const REST_MS_PER_ENTRY = 10;
 const REST_BYTES_PER_MS = 100;
+/** In a crowd so much of a window has to be free before it is filled again: else each confirm would cost a read (ADR 135). */
+const CROWDED_FREE_MIN = 1 / 4;
+/** In a crowd, of new posts that wait for their member's turn: that may not come, as in a drain. */
+const CROWDED_BYTES_MAX = 16 << 10;
 
 /**
  * Starts the pass anew, at `fromSeq` or earlier: at the first entry that was passed over, so that
@@ -56,34 +60,40 @@ export function noteStored(s: MemberState, entry: StoredEntry): void {
   } else s.atEnd = false;
 }
 
-/** In a crowd what can go out now, and one more: whether anything waits has to be known (ADR 135). */
-const entriesMax = ({ limits, openEntries }: MemberState, isCrowded: boolean): number =>
-  isCrowded
-    ? Math.min(limits.queueEntries, Math.max(0, limits.windowEntries - openEntries) + 1)
-    : limits.queueEntries;
-
-const bytesMax = ({ limits, openBytes }: MemberState, isCrowded: boolean): number =>
-  isCrowded ? Math.max(1, limits.windowBytes - openBytes) : limits.queueBytes;
+/** Places of the window that nothing has a claim to. */
+const freeEntries = (s: MemberState): number =>
+  s.limits.windowEntries - s.openEntries - s.queue.length;
 
 /** What a read may bring; one entry always may. `isCrowded`: now, which may be long after it was asked for. */
 export function pageMax(s: MemberState, isCrowded: boolean): { entries: number; bytes: number } {
-  const entries = entriesMax(s, isCrowded) - (isCrowded ? s.queue.length : 0);
-  return { entries: Math.max(1, entries), bytes: bytesMax(s, isCrowded) };
+  const { queueEntries, queueBytes, windowBytes } = s.limits;
+  if (!isCrowded) return { entries: queueEntries, bytes: queueBytes };
+  return {
+    entries: Math.max(1, Math.min(queueEntries, freeEntries(s))),
+    bytes: Math.max(1, windowBytes - s.openBytes),
+  };
 }
 
 /** Of the bodies that it keeps in memory and has not handed over. */
 export const waitingBytes = (s: MemberState): number => s.queueBytes + s.tailBytes;
 
+/** Whether so many posts may wait in memory. In a crowd only what the window takes, and little of that. */
+function mayWait(s: MemberState, entries: number, bytes: number): boolean {
+  const { queueEntries, queueBytes, windowEntries, windowBytes } = s.limits;
+  if (entries > queueEntries || bytes > queueBytes) return false;
+  if (!s.isCrowded) return true;
+  const isTaken = s.openEntries + entries <= windowEntries && s.openBytes + bytes <= windowBytes;
+  return isTaken && (entries === 1 || bytes <= CROWDED_BYTES_MAX);
+}
+
 const hasRoom = (s: MemberState, e: StoredEntry): boolean =>
-  s.queue.length < entriesMax(s, s.isCrowded) &&
-  s.queueBytes + e.body.length <= bytesMax(s, s.isCrowded);
+  mayWait(s, s.queue.length + 1, s.queueBytes + e.body.length);
 
 function keepTail(s: MemberState, e: StoredEntry): void {
   if (s.storedMeanwhile) return;
   s.tail.push(e);
   s.tailBytes += e.body.length;
-  if (s.tail.length <= entriesMax(s, s.isCrowded) && s.tailBytes <= bytesMax(s, s.isCrowded))
-    return;
+  if (mayWait(s, s.tail.length, s.tailBytes)) return;
   s.storedMeanwhile = true;
   dropTail(s);
 }
@@ -134,17 +144,26 @@ export function takeRead(
 /** With half a window in hand what comes next may be too large, and would stay in memory. */
 export const isLaden = (s: MemberState): boolean => s.openBytes * 2 >= s.limits.windowBytes;
 
-/** Too many are laden: nothing more is read for this one before it confirms something. */
-export const isHeldBack = (s: MemberState): boolean => isLaden(s) && !s.readsOn;
+/** Too many are laden, or in a crowd too little is free: nothing is read before it confirms more. */
+export const isHeldBack = (s: MemberState): boolean =>
+  (isLaden(s) && !s.readsOn) || (s.isCrowded && !s.isFilling);
+
+/** A window that is being filled is filled to its end, unless entries have to be passed by small pages for that. */
+function noteFilling(s: MemberState): void {
+  const free = freeEntries(s);
+  if (free >= s.limits.windowEntries * CROWDED_FREE_MIN) s.isFilling = true;
+  else if (free <= 0 || s.hasPassedLast) s.isFilling = false;
+}
 
 /** Asks for more where there is room for more; at most one read is under way. */
 export function wantRead(s: MemberState, out: Decision[]): void {
+  noteFilling(s);
   if (s.attachment !== 'attached' || s.holds > 0 || s.stalled) return;
   if (s.atEnd || s.reading !== undefined || isHeldBack(s)) return;
   // Nothing more is handed over then, but whether anything waits has to be known.
   if (s.held.size >= s.limits.heldMax && s.queue.length > 0) return;
-  if (s.queue.length * 2 >= entriesMax(s, s.isCrowded)) return;
-  if (s.queueBytes * 2 >= bytesMax(s, s.isCrowded)) return;
+  if (s.queue.length * 2 >= s.limits.queueEntries || s.queueBytes * 2 >= s.limits.queueBytes)
+    return;
   s.reading = ++s.readCount;
   s.storedMeanwhile = false;
   s.readTo = s.storedTo;

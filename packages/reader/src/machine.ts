@@ -95,6 +95,7 @@ export function initial(
     openBytes: 0,
     readsOn: false,
     isCrowded: false,
+    isFilling: true,
     passedOver: new Map(),
     passedOverFrom: undefined,
     hasPassedLast: false,

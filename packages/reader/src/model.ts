@@ -190,6 +190,8 @@ export interface MemberState {
   readsOn: boolean;
   /** The queues of all members together are at their bound in bytes. */
   isCrowded: boolean;
+  /** A good part of its window was free, and it has not been full since. Only then a crowd lets it read. */
+  isFilling: boolean;
   /** Entries passed over in the current pass, by reason, and the first of them. */
   passedOver: Map<PassedOver | Doubt, number>;
   passedOverFrom: number | undefined;

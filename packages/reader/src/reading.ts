@@ -23,6 +23,10 @@ const SHARED_ENTRIES = 2_048;
 const SHARED_BYTES = 4 << 20;
 /** Less of a page for all who share it: it lies where another's entries are, which nobody waits for. */
 const SHARED_USE_MIN = 0.03;
+/** Entries of more bytes cost more to read in vain, so more of them have to be of use; half always does. */
+const SHARED_USE = { upToBytes: 512, enough: 0.5 };
+/** What shared pages have brought and nobody is told of yet, of all who share them. */
+const GATHERED_BYTES_MAX = 32 << 20;
 const ALONE_AFTER_WASTE = 256;
 /** One in so many may lie behind where a pass begins. */
 const BEHIND_ONE_IN = 16;
@@ -138,7 +142,7 @@ export class StoreReads {
         break;
       }
       atSeq = o.value.nextSeq;
-      if (this.#handOut(sharing, o.value) < SHARED_USE_MIN) this.#goOnAlone(sharing.length);
+      if (this.#handOut(sharing, o.value) < useMinOf(o.value)) this.#goOnAlone(sharing.length);
       if (o.value.complete || this.#aloneLeft > 0) break;
       await this.#flownOut();
       if (term.ended) return;
@@ -183,8 +187,8 @@ export class StoreReads {
    * queue holds falls behind the pass. Answers what part of the page was of use.
    */
   #handOut(sharing: readonly Asked[], { members, nextSeq, complete }: SharedPage): number {
-    const { turnEntries, pageBytes, sharedBytesMax } = this.#term.settings;
-    const enoughBytes = Math.min(pageBytes, sharedBytesMax / sharing.length);
+    const { turnEntries, pageBytes } = this.#term.settings;
+    const enoughBytes = Math.min(pageBytes, GATHERED_BYTES_MAX / sharing.length);
     let [read, used] = [0, 0];
     for (const { entries } of members.values()) read += entries.length;
     for (const a of sharing) {
@@ -231,6 +235,17 @@ const asking = (desk: Desk, read: Read): Asked => ({
   foreign: 0,
   isApart: false,
 });
+
+/** The part of that page which makes it worth reading. */
+function useMinOf({ members }: SharedPage): number {
+  let [count, bytes] = [0, 0];
+  for (const { entries } of members.values()) {
+    count += entries.length;
+    for (const e of entries) bytes += e.body.length;
+  }
+  const weight = Math.max(1, bytes / Math.max(1, count) / SHARED_USE.upToBytes);
+  return Math.min(SHARED_USE.enough, SHARED_USE_MIN * weight);
+}
 
 /** As many as fit, and one at least. */
 function firstOf(entries: readonly StoredEntry[], max: { entries: number; bytes: number }) {

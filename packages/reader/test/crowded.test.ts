@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { type Event, initial, limitsOf, settingsOf, step } from '@plane3/reader';
+import { expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
 const [MEMBERS, WINDOW, BYTES, BACKLOG] = [100, 8, 1_000, 30];
@@ -6,7 +7,7 @@ const SHARED_ENTRIES = 50;
 const SETTINGS = { windowEntries: WINDOW, sharedBytesMax: SHARED_ENTRIES * BYTES };
 /** Of the reads that are under way when the bound is reached, each brings a page. */
 const UNDER_WAY = 16 * 2 * WINDOW;
-const AHEAD_MAX = SHARED_ENTRIES + UNDER_WAY + MEMBERS;
+const AHEAD_MAX = SHARED_ENTRIES + UNDER_WAY;
 
 type Store = (w: World, member: string) => string;
 const put: Store = (w, member) => w.put(member, { bytes: BYTES }).entryId;
@@ -90,4 +91,94 @@ test.each(['have confirmed', 'are gone'])('reading ahead is back once they %s', 
   fill(w, [bob], put);
   await w.attach(bob);
   expect(await aheadOf(w, [bob])).toBeGreaterThanOrEqual(WINDOW);
+});
+
+/** The reader is crowded by a member that never confirms. */
+async function crowded() {
+  const w = new World({ sharedBytesMax: BYTES });
+  const hog = w.member('hog');
+  await w.boot();
+  await w.attach(hog);
+  for (let i = 0; i < 70; i++) post(w, hog);
+  return w;
+}
+
+test('members that confirm one copy at a time cost no read for each, and little is read twice', async () => {
+  const [members, backlog, rounds] = [100, 130, 32];
+  const w = await crowded();
+  const names = w.members(members);
+  for (let i = 0; i < backlog; i++) for (const member of names) put(w, member);
+  w.comeBack(names);
+  await w.time.advance(1_000);
+  const [alone, shared] = [vi.spyOn(w.store, 'read'), vi.spyOn(w.store, 'readShared')];
+  for (let round = 0; round < rounds; round++) {
+    for (const member of names)
+      for (const c of w.handOver.of(member).slice(0, 1)) w.handOver.ack(c);
+    await w.time.advance(100);
+  }
+  expect(w.reader.status().counters.confirmed).toBe(members * rounds);
+  expect(alone.mock.calls.length).toBeLessThan((members * rounds) / 8);
+  const sharedEntries = shared.mock.calls.reduce((sum, [, max]) => sum + max.entries, 0);
+  expect(sharedEntries).toBeLessThan(3 * members * rounds);
+});
+
+test('in a crowd nothing is kept behind a full window, and what waits is counted all the same', async () => {
+  const w = await crowded();
+  const bob = w.member('bob');
+  await w.attach(bob);
+  for (let i = 0; i < 65; i++) post(w, bob);
+  await w.time.advance(2_000);
+  expect(await w.reader.whenHandedOver(bob, 1_000)).toMatchObject({ value: 64 });
+  expect(await w.reader.behind(bob)).toMatchObject({ value: 1 });
+  w.store.read = () => new Promise(() => {});
+  expect(await w.confirmAll(bob)).toHaveLength(64);
+});
+
+test.each(['is read for', 'has read all'])(
+  'in a crowd two large posts at most are kept for a member that %s and gets no turn',
+  (stage) => {
+    const w = new World();
+    const bob = w.member('bob');
+    const s = { ...initial(bob, limitsOf(settingsOf()), 0), isCrowded: true };
+    const tell = (event: Event) => step(s, event, () => ({ kind: 'allow' }));
+    tell({ kind: 'attach', nowMs: 0, untilMs: 1 });
+    if (stage === 'has read all')
+      tell({ kind: 'read', readId: 1, entries: [], nextSeq: 1, complete: true });
+    for (let i = 0; i < 16; i++) {
+      tell({ kind: 'stored', entry: w.put(bob, { bytes: 60_000 }) });
+      expect(s.queueBytes + s.tailBytes).toBeLessThanOrEqual(2 * 60_000);
+    }
+  },
+);
+
+test('few of many that wait for large entries read for themselves: shared pages would bring all', async () => {
+  const w = new World();
+  const names = w.members(400);
+  for (let i = 0; i < 20; i++) for (const member of names) w.put(member, { bytes: 7_000 });
+  await w.boot();
+  const shared = vi.spyOn(w.store, 'readShared');
+  const few = names.filter((_, n) => n % 6 === 0);
+  w.comeBack(few);
+  await w.time.advance(1_000);
+  expect(w.handOver.history).toHaveLength(few.length * 20);
+  expect(shared.mock.calls.length).toBeLessThan(3);
+});
+
+test('shared pages do not gather half a turn of large entries for each of many', async () => {
+  const w = new World();
+  const names = w.members(600);
+  for (let i = 0; i < 8; i++) for (const member of names) w.put(member, { bytes: 60_000 });
+  const readShared = w.store.readShared.bind(w.store);
+  let [read, gatheredMax] = [0, 0];
+  w.store.readShared = async (fromSeq, max) => {
+    gatheredMax = Math.max(gatheredMax, read - w.handOver.history.length);
+    const o = await readShared(fromSeq, max);
+    if (o.kind === 'done') for (const m of o.value.members.values()) read += m.entries.length;
+    return o;
+  };
+  await w.boot();
+  w.comeBack(names);
+  await w.time.advance(10_000);
+  expect(w.handOver.history).toHaveLength(names.length * 8);
+  expect(gatheredMax).toBeLessThan(names.length);
 });
