@@ -9,10 +9,6 @@ import type { Doubt, Withholding } from './release-policy.ts';
 /** The routine look reads again what is withheld at 100 entries or 100 kB a second; the watchdog has its own pace. */
 const REST_MS_PER_ENTRY = 10;
 const REST_BYTES_PER_MS = 100;
-/** In a crowd so much of a window has to be free before it is filled again: else each confirm would cost a read (ADR 135). */
-const CROWDED_FREE_MIN = 1 / 4;
-/** In a crowd, of new posts that wait for their member's turn: that may not come, as in a drain. */
-const CROWDED_BYTES_MAX = 16 << 10;
 
 /**
  * Starts the pass anew, at `fromSeq` or earlier: at the first entry that was passed over, so that
@@ -60,31 +56,14 @@ export function noteStored(s: MemberState, entry: StoredEntry): void {
   } else s.atEnd = false;
 }
 
-/** Places of the window that nothing has a claim to. */
-const freeEntries = (s: MemberState): number =>
-  s.limits.windowEntries - s.openEntries - s.queue.length;
-
-/** What a read may bring; one entry always may. `isCrowded`: now, which may be long after it was asked for. */
-export function pageMax(s: MemberState, isCrowded: boolean): { entries: number; bytes: number } {
-  const { queueEntries, queueBytes, windowBytes } = s.limits;
-  if (!isCrowded) return { entries: queueEntries, bytes: queueBytes };
-  return {
-    entries: Math.max(1, Math.min(queueEntries, freeEntries(s))),
-    bytes: Math.max(1, windowBytes - s.openBytes),
-  };
-}
-
 /** Of the bodies that it keeps in memory and has not handed over. */
 export const waitingBytes = (s: MemberState): number => s.queueBytes + s.tailBytes;
 
-/** Whether so many posts may wait in memory. In a crowd only what the window takes, and little of that. */
-function mayWait(s: MemberState, entries: number, bytes: number): boolean {
-  const { queueEntries, queueBytes, windowEntries, windowBytes } = s.limits;
-  if (entries > queueEntries || bytes > queueBytes) return false;
-  if (!s.isCrowded) return true;
-  const isTaken = s.openEntries + entries <= windowEntries && s.openBytes + bytes <= windowBytes;
-  return isTaken && (entries === 1 || bytes <= CROWDED_BYTES_MAX);
-}
+/** One may be larger than the share: it would only be read back. */
+const mayWait = ({ limits, shareBytes }: MemberState, entries: number, bytes: number): boolean =>
+  entries <= limits.queueEntries &&
+  bytes <= limits.queueBytes &&
+  (entries === 1 || bytes <= shareBytes);
 
 const hasRoom = (s: MemberState, e: StoredEntry): boolean =>
   mayWait(s, s.queue.length + 1, s.queueBytes + e.body.length);
@@ -144,26 +123,17 @@ export function takeRead(
 /** With half a window in hand what comes next may be too large, and would stay in memory. */
 export const isLaden = (s: MemberState): boolean => s.openBytes * 2 >= s.limits.windowBytes;
 
-/** Too many are laden, or in a crowd too little is free: nothing is read before it confirms more. */
-export const isHeldBack = (s: MemberState): boolean =>
-  (isLaden(s) && !s.readsOn) || (s.isCrowded && !s.isFilling);
-
-/** A window that is being filled is filled to its end, unless entries have to be passed by small pages for that. */
-function noteFilling(s: MemberState): void {
-  const free = freeEntries(s);
-  if (free >= s.limits.windowEntries * CROWDED_FREE_MIN) s.isFilling = true;
-  else if (free <= 0 || s.hasPassedLast) s.isFilling = false;
-}
+/** Too many are laden: nothing more is read for this one before it confirms something. */
+export const isHeldBack = (s: MemberState): boolean => isLaden(s) && !s.readsOn;
 
 /** Asks for more where there is room for more; at most one read is under way. */
 export function wantRead(s: MemberState, out: Decision[]): void {
-  noteFilling(s);
   if (s.attachment !== 'attached' || s.holds > 0 || s.stalled) return;
   if (s.atEnd || s.reading !== undefined || isHeldBack(s)) return;
   // Nothing more is handed over then, but whether anything waits has to be known.
   if (s.held.size >= s.limits.heldMax && s.queue.length > 0) return;
-  if (s.queue.length * 2 >= s.limits.queueEntries || s.queueBytes * 2 >= s.limits.queueBytes)
-    return;
+  if (s.queue.length * 2 >= s.limits.queueEntries) return;
+  if (s.queueBytes * 2 >= Math.min(s.limits.queueBytes, s.shareBytes)) return;
   s.reading = ++s.readCount;
   s.storedMeanwhile = false;
   s.readTo = s.storedTo;

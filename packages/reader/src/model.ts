@@ -188,10 +188,8 @@ export interface MemberState {
   openBytes: number;
   /** Also with half a window in hand. */
   readsOn: boolean;
-  /** The queues of all members together are at their bound in bytes. */
-  isCrowded: boolean;
-  /** A good part of its window was free, and it has not been full since. Only then a crowd lets it read. */
-  isFilling: boolean;
+  /** Its queue's share of the memory, where all queues together have reached their bound; else infinite. */
+  shareBytes: number;
   /** Entries passed over in the current pass, by reason, and the first of them. */
   passedOver: Map<PassedOver | Doubt, number>;
   passedOverFrom: number | undefined;

@@ -11,20 +11,24 @@ const LADEN_MAX = 16;
  */
 export class ReadAhead {
   readonly #bytesMax: number;
+  readonly #members: { readonly size: number };
   readonly #laden = new Set<MemberState>();
   #bytes = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, members: { readonly size: number }) {
     this.#bytesMax = bytesMax;
+    this.#members = members;
   }
 
-  get isCrowded(): boolean {
-    return this.#bytes >= this.#bytesMax;
+  /** Of each queue. Infinite until all together have reached the bound: most members keep nothing. */
+  get shareBytes(): number {
+    if (this.#bytes < this.#bytesMax) return Number.POSITIVE_INFINITY;
+    return Math.ceil(this.#bytesMax / Math.max(1, this.#members.size));
   }
 
   step(s: MemberState, event: Event, judge: Judge): Stepped {
     const before = waitingBytes(s);
-    s.isCrowded = this.isCrowded;
+    s.shareBytes = this.shareBytes;
     const stepped = step(s, event, judge);
     this.#bytes += waitingBytes(s) - before;
     if (!isLaden(s)) this.#laden.delete(s);

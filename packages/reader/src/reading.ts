@@ -1,5 +1,4 @@
 import { done, type Outcome } from '@plane3/protocol';
-import { pageMax } from './backlog.ts';
 import { answerOf, type Desk, type Term } from './desk.ts';
 import type { Decision, EntryFacts, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
@@ -41,8 +40,8 @@ interface Outflow {
   hasRoom(): boolean;
   /** Whether work of our own waits: turns of members, removals of what they have confirmed. */
   isBehind(): boolean;
-  /** Whether what waits in memory is at its bound. */
-  isCrowded(): boolean;
+  /** What one member's page may take of the memory now, which may be long after it was asked for. */
+  shareBytes(): number;
 }
 
 /**
@@ -103,8 +102,8 @@ export class StoreReads {
     const { pageEntries, turnEntries, pageBytes } = term.settings;
     // Else its first entry would come behind the whole pages of all who attached together with it.
     const most = isAtItsFirst(desk) ? turnEntries : pageEntries;
-    const room = pageMax(desk.state, this.#outflow.isCrowded());
-    const max = { entries: Math.min(most, room.entries), bytes: Math.min(pageBytes, room.bytes) };
+    const bytes = Math.min(pageBytes, this.#outflow.shareBytes());
+    const max = { entries: Math.min(most, desk.state.limits.queueEntries), bytes };
     const o = await term.ports.store.read(desk.member, fromSeq, max);
     this.#open--;
     if (term.ended) return;
@@ -188,7 +187,11 @@ export class StoreReads {
    */
   #handOut(sharing: readonly Asked[], { members, nextSeq, complete }: SharedPage): number {
     const { turnEntries, pageBytes } = this.#term.settings;
-    const enoughBytes = Math.min(pageBytes, GATHERED_BYTES_MAX / sharing.length);
+    const enoughBytes = Math.min(
+      pageBytes,
+      GATHERED_BYTES_MAX / sharing.length,
+      this.#outflow.shareBytes(),
+    );
     let [read, used] = [0, 0];
     for (const { entries } of members.values()) read += entries.length;
     for (const a of sharing) {
@@ -210,7 +213,8 @@ export class StoreReads {
   }
 
   #tellShared({ desk, read, entries, foreign }: Asked, nextSeq: number, complete: boolean): void {
-    const some = firstOf(entries, pageMax(desk.state, this.#outflow.isCrowded()));
+    // Up to one share is gathered, and the last page may bring another.
+    const some = firstOf(entries, desk.state.limits.queueEntries, 2 * this.#outflow.shareBytes());
     const last = some.at(-1);
     const page =
       last === undefined || some.length === entries.length
@@ -248,11 +252,11 @@ function useMinOf({ members }: SharedPage): number {
 }
 
 /** As many as fit, and one at least. */
-function firstOf(entries: readonly StoredEntry[], max: { entries: number; bytes: number }) {
+function firstOf(entries: readonly StoredEntry[], entriesMax: number, bytesMax: number) {
   let bytes = 0;
   const tooMuch = entries.findIndex((e, n) => {
     bytes += e.body.length;
-    return n > 0 && (n >= max.entries || bytes > max.bytes);
+    return n > 0 && (n >= entriesMax || bytes > bytesMax);
   });
   return tooMuch < 0 ? entries : entries.slice(0, tooMuch);
 }

@@ -24,7 +24,7 @@ export interface ReaderSettings {
    * A thousand that come back at once must not fill the memory.
    */
   readonly sharedEntriesMax: number;
-  /** With so many bytes of bodies in all queues together, none takes more than its window does. */
+  /** With so many bytes of bodies in all queues together, each takes only an equal share of them. */
   readonly sharedBytesMax: number;
   /** A page of the store at most. */
   readonly pageEntries: number;

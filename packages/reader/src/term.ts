@@ -96,9 +96,9 @@ export class ReaderTerm implements Term {
     this.counters = o.counters;
     this.incarnation = o.incarnation;
     this.#emit = o.emit;
-    this.#readAhead = new ReadAhead(o.settings.sharedBytesMax);
+    this.#readAhead = new ReadAhead(o.settings.sharedBytesMax, this.desks);
     this.#reads = new StoreReads(this, {
-      isCrowded: () => this.#readAhead.isCrowded,
+      shareBytes: () => this.#readAhead.shareBytes,
       hasRoom: () => this.issuer.hasRoom,
       isBehind: () => this.#turns.isBehind || this.leaver.isBehind,
     });

@@ -7,7 +7,7 @@ const SHARED_ENTRIES = 50;
 const SETTINGS = { windowEntries: WINDOW, sharedBytesMax: SHARED_ENTRIES * BYTES };
 /** Of the reads that are under way when the bound is reached, each brings a page. */
 const UNDER_WAY = 16 * 2 * WINDOW;
-const AHEAD_MAX = SHARED_ENTRIES + UNDER_WAY;
+const AHEAD_MAX = SHARED_ENTRIES + UNDER_WAY + MEMBERS;
 
 type Store = (w: World, member: string) => string;
 const put: Store = (w, member) => w.put(member, { bytes: BYTES }).entryId;
@@ -103,35 +103,19 @@ async function crowded() {
   return w;
 }
 
-test('members that confirm one copy at a time cost no read for each, and little is read twice', async () => {
-  const [members, backlog, rounds] = [100, 130, 32];
-  const w = await crowded();
-  const names = w.members(members);
-  for (let i = 0; i < backlog; i++) for (const member of names) put(w, member);
-  w.comeBack(names);
-  await w.time.advance(1_000);
-  const [alone, shared] = [vi.spyOn(w.store, 'read'), vi.spyOn(w.store, 'readShared')];
-  for (let round = 0; round < rounds; round++) {
-    for (const member of names)
-      for (const c of w.handOver.of(member).slice(0, 1)) w.handOver.ack(c);
-    await w.time.advance(100);
-  }
-  expect(w.reader.status().counters.confirmed).toBe(members * rounds);
-  expect(alone.mock.calls.length).toBeLessThan((members * rounds) / 8);
-  const sharedEntries = shared.mock.calls.reduce((sum, [, max]) => sum + max.entries, 0);
-  expect(sharedEntries).toBeLessThan(3 * members * rounds);
-});
-
-test('in a crowd nothing is kept behind a full window, and what waits is counted all the same', async () => {
+test('in a crowd each confirm frees a place, and what waits behind the window is known', async () => {
   const w = await crowded();
   const bob = w.member('bob');
   await w.attach(bob);
-  for (let i = 0; i < 65; i++) post(w, bob);
-  await w.time.advance(2_000);
-  expect(await w.reader.whenHandedOver(bob, 1_000)).toMatchObject({ value: 64 });
-  expect(await w.reader.behind(bob)).toMatchObject({ value: 1 });
-  w.store.read = () => new Promise(() => {});
-  expect(await w.confirmAll(bob)).toHaveLength(64);
+  for (let i = 0; i < 70; i++) post(w, bob);
+  await w.time.advance(1_000);
+  for (let left = 6; left > 0; left--) {
+    expect(await w.reader.behind(bob)).toMatchObject({ value: left });
+    for (const copy of w.handOver.of(bob).slice(0, 1)) w.handOver.ack(copy);
+    await w.time.advance(1_000);
+    expect(w.handOver.of(bob)).toHaveLength(64);
+  }
+  expect(await w.reader.behind(bob)).toMatchObject({ value: 0 });
 });
 
 test.each(['is read for', 'has read all'])(
@@ -139,7 +123,7 @@ test.each(['is read for', 'has read all'])(
   (stage) => {
     const w = new World();
     const bob = w.member('bob');
-    const s = { ...initial(bob, limitsOf(settingsOf()), 0), isCrowded: true };
+    const s = { ...initial(bob, limitsOf(settingsOf()), 0), shareBytes: 16_000 };
     const tell = (event: Event) => step(s, event, () => ({ kind: 'allow' }));
     tell({ kind: 'attach', nowMs: 0, untilMs: 1 });
     if (stage === 'has read all')
