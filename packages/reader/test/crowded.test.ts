@@ -119,7 +119,7 @@ test('in a crowd each confirm frees a place, and what waits behind the window is
 });
 
 test.each(['is read for', 'has read all'])(
-  'in a crowd two large posts at most are kept for a member that %s and gets no turn',
+  'with a small share two large posts at most are kept for a member that %s and gets no turn',
   (stage) => {
     const w = new World();
     const bob = w.member('bob');
