@@ -141,7 +141,7 @@ export class StoreReads {
         break;
       }
       atSeq = o.value.nextSeq;
-      if (this.#handOut(sharing, o.value) < useMinOf(o.value)) this.#goOnAlone(sharing.length);
+      if (!wasWorthIt(o.value, this.#handOut(sharing, o.value))) this.#goOnAlone(sharing.length);
       if (o.value.complete || this.#aloneLeft > 0) break;
       await this.#flownOut();
       if (term.ended) return;
@@ -183,7 +183,7 @@ export class StoreReads {
 
   /**
    * From half a turn's worth on: the shortest queue holds a whole one, and who is brought more than its
-   * queue holds falls behind the pass. Answers what part of the page was of use.
+   * queue holds falls behind the pass. Answers how many entries of the page were of use.
    */
   #handOut(sharing: readonly Asked[], { members, nextSeq, complete }: SharedPage): number {
     const { turnEntries, pageBytes } = this.#term.settings;
@@ -192,8 +192,7 @@ export class StoreReads {
       GATHERED_BYTES_MAX / sharing.length,
       this.#outflow.shareBytes(),
     );
-    let [read, used] = [0, 0];
-    for (const { entries } of members.values()) read += entries.length;
+    let used = 0;
     for (const a of sharing) {
       if (!isAsked(a)) continue;
       const mine = members.get(a.desk.member);
@@ -209,7 +208,7 @@ export class StoreReads {
         this.#tellShared(a, nextSeq, complete);
       else if (a.entries.length === 0 && !a.isApart) this.#setApart(a);
     }
-    return read === 0 ? 1 : used / read;
+    return used;
   }
 
   #tellShared({ desk, read, entries, foreign }: Asked, nextSeq: number, complete: boolean): void {
@@ -240,15 +239,15 @@ const asking = (desk: Desk, read: Read): Asked => ({
   isApart: false,
 });
 
-/** The part of that page which makes it worth reading. */
-function useMinOf({ members }: SharedPage): number {
+/** To read that page, of whose entries so many were of use. */
+function wasWorthIt({ members }: SharedPage, used: number): boolean {
   let [count, bytes] = [0, 0];
   for (const { entries } of members.values()) {
     count += entries.length;
     for (const e of entries) bytes += e.body.length;
   }
   const weight = Math.max(1, bytes / Math.max(1, count) / SHARED_USE.upToBytes);
-  return Math.min(SHARED_USE.enough, SHARED_USE_MIN * weight);
+  return used >= count * Math.min(SHARED_USE.enough, SHARED_USE_MIN * weight);
 }
 
 /** As many as fit, and one at least. */
