@@ -150,6 +150,8 @@ export class Attacher {
     const desk = this.#parts.deskOf(member);
     const changed = await this.#changeMode(desk, r.mode);
     if (changed.kind !== 'done') return changed;
+    // Its grace has ended meanwhile. That of the new desk has yet to begin.
+    if (term.desks.get(member) !== desk) return this.#attach(member, r);
     const limits = limitsFor(term.settings, r.mode, r, term.desks.size);
     const nowMs = term.nowMs();
     const untilMs = nowMs + r.forMs;

@@ -2,6 +2,8 @@ import { done, type Outcome } from '@plane3/protocol';
 import { answerOf, type Desk, type Term } from './desk.ts';
 import type { Decision, EntryFacts, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
+import type { PageMax } from './walking.ts';
+import { roomOf } from './window.ts';
 
 type Read = Extract<Decision, { kind: 'read' }>;
 
@@ -40,7 +42,7 @@ interface Outflow {
   hasRoom(): boolean;
   /** Whether work of our own waits: turns of members, removals of what they have confirmed. */
   isBehind(): boolean;
-  /** What one member's page may take of the memory now, which may be long after it was asked for. */
+  /** What may wait of one member's page in memory now, which may be long after it was asked for. */
   shareBytes(): number;
 }
 
@@ -102,8 +104,8 @@ export class StoreReads {
     const { pageEntries, turnEntries, pageBytes } = term.settings;
     // Else its first entry would come behind the whole pages of all who attached together with it.
     const most = isAtItsFirst(desk) ? turnEntries : pageEntries;
-    const bytes = Math.min(pageBytes, this.#outflow.shareBytes());
-    const max = { entries: Math.min(most, desk.state.limits.queueEntries), bytes };
+    const takes = intakeOf(desk, this.#outflow.shareBytes());
+    const max = { entries: Math.min(most, takes.entries), bytes: Math.min(pageBytes, takes.bytes) };
     const o = await term.ports.store.read(desk.member, fromSeq, max);
     this.#open--;
     if (term.ended) return;
@@ -213,7 +215,7 @@ export class StoreReads {
 
   #tellShared({ desk, read, entries, foreign }: Asked, nextSeq: number, complete: boolean): void {
     // Up to one share is gathered, and the last page may bring another.
-    const some = firstOf(entries, desk.state.limits.queueEntries, 2 * this.#outflow.shareBytes());
+    const some = firstOf(entries, intakeOf(desk, 2 * this.#outflow.shareBytes()));
     const last = some.at(-1);
     const page =
       last === undefined || some.length === entries.length
@@ -250,12 +252,24 @@ function wasWorthIt({ members }: SharedPage, used: number): boolean {
   return used >= count * Math.min(SHARED_USE.enough, SHARED_USE_MIN * weight);
 }
 
+/**
+ * How much of a page that member takes. The share is for what has to wait: with no more than that in
+ * a round trip, a member that confirms at once would fall behind its channels.
+ */
+function intakeOf({ state }: Desk, shareBytes: number): PageMax {
+  const { queueEntries } = state.limits;
+  const room = roomOf(state);
+  return room.entries > 0 && room.bytes > shareBytes
+    ? { entries: Math.min(queueEntries, room.entries), bytes: room.bytes }
+    : { entries: queueEntries, bytes: shareBytes };
+}
+
 /** As many as fit, and one at least. */
-function firstOf(entries: readonly StoredEntry[], entriesMax: number, bytesMax: number) {
+function firstOf(entries: readonly StoredEntry[], max: PageMax) {
   let bytes = 0;
   const tooMuch = entries.findIndex((e, n) => {
     bytes += e.body.length;
-    return n > 0 && (n >= entriesMax || bytes > bytesMax);
+    return n > 0 && (n >= max.entries || bytes > max.bytes);
   });
   return tooMuch < 0 ? entries : entries.slice(0, tooMuch);
 }

@@ -16,6 +16,14 @@ export const fits = (s: MemberState, e: StoredEntry): boolean =>
   s.openEntries === 0 ||
   (s.openEntries < s.limits.windowEntries && s.openBytes + e.body.length <= s.limits.windowBytes);
 
+/** What can go out behind its queue before the member confirms anything; nothing where either is not above 0. */
+export const roomOf = (s: MemberState) => ({
+  entries:
+    Math.min(s.limits.windowEntries - s.openEntries, s.limits.heldMax - s.held.size) -
+    s.queue.length,
+  bytes: s.limits.windowBytes - s.openBytes - s.queueBytes,
+});
+
 /** Nothing more is handed over before the member confirms something. */
 export const isFull = (s: MemberState): boolean =>
   (isHeldBack(s) && s.queue.length === 0) ||

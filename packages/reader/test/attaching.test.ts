@@ -1,7 +1,8 @@
 import { done, unknown } from '@plane3/protocol';
 import { MemoryDirect } from '@plane3/reader/memory';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { DIRECT_COPY_FROM } from '../src/direct/tokens.ts';
+import { Recaller } from '../src/recalling.ts';
 import { World } from './world.ts';
 
 const ATTACH = { mode: 'direct', forMs: 30_000, window: 64, bytes: 1 << 20 } as const;
@@ -271,6 +272,31 @@ test('who goes away is detached after the grace; its durable serves it afterward
   await w.attach(bob);
   expect(w.handOver.of(bob).map((c) => c.handOver)).toEqual([2]);
 });
+
+test.each(['direct', 'dlv'])(
+  'an attach by %s that meets the end of the grace holds, at whichever step of it',
+  async (mode) => {
+    for (let steps = 0; steps < 60; steps++) {
+      const { w, bob } = await world({ detachGraceMs: 200, sweepMs: 100 });
+      w.post(bob);
+      await w.attach(bob, 50);
+      let attached: Promise<unknown> | undefined;
+      const attachLater = async () => {
+        for (let n = 0; n < steps; n++) await undefined;
+        return w.reader.attach(bob, { ...ATTACH, mode: mode === 'dlv' ? mode : 'direct' });
+      };
+      const { takeBack } = Recaller.prototype;
+      const spy = vi.spyOn(Recaller.prototype, 'takeBack');
+      spy.mockImplementation(function (this: Recaller, ...args) {
+        attached ??= attachLater();
+        return takeBack.apply(this, args);
+      });
+      await w.time.advance(1_000).finally(() => spy.mockRestore());
+      expect(await attached).toMatchObject({ kind: 'done' });
+      expect({ steps, attached: w.reader.status().attached }).toEqual({ steps, attached: 1 });
+    }
+  },
+);
 
 test('after a restart nothing is known of direct copies: each is handed over once more, old tokens confirm nothing', async () => {
   const { w, bob } = await world();

@@ -1,5 +1,5 @@
 import { type Event, initial, limitsOf, settingsOf, step } from '@plane3/reader';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
 const [MEMBERS, WINDOW, BYTES, BACKLOG] = [100, 8, 1_000, 30];
@@ -94,8 +94,8 @@ test.each(['have confirmed', 'are gone'])('reading ahead is back once they %s', 
 });
 
 /** The reader is crowded by a member that never confirms. */
-async function crowded() {
-  const w = new World({ sharedBytesMax: BYTES });
+async function crowded(settings = { sharedBytesMax: BYTES }) {
+  const w = new World(settings);
   const hog = w.member('hog');
   await w.boot();
   await w.attach(hog);
@@ -116,6 +116,49 @@ test('in a crowd each confirm frees a place, and what waits behind the window is
     expect(w.handOver.of(bob)).toHaveLength(64);
   }
   expect(await w.reader.behind(bob)).toMatchObject({ value: 0 });
+});
+
+describe.each([300, 7_000, 20_000, 60_000, 300_000])('with posts of %i bytes', (bytes) => {
+  const POSTS = 200;
+  /** Ways of a member that confirms at once. Each read is a round trip to the broker, one after the other. */
+  const KEEPS_UP: Record<string, (w: World, bob: string) => Promise<unknown>> = {
+    async 'a backlog'(w, bob) {
+      for (let i = 0; i < POSTS; i++) w.put(bob, { bytes });
+      await w.attach(bob);
+      expect(await w.confirmAll(bob)).toHaveLength(POSTS);
+    },
+    async 'a backlog that others come back to as well'(w, bob) {
+      const all = [bob, ...w.members(40)];
+      for (let i = 0; i < 48; i++) for (const member of all) w.put(member, { bytes });
+      w.comeBack(all);
+      await w.time.advance(1_000);
+      for (const member of all) expect(await w.confirmAll(member)).toHaveLength(48);
+    },
+    async 'a burst of new posts'(w, bob) {
+      await w.attach(bob);
+      for (let i = 0; i < POSTS; i++) w.post(bob, { bytes });
+      await w.time.settle();
+      expect(await w.confirmAll(bob)).toHaveLength(POSTS);
+    },
+    async 'the way past what is withheld, a small post in hand'(w, bob) {
+      w.put(bob);
+      for (let i = 0; i < POSTS; i++) w.put(bob, { bytes, channel: 'closed' });
+      w.put(bob);
+      await w.attach(bob);
+      await w.time.advance(1_000);
+      expect(w.handOver.of(bob)).toHaveLength(2);
+    },
+  };
+
+  test.each(Object.keys(KEEPS_UP))('busy members hardly add to the reads for %s', async (way) => {
+    const readsIn = async (w: World): Promise<number> => {
+      const reads = [vi.spyOn(w.store, 'read'), vi.spyOn(w.store, 'readShared')];
+      await KEEPS_UP[way]?.(w, w.member('bob'));
+      return reads.reduce((sum, read) => sum + read.mock.calls.length, 0);
+    };
+    const alone = await readsIn(await crowded({ sharedBytesMax: 1 << 30 }));
+    expect(await readsIn(await crowded())).toBeLessThanOrEqual(3 * alone + 12);
+  });
 });
 
 test.each(['is read for', 'has read all'])(
