@@ -163,7 +163,7 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
     daemon.relay.hold('toClient');
     onTestFinished(() => daemon.relay.release());
     const asks = new Promise<void>((ok) => relay.onceSeen('toServer', '.attach.', ok));
-    const got = member.receive({ waitMs: SOON_MS });
+    const got = member.receive();
     await asks;
     await poster.post('talk', 'now');
     expect((await got).items).toMatchObject([{ text: 'now' }]);
@@ -183,6 +183,28 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
     }
     const asked = relay.captured('toServer', from).split('.attach.').length - 1;
     expect(asked).toBeLessThan(3 + (performance.now() - sinceMs) / 500);
+  });
+
+  test('nor after posts that come seldom, and it pulls for no direct message beside the pull that stands', async () => {
+    const { agent, relay, member, tell } = await scene(handOver);
+    await world.joinAs(agent, 'team');
+    const heartbeat = () => new Promise<void>((ok) => relay.onceSeen('toServer', 'presence', ok));
+    const texts: string[] = [];
+    member.handle((item) => void texts.push(item.text));
+    await heartbeat();
+    const from = relay.captured('toServer').length;
+    const sinceMs = performance.now();
+    for (const text of ['1', '2', '3']) {
+      await poster.post('team', text);
+      await expect.poll(() => texts).toContain(text);
+      await heartbeat();
+    }
+    const sent = (what: string): number => relay.captured('toServer', from).split(what).length - 1;
+    const renewalsMax = Math.ceil((performance.now() - sinceMs) / 12_000);
+    expect(sent('.attach.')).toBeLessThanOrEqual(renewalsMax);
+    expect(sent('MSG.NEXT.DM_')).toBeLessThanOrEqual(renewalsMax);
+    await tell('told');
+    await expect.poll(() => texts).toContain('told');
   });
 
   test('the confirms of a handler have left when its next call begins', async () => {

@@ -89,6 +89,17 @@ export class DurableReader {
     return this.#strays.arePossible;
   }
 
+  /** Whether a pull that stands is all it takes to get what comes: the last one was answered, and left nothing. */
+  get isCalm(): boolean {
+    const isWell = this.#last.kind === 'done' && this.#atLimit === undefined;
+    return isWell && !this.mayHaveMore && !this.mayStray;
+  }
+
+  /** Whether such a pull stands. */
+  get isWatched(): boolean {
+    return this.#standing !== undefined && this.isCalm;
+  }
+
   wentBack(): void {
     this.#repeats++;
   }

@@ -173,9 +173,17 @@ export class Looks {
     return (await Promise.all([this.#handOver.cancel(), this.#direct.cancel()])).every(Boolean);
   }
 
-  /** One look: attach where it is due, then what is on the durables. */
-  look(max: number, o: { readonly attach: boolean }): Promise<Asked> {
-    return this.#look(max, o.attach ? this.#p.attachment.ask() : ANSWERED, true);
+  /** Whether pulls that stand are all it takes to get what comes by the durables. */
+  get isCalm(): boolean {
+    return this.#direct.isCalm && (this.#onlyDirect || this.#handOver.isCalm);
+  }
+
+  /**
+   * One look: attach where it is due, then what is on the durables.
+   * `watches`: the read waits, or has waited: it leaves direct messages to a pull that stands.
+   */
+  look(max: number, o: { readonly attach: boolean; readonly watches?: boolean }): Promise<Asked> {
+    return this.#look(max, o.attach ? this.#p.attachment.ask() : ANSWERED, true, o.watches);
   }
 
   /** A look that asks the daemon. */
@@ -196,11 +204,16 @@ export class Looks {
     return (await Promise.all([attached, looked]))[0] ? looked : undefined;
   }
 
-  async #look(max: number, attaching: Promise<Asked> | Asked, pull: boolean): Promise<Asked> {
+  async #look(
+    max: number,
+    attaching: Promise<Asked> | Asked,
+    pull: boolean,
+    watches = false,
+  ): Promise<Asked> {
     this.#isElsewhereCounted = false;
     const back = this.#p.acks.goingBack;
     if (back !== undefined && !(await back)) return NOT_BACK;
-    const direct = this.#lookForDirect(max);
+    const direct = watches && this.#direct.isWatched ? ANSWERED : this.#lookForDirect(max);
     const attached = await attaching;
     const room = max - this.#p.mailbox.waiting('durable');
     const pulls = !this.isDirect && pull && room > 0 && !this.#closed;

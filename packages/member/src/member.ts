@@ -175,8 +175,9 @@ export class Member {
       role,
       waiting: () => this.#channels.waiting,
       takesDirect: () => this.#attachment.wantsDirect,
-      onWritten: (written) => {
-        if (written.kind !== 'done') mailbox.counts.presenceFailed++;
+      onWritten: (written, askedMs) => {
+        if (written.kind === 'done') this.#pulse.proved(askedMs);
+        else mailbox.counts.presenceFailed++;
         onWritten(written);
       },
       nowMs: Date.now,

@@ -26,7 +26,8 @@ export interface PresenceOptions {
   readonly waiting: () => readonly WaitingBackstop[];
   /** Whether it takes direct copies only, so that this record attaches it to no durable. */
   readonly takesDirect: () => boolean;
-  readonly onWritten: (written: Outcome<unknown>) => void;
+  /** `askedMs`: by `performance.now`. */
+  readonly onWritten: (written: Outcome<unknown>, askedMs: number) => void;
   readonly nowMs: () => number;
 }
 
@@ -77,6 +78,7 @@ export class PresenceBeat {
       ...(waiting.length === 0 ? {} : { backstop: { waiting } }),
     };
     const body = new TextEncoder().encode(JSON.stringify(record));
-    onWritten(await publisher.publish(bucketSubject(bucket, id), body, undefined));
+    const askedMs = performance.now();
+    onWritten(await publisher.publish(bucketSubject(bucket, id), body, undefined), askedMs);
   }
 }

@@ -7,23 +7,27 @@ const EVERY_MS = 2_000;
  * pings: whoever counts from the loss alone says too little of what may be missing.
  */
 export class Pulse {
-  readonly #link: Link;
+  readonly #link: Pick<Link, 'flush'>;
   readonly #timer: NodeJS.Timeout;
   #provedMs = performance.now();
   #silentSinceMs: number | undefined;
+  /** Since the last beat was due. */
+  #isProved = false;
 
   /** `wanted`: whether anything depends on it now. */
-  constructor(link: Link, wanted: () => boolean) {
+  constructor(link: Pick<Link, 'flush'>, wanted: () => boolean) {
     this.#link = link;
     this.#timer = setInterval(() => {
-      if (wanted()) void this.#beat();
+      if (!this.#isProved && wanted()) void this.#beat();
+      this.#isProved = false;
     }, EVERY_MS);
     this.#timer.unref();
   }
 
-  /** Something proved it just now. */
-  proved(): void {
-    this.#provedMs = performance.now();
+  /** Something that was asked then has been answered, as presence is: that spares the next beat. */
+  proved(askedMs = performance.now()): void {
+    this.#provedMs = Math.max(this.#provedMs, askedMs);
+    this.#isProved = true;
   }
 
   lost(): void {

@@ -97,9 +97,9 @@ export class Read {
     const { max, isEnded } = this.#wish;
     const isDue = backlog.isDue(held.facts.count, held.postBytes, performance.now());
     let attachedNow = attachment.mode === 'none' || isDue;
-    let asked = await looks.look(max, { attach: attachedNow });
+    let asked = await looks.look(max, { attach: attachedNow, watches: !this.#isLastRound });
     while (mailbox.size === 0 && !isEnded()) {
-      const sparedMs = attachedNow ? 0 : this.#sparedMs;
+      const sparedMs = attachedNow ? 0 : this.#sparedMs(asked);
       // What the daemon may hand over now is there once it has answered.
       const told = attachedNow || sparedMs > 0 ? asked : await looks.askUnlessHeard(max);
       attachedNow = false;
@@ -107,7 +107,8 @@ export class Read {
       asked = told;
       if (sparedMs === 0 && (this.#isLastRound || isEnded())) break;
       await this.#waitForMail(sparedMs);
-      if (mailbox.size > 0 && !looks.isDirect) await looks.look(max, { attach: false });
+      if (mailbox.size > 0 && !looks.isDirect)
+        await looks.look(max, { attach: false, watches: true });
     }
     return asked;
   }
@@ -116,10 +117,15 @@ export class Read {
     return !this.#p.mailbox.empty || performance.now() >= this.#wish.untilMs;
   }
 
-  /** For how long it need not ask the daemon. The last round always asks. */
-  get #sparedMs(): number {
-    const { attachment, backlog } = this.#p;
-    return this.#isLastRound || attachment.mode === 'none' ? 0 : backlog.freshMs(performance.now());
+  /**
+   * For how long it need not ask the daemon. The last round always asks. Where all is well no other does:
+   * presence and renewals keep the attachment, and what comes is handed over unasked (ADR 136).
+   */
+  #sparedMs({ answered }: Asked): number {
+    const { attachment, backlog, looks, isSeen } = this.#p;
+    if (this.#isLastRound || attachment.mode === 'none') return 0;
+    const isWell = isSeen && answered && backlog.isAtEnd && looks.isCalm;
+    return isWell ? Number.POSITIVE_INFINITY : backlog.freshMs(performance.now());
   }
 
   async #waitForMail(sparedMs: number): Promise<void> {
