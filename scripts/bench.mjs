@@ -45,6 +45,13 @@ const RUNS = {
     ...fewer('--rounds', 3, 1),
     ...fewer('--copies', 10_000, 3_000),
   ],
+  'client-backlog': ['client-backlog', ...fewer('--pending', 10_000, 500), '--rounds', '1'],
+  'client-crowd': [
+    'client-crowd',
+    ...fewer('--members', 1_000, 50),
+    ...fewer('--seconds', 60, 4),
+    ...fewer('--copies', 30_000, 2_000),
+  ],
   noise: ['noise', '--only', flags.quick ? 'list' : '', ...fewer('--seconds', 2, 1)],
   start: ['start', ...fewer('--rounds', 3, 1)],
   timers: ['timers', ...fewer('--requests', 30_000, 5_000), ...fewer('--armed', 100_000, 5_000)],

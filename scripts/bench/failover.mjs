@@ -9,11 +9,11 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { openMember } from '../../packages/member/dist/index.js';
-import { AdminLinks, Agents } from '../../packages/space/dist/nats/index.js';
 import { buildBundles } from '../bundles.mjs';
 import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Cluster } from '../crash/cluster.mjs';
 import { Mesh } from '../crash/mesh.mjs';
+import { newAgents } from './new-agents.mjs';
 
 const FAULTS = {
   kill: (node) => node.child.kill('SIGKILL'),
@@ -40,18 +40,6 @@ const { values: flags } = parseArgs({
 if (!(flags.fault in FAULTS)) throw new Error('--fault is kill, freeze or cut');
 const isCut = flags.fault === 'cut';
 
-async function agentAt(servers, mesh, actor) {
-  const admin = new AdminLinks(mesh.adminOptions());
-  const rights = { read: ['team'], write: ['team'] };
-  const added = await new Agents(admin).add({ owner: 'local', actor, ...rights });
-  await admin.close();
-  if (added.kind !== 'done') throw new Error(JSON.stringify(added));
-  const { lifecycle, minted } = added.value;
-  const credentials = () => Buffer.from(minted.creds);
-  const link = { name: actor, servers, transport: { kind: 'plain' }, credentials };
-  return { space: mesh.space, lifecycle, link };
-}
-
 /** The posts that one stage still waits for, and when it last had one that was held up. */
 class Stage {
   awaited = new Map();
@@ -71,7 +59,8 @@ async function round(mesh, linkName) {
   await mesh.up();
   const victim = await cluster.brokerOf(`deliveryd-${linkName}`);
   const server = mesh.servers[cluster.nodes.findIndex((node) => node !== victim)];
-  const poster = await openMember(await agentAt([server], mesh, 'poster'));
+  const [posting] = await newAgents(mesh, ['poster'], ['team'], [server]);
+  const poster = await openMember(posting);
   const stages = Object.fromEntries(['stored', ...WAYS].map((name) => [name, new Stage()]));
   const loops = [];
   let isOver = false;
@@ -102,7 +91,7 @@ async function round(mesh, linkName) {
   };
 
   for (const way of WAYS) {
-    const agent = await agentAt(isCut ? mesh.servers : [server], mesh, way);
+    const [agent] = await newAgents(mesh, [way], ['team'], isCut ? mesh.servers : [server]);
     let member = await openMember(agent);
     await member.join('team');
     do {
