@@ -55,9 +55,9 @@ export function numbered(text: string): number {
 /** Of a broker, or of several with commas between. Other tools take `HOST:PORT`, so this one does too. */
 export function servers(text: string): string {
   // No broker is sent it, and every command would print it. So would the parser, with its own error.
-  if (/[@?#]/.test(text))
+  if (/[@?#]|\/[^,]/.test(text.replace(/(^|,)\w+:\/\//g, '$1')))
     throw new Plane3Error('usage', {
-      detail: '--server takes no user, password or token',
+      detail: '--server takes no user, password, token or path',
       help: 'name the address alone, nats://HOST:PORT: a mesh signs its own credentials, and an open one has none',
     });
   return text
