@@ -23,6 +23,8 @@ export interface Desk {
   readonly spentCopies: SeqSet;
   /** Its store holds messages that are no entries: they stay, so nothing is purged around them. */
   hasForeign: boolean;
+  /** Of the last page that had entries; infinite before. */
+  meanBodyBytes: number;
   /** Until when its last direct attachment holds; pulls of its durable do not count before. */
   directUntilMs: number;
   /** Presence that names no way may be that of the program which attached directly. */
@@ -44,6 +46,7 @@ export const newDesk = (state: MemberState, part: number): Desk => ({
   leavingCopies: new SeqSet(),
   spentCopies: new SeqSet(),
   hasForeign: false,
+  meanBodyBytes: Number.POSITIVE_INFINITY,
   directUntilMs: 0,
   isRenewedUnsaid: false,
   wakeAtMs: undefined,

@@ -228,6 +228,7 @@ export class StoreReads {
     const { entries, nextSeq, complete, foreign } = page;
     this.#term.counters.foreignEntries += foreign;
     if (foreign > 0) desk.hasForeign = true;
+    if (entries.length > 0) desk.meanBodyBytes = bytesOf(entries) / entries.length;
     this.#term.tell(desk, { kind: 'read', readId, entries, nextSeq, complete });
   }
 }
@@ -241,25 +242,28 @@ const asking = (desk: Desk, read: Read): Asked => ({
   isApart: false,
 });
 
+const bytesOf = (entries: readonly StoredEntry[]): number =>
+  entries.reduce((bytes, e) => bytes + e.body.length, 0);
+
 /** To read that page, of whose entries so many were of use. */
 function wasWorthIt({ members }: SharedPage, used: number): boolean {
   let [count, bytes] = [0, 0];
   for (const { entries } of members.values()) {
     count += entries.length;
-    for (const e of entries) bytes += e.body.length;
+    bytes += bytesOf(entries);
   }
   const weight = Math.max(1, bytes / Math.max(1, count) / SHARED_USE.upToBytes);
   return used >= count * Math.min(SHARED_USE.enough, SHARED_USE_MIN * weight);
 }
 
 /**
- * How much of a page that member takes. The share is for what has to wait: with no more than that in
- * a round trip, a member that confirms at once would fall behind its channels.
+ * How much of a page that member takes: its share, or what can go out at once where that is likely to be more.
+ * With no more than its share in a round trip, one that confirms at once would fall behind its channels.
  */
-function intakeOf({ state }: Desk, shareBytes: number): PageMax {
+function intakeOf({ state, meanBodyBytes }: Desk, shareBytes: number): PageMax {
   const { queueEntries } = state.limits;
   const room = roomOf(state);
-  return room.entries > 0 && room.bytes > shareBytes
+  return room.entries > 0 && Math.min(room.bytes, room.entries * meanBodyBytes) > shareBytes
     ? { entries: Math.min(queueEntries, room.entries), bytes: room.bytes }
     : { entries: queueEntries, bytes: shareBytes };
 }

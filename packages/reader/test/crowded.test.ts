@@ -94,12 +94,12 @@ test.each(['have confirmed', 'are gone'])('reading ahead is back once they %s', 
 });
 
 /** The reader is crowded by a member that never confirms. */
-async function crowded(settings = { sharedBytesMax: BYTES }) {
+async function crowded(settings = { sharedBytesMax: BYTES }, posts = 70) {
   const w = new World(settings);
   const hog = w.member('hog');
   await w.boot();
   await w.attach(hog);
-  for (let i = 0; i < 70; i++) post(w, hog);
+  for (let i = 0; i < posts; i++) post(w, hog);
   return w;
 }
 
@@ -160,6 +160,25 @@ describe.each([300, 7_000, 20_000, 60_000, 300_000])('with posts of %i bytes', (
     expect(await readsIn(await crowded())).toBeLessThanOrEqual(3 * alone + 12);
   });
 });
+
+test.each([1, 8, 41])(
+  'with %i in hand the way past small withheld entries is as long in a crowd, where the share has room for them',
+  async (inHand) => {
+    const readsIn = async (sharedBytesMax: number): Promise<number> => {
+      const w = await crowded({ sharedBytesMax }, 190);
+      const bob = w.member('bob');
+      for (let i = 0; i < inHand; i++) w.put(bob);
+      for (let i = 0; i < 2_000; i++) w.put(bob, { bytes: 300, channel: 'closed' });
+      w.put(bob);
+      const { reads } = w.store;
+      await w.attach(bob);
+      await w.time.advance(1_000);
+      expect(w.handOver.of(bob)).toHaveLength(inHand + 1);
+      return w.store.reads - reads;
+    };
+    expect(await readsIn(100 * BYTES)).toBeLessThanOrEqual((await readsIn(1 << 30)) + 1);
+  },
+);
 
 test.each(['is read for', 'has read all'])(
   'with a small share two large posts at most are kept for a member that %s and gets no turn',
