@@ -2,7 +2,7 @@
 // a chart of how the cost grows with the members of a post.
 //   npm run bench -- [--quick] [--only NAME,NAME] [--json FILE]
 // With `--json F` the numbers are in F (`runs`: the whole way and the loops beside it; `results`: all) and
-// the chart in F with `.svg` at its end. About a quarter of an hour, three minutes with `--quick`. On a machine that does other things only the ratios and the processor times count.
+// the chart in F with `.svg` at its end. About twenty minutes, four with `--quick`. On a machine that does other things only the ratios and the processor times count.
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';

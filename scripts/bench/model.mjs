@@ -2,6 +2,7 @@
 //   node scripts/bench/model.mjs BENCH.json
 // BENCH.json is what `npm run bench -- --json BENCH.json` has written. The processor time of a copy is
 // fitted to posts for 1 and for 100 members; those for 10 and 1,000 say how far the fit can be trusted.
+// What a member costs that is there is taken from our own client: those of the fit only take and confirm, in a flood.
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -74,17 +75,18 @@ export function memoryOf(starts) {
 }
 
 /**
+ * @param client the stages of client-crowd.mjs
  * @param load.members of the space, load.wide members a post, load.copiesEach owed to each an hour
- * @param load.attached share of them that is there, and takes copies directly
+ * @param load.attached share of them that is there, and takes copies directly, one at a time
  */
-export function needsOf(model, memory, { members, wide, copiesEach, attached }) {
+export function needsOf(model, memory, client, { members, wide, copiesEach, attached }) {
   const copies = (members * copiesEach) / 3_600;
-  const usOf = (who) =>
-    costOf(model.direct[who], wide) * attached + costOf(model.absent[who], wide) * (1 - attached);
-  const cores = {
-    daemon: (copies * usOf('daemon')) / 1e6,
-    broker: (copies * usOf('broker')) / 1e6,
+  const coresOf = (who) => {
+    const usOf = (stage) => client.find((r) => r.stage === stage)[`${who}_cpu_us`];
+    const copyUs = usOf('seldom') * attached + costOf(model.absent[who], wide) * (1 - attached);
+    return (copies * copyUs + members * attached * usOf('idle')) / 1e6;
   };
+  const cores = { daemon: coresOf('daemon'), broker: coresOf('broker') };
   const perBatch = Math.min(1_000, Math.max(1, copies / 50));
   const syncs =
     copies * (Math.min(1, SYNCS.batch / perBatch) + (SYNCS.purge / PURGED_TOGETHER) * attached);
@@ -114,9 +116,10 @@ function print(file) {
   const memory = memoryOf(results.start.results);
   console.table(WAYS.flatMap((way) => model[way].checks));
   console.table([memory]);
+  const client = results['client-crowd'].runs;
   const load = { wide: 100, copiesEach: 360, attached: 0.1 };
   console.table(
-    [1e3, 1e4, 1e5, 1e6].map((members) => needsOf(model, memory, { members, ...load })),
+    [1e3, 1e4, 1e5, 1e6].map((members) => needsOf(model, memory, client, { members, ...load })),
   );
 }
 

@@ -1,6 +1,7 @@
 import { JetStreamApi, Link } from '@plane3/link';
 import { type Item, Member, type Notice } from '@plane3/member';
-import { directDurable, handOverDurable, spaceNames, unknown } from '@plane3/protocol';
+import { directDurable, done, handOverDurable, spaceNames, unknown } from '@plane3/protocol';
+import { Reader } from '@plane3/reader';
 import type { IssuedAgent } from '@plane3/space/nats';
 import type { Relay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -200,7 +201,7 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
       await heartbeat();
     }
     const sent = (what: string): number => relay.captured('toServer', from).split(what).length - 1;
-    const renewalsMax = Math.ceil((performance.now() - sinceMs) / 12_000);
+    const renewalsMax = Math.ceil((performance.now() - sinceMs) / 10_000);
     expect(sent('.attach.')).toBeLessThanOrEqual(renewalsMax);
     expect(sent('MSG.NEXT.DM_')).toBeLessThanOrEqual(renewalsMax);
     await tell('told');
@@ -241,6 +242,39 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
     await stopped;
     expect((await (await world.member(agent)).receive()).items).toEqual([]);
   });
+});
+
+test('reads that each get a post learn of direct messages that the broker keeps back', async () => {
+  const { relay, member, tell } = await scene('direct');
+  await member.join('talk');
+  for (let n = 0; n < 10; n++) await Promise.all(Array.from({ length: 100 }, () => tell('held')));
+  for (let held = 0; held < 1_000; )
+    held += (await member.receive({ waitMs: SOON_MS })).items.length;
+  const ended = new AbortController();
+  const first = member.receive({ waitMs: 600_000, signal: ended.signal });
+  await new Promise<void>((ok) => relay.onceSeen('toServer', 'presence', ok));
+  await tell('kept back');
+  ended.abort();
+  await first;
+  const readOfAPost = async () => {
+    const got = member.receive({ waitMs: SOON_MS });
+    await member.list();
+    await poster.post('talk', 'now');
+    return got;
+  };
+  await expect
+    .poll(readOfAPost, { timeout: SOON_MS, interval: 500 })
+    .toMatchObject({ mail: 'unknown', more: 1 });
+});
+
+test('a handler beside a daemon that cannot tell what is owed is stuck', async () => {
+  const { member } = await scene('direct');
+  const doubt = vi.spyOn(Reader.prototype, 'whenHandedOver').mockResolvedValue(done('cannot-tell'));
+  onTestFinished(() => doubt.mockRestore());
+  expect(await member.receive()).toMatchObject({ mail: 'unknown' });
+  member.handle(() => {});
+  for (let n = 0; n < 3; n++) await member.health(); // by now its first look is over, which asks no daemon
+  await expect.poll(() => member.state().receiving).toMatchObject({ state: 'stuck' });
 });
 
 test('a close does not wait for a broker that has proved silent', async () => {

@@ -50,6 +50,11 @@ export class Backlog {
     return this.#behind === 0;
   }
 
+  /** That, by a daemon that could tell what is owed. */
+  get isProvedAtEnd(): boolean {
+    return this.isAtEnd && this.#isUnderWayKnown;
+  }
+
   /** All that the daemon told of is here, and its number may have been short. */
   isUsedUp(onDurable: number): boolean {
     return !this.isAtEnd && onDurable === 0 && this.behind(0) === 0;

@@ -18,6 +18,8 @@ const HEAD_BYTES_MAX = 64 << 10;
  * acknowledged (ADR 50). One that waits has it look into the store; so long is the time it gets for that.
  */
 const LAST_LOOK_MS = 10;
+/** A pull that stands does not tell when the durable has reached its limit: only one that asks does. */
+const WATCHED_MS_MAX = 10_000;
 const INFO_TIMEOUT_MS = 1_000;
 /** A pull that was slow to reach the broker ends so much later. */
 const PULL_LATE_MS = 2_000;
@@ -48,6 +50,7 @@ export class DurableReader {
   readonly #strays = new Strays();
   #standing: Pull | undefined;
   #last: Outcome<number, PullRefusal> = done(0);
+  #askedAtMs = Number.NEGATIVE_INFINITY;
   #behind = 0;
   /** To come again. The count that a message bears leaves those out; they come before all new ones. */
   #repeats = 0;
@@ -95,9 +98,10 @@ export class DurableReader {
     return isWell && !this.mayHaveMore && !this.mayStray;
   }
 
-  /** Whether such a pull stands. */
+  /** Whether such a pull stands, and no other is due. */
   get isWatched(): boolean {
-    return this.#standing !== undefined && this.isCalm;
+    const isDue = performance.now() - this.#askedAtMs >= WATCHED_MS_MAX;
+    return this.#standing !== undefined && this.isCalm && !isDue;
   }
 
   wentBack(): void {
@@ -210,6 +214,7 @@ export class DurableReader {
   }
 
   async #ask(o: PullOptions): Promise<Asked> {
+    this.#askedAtMs = performance.now();
     let outcome = await this.#pull(o).answer;
     // The broker's own may be of any size, and would keep back all behind it (ADR 80).
     if (outcome.kind === 'refused' && outcome.reason === 'too-large')

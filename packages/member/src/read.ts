@@ -124,7 +124,7 @@ export class Read {
   #sparedMs({ answered }: Asked): number {
     const { attachment, backlog, looks, isSeen } = this.#p;
     if (this.#isLastRound || attachment.mode === 'none') return 0;
-    const isWell = isSeen && answered && backlog.isAtEnd && looks.isCalm;
+    const isWell = isSeen && answered && backlog.isProvedAtEnd && looks.isCalm;
     return isWell ? Number.POSITIVE_INFINITY : backlog.freshMs(performance.now());
   }
 
