@@ -267,14 +267,17 @@ test('reads that each get a post learn of direct messages that the broker keeps 
     .toMatchObject({ mail: 'unknown', more: 1 });
 });
 
-test('a handler beside a daemon that cannot tell what is owed is stuck', async () => {
-  const { member } = await scene('direct');
+test('a handler is stuck once a renewal has found a daemon that cannot tell what is owed', async () => {
+  const { relay, member } = await scene('direct');
+  member.handle(() => {});
+  await new Promise<void>((ok) => relay.onceSeen('toServer', 'presence', ok));
+  expect(member.state().receiving).toMatchObject({ state: 'ready' });
   const doubt = vi.spyOn(Reader.prototype, 'whenHandedOver').mockResolvedValue(done('cannot-tell'));
   onTestFinished(() => doubt.mockRestore());
-  expect(await member.receive()).toMatchObject({ mail: 'unknown' });
-  member.handle(() => {});
-  for (let n = 0; n < 3; n++) await member.health(); // by now its first look is over, which asks no daemon
-  await expect.poll(() => member.state().receiving).toMatchObject({ state: 'stuck' });
+  // Before its read ends, which asks anyway.
+  await expect
+    .poll(() => member.state().receiving, { timeout: SOON_MS })
+    .toMatchObject({ state: 'stuck', leg: 'hand-over' });
 });
 
 test('a close does not wait for a broker that has proved silent', async () => {

@@ -178,7 +178,9 @@ export class Receiver {
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
     this.#looks.attached(data.handedOver ?? 0);
+    const wasProved = this.#backlog.isProvedAtEnd;
     this.#backlog.answered(data, this.#held.posts, performance.now());
+    if (wasProved && data.handedOver === undefined) this.wake(); // a read that waits has relied on that
     this.overtaking.counted();
   }
 
