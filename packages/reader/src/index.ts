@@ -33,6 +33,7 @@ export type {
   Leaving,
   Limits,
   MemberState,
+  PageMax,
   PassedOver,
   RecallCause,
   Stepped,
@@ -89,6 +90,6 @@ export {
   settingsOf,
 } from './settings.ts';
 export type { ReaderCondition, ReaderStatus } from './status.ts';
-export type { Disposing, EntryList, EntryState, PageMax, PendingCounts } from './walking.ts';
+export type { Disposing, EntryList, EntryState, PendingCounts } from './walking.ts';
 export { isMeant as isMeantBy } from './walking.ts';
 export { factsOf } from './window.ts';

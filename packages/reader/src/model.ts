@@ -28,6 +28,12 @@ export interface StoredEntry extends EntryFacts {
   readonly signature?: string | undefined;
 }
 
+/** The most that one read of the store brings. */
+export interface PageMax {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
 /**
  * - `absent`: nothing of the member is held, nothing of it lies in the hand-over stream.
  * - `attached`: copies may be handed over.

@@ -1,8 +1,7 @@
 import { done, type Outcome } from '@plane3/protocol';
 import { answerOf, type Desk, type Term } from './desk.ts';
-import type { Decision, EntryFacts, StoredEntry } from './model.ts';
+import type { Decision, EntryFacts, PageMax, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
-import type { PageMax } from './walking.ts';
 import { roomOf } from './window.ts';
 
 type Read = Extract<Decision, { kind: 'read' }>;

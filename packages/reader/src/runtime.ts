@@ -4,7 +4,7 @@ import { newCounters } from './counters.ts';
 import { inTime, pause, type ReaderEvent, repeatDelayMs, untilSeen } from './desk.ts';
 import { BothConfirmations, ModalHandOver } from './direct/modal.ts';
 import type { Amount } from './leaving.ts';
-import type { EntryFacts, MemberState, StoredEntry } from './model.ts';
+import type { EntryFacts, MemberState, PageMax, StoredEntry } from './model.ts';
 import type { ReaderPorts, StoreRefusal } from './ports.ts';
 import { countBehind, outWhenQuiet } from './quiet.ts';
 import type { Verdict } from './release-policy.ts';
@@ -20,7 +20,6 @@ import {
   type EntryState,
   isMeant,
   listEntries,
-  type PageMax,
   type PendingCounts,
   stateOf,
 } from './walking.ts';

@@ -4,7 +4,7 @@ import { add } from './counters.ts';
 import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
-import type { EntryFacts, StoredEntry } from './model.ts';
+import type { EntryFacts, PageMax, StoredEntry } from './model.ts';
 import type { StorePage, StoreRefusal } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
 import { factsOf, isFull } from './window.ts';
@@ -13,11 +13,6 @@ import { factsOf, isFull } from './window.ts';
 const PAGES_MAX = 100_000;
 /** Removals of one disposal that are open together. */
 const REMOVALS_OPEN = 32;
-
-export interface PageMax {
-  readonly entries: number;
-  readonly bytes: number;
-}
 
 /**
  * What `look` makes of a page without the entries that left the store while it was under way.
