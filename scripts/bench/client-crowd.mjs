@@ -53,7 +53,10 @@ function row(stage, { seconds, usPerS }, base, count) {
 
 async function posted(stage, posts, spaceMs, base) {
   const copies = posts * MEMBERS;
-  const post = () => load.post([CHANNEL], posts, { spaceMs });
+  // One by one: behind all that the members take, the broker's answers would be read too late.
+  const post = async () => {
+    for (let n = 0; n < posts; n++) await load.post([CHANNEL], 1, { spaceMs });
+  };
   return row(stage, await timed(() => load.measured('confirmed', copies, post)), base, copies);
 }
 
