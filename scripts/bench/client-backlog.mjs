@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { openMember } from '../../packages/member/dist/index.js';
 import { DaemonUnderLoad } from './daemon-under-load.mjs';
-import { median } from './median.mjs';
+import { mediansOf } from './median.mjs';
 import { newAgents } from './new-agents.mjs';
 
 const { values: flags } = parseArgs({
@@ -88,8 +88,7 @@ try {
 const COLUMNS = ['first_ms', 'copies_per_s', 'client_cpu_us', 'daemon_cpu_us', 'broker_cpu_us'];
 const medians = cases.map(({ mode, host }) => {
   const mine = runs.filter((r) => r.mode === mode && r.host === host);
-  const figures = COLUMNS.map((c) => [c, median(mine.map((r) => r[c]))]);
-  return { mode, host, ...Object.fromEntries(figures) };
+  return { mode, host, ...mediansOf(mine, COLUMNS) };
 });
 console.log(`\n${PENDING} pending, medians of ${ROUNDS} rounds`);
 console.table(medians);

@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { DaemonUnderLoad } from './daemon-under-load.mjs';
-import { median } from './median.mjs';
+import { mediansOf } from './median.mjs';
 
 const { values: flags } = parseArgs({
   options: {
@@ -48,7 +48,7 @@ try {
 const COLUMNS = ['first_ms', 'copies_per_s', 'daemon_cpu_us', 'broker_cpu_us', 'rss_mib'];
 const medians = MODES.map((mode) => {
   const mine = runs.filter((r) => r.mode === mode);
-  return { mode, ...Object.fromEntries(COLUMNS.map((c) => [c, median(mine.map((r) => r[c]))])) };
+  return { mode, ...mediansOf(mine, COLUMNS) };
 });
 console.log(`\n${MEMBERS} members, ${PENDING} pending each, medians of ${ROUNDS} rounds`);
 console.table(medians);

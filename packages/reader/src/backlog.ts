@@ -56,6 +56,9 @@ export function noteStored(s: MemberState, entry: StoredEntry): void {
   } else s.atEnd = false;
 }
 
+export const bytesOf = (entries: readonly StoredEntry[]): number =>
+  entries.reduce((bytes, e) => bytes + e.body.length, 0);
+
 /** Of the bodies that it keeps in memory and has not handed over. */
 export const waitingBytes = (s: MemberState): number => s.queueBytes + s.tailBytes;
 
@@ -177,7 +180,7 @@ export function noteLeft(s: MemberState, storeSeq: number): void {
 export function unqueue(s: MemberState, storeSeq: number): void {
   if (!isQueued(s, storeSeq)) return;
   s.queue = s.queue.filter((e) => e.storeSeq !== storeSeq);
-  s.queueBytes = s.queue.reduce((n, e) => n + e.body.length, 0);
+  s.queueBytes = bytesOf(s.queue);
 }
 
 function enqueue(s: MemberState, e: StoredEntry): void {

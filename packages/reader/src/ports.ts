@@ -1,6 +1,13 @@
 import type { EndNote, LifecycleKey, Outcome, RightsRow } from '@plane3/protocol';
 import type { AckSeen } from './confirmation.ts';
-import type { EntryFacts, FailureReason, LeaveCause, StoredEntry, Unremoved } from './model.ts';
+import type {
+  EntryFacts,
+  FailureReason,
+  LeaveCause,
+  PageMax,
+  StoredEntry,
+  Unremoved,
+} from './model.ts';
 import type { GenerationState } from './release-policy.ts';
 
 /**
@@ -41,17 +48,14 @@ export interface EntryStore {
   read(
     member: LifecycleKey,
     fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
+    max: PageMax,
   ): Promise<Outcome<StorePage, StoreRefusal>>;
   /**
    * One page of whatever lies there from a store sequence on. For many members that read the same
    * part: to find the entries of one among those of a thousand, the broker looks at them all. Absent:
    * a store that finds them at once.
    */
-  readShared?(
-    fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
-  ): Promise<Outcome<SharedPage, StoreRefusal>>;
+  readShared?(fromSeq: number, max: PageMax): Promise<Outcome<SharedPage, StoreRefusal>>;
   /** `false`: it was not there. Harmless when late or repeated, unless the store has lost its end. */
   remove(storeSeq: number): Promise<Outcome<boolean, StoreRefusal>>;
   /** Removes whatever of the member lies below the sequence; answers how much that was. */

@@ -1,4 +1,5 @@
 import { done, type Outcome } from '@plane3/protocol';
+import { bytesOf } from './backlog.ts';
 import { answerOf, type Desk, type Term } from './desk.ts';
 import type { Decision, EntryFacts, PageMax, StoredEntry } from './model.ts';
 import type { SharedPage, StorePage, StoreRefusal } from './ports.ts';
@@ -240,9 +241,6 @@ const asking = (desk: Desk, read: Read): Asked => ({
   foreign: 0,
   isApart: false,
 });
-
-const bytesOf = (entries: readonly StoredEntry[]): number =>
-  entries.reduce((bytes, e) => bytes + e.body.length, 0);
 
 /** To read that page, of whose entries so many were of use. */
 function wasWorthIt({ members }: SharedPage, used: number): boolean {

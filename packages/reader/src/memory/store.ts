@@ -1,5 +1,5 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
-import type { StoredEntry } from '../model.ts';
+import type { PageMax, StoredEntry } from '../model.ts';
 import type { EntryStore, SharedPage, StorePage, StoreRefusal } from '../ports.ts';
 
 /** A member store in memory; calls of `fault` decide which answers get lost. */
@@ -29,15 +29,12 @@ export class MemoryEntryStore implements EntryStore {
   async read(
     member: LifecycleKey,
     fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
+    max: PageMax,
   ): Promise<Outcome<StorePage, StoreRefusal>> {
     return this.#page(this.of(member), fromSeq, max);
   }
 
-  async readShared(
-    fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
-  ): Promise<Outcome<SharedPage, StoreRefusal>> {
+  async readShared(fromSeq: number, max: PageMax): Promise<Outcome<SharedPage, StoreRefusal>> {
     const page = await this.#page([...this.entries.values()], fromSeq, max);
     if (page.kind !== 'done') return page;
     const members = new Map<LifecycleKey, { entries: StoredEntry[]; foreign: number }>();
@@ -53,7 +50,7 @@ export class MemoryEntryStore implements EntryStore {
   async #page(
     of: readonly StoredEntry[],
     fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
+    max: PageMax,
   ): Promise<Outcome<StorePage, StoreRefusal>> {
     this.reads++;
     const all = of.filter((e) => e.storeSeq >= fromSeq);

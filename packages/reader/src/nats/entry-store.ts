@@ -17,7 +17,7 @@ import {
   type SpaceNames,
   storedEntryId,
 } from '@plane3/protocol';
-import type { StoredEntry } from '../model.ts';
+import type { PageMax, StoredEntry } from '../model.ts';
 import type { EntryStore, SharedPage, StorePage, StoreRefusal } from '../ports.ts';
 import { type MemberIn, membersIn } from './members-in.ts';
 import { ownBytes, ownText, sharedText } from './own-memory.ts';
@@ -45,7 +45,7 @@ export class NatsEntryStore implements EntryStore {
   async read(
     member: LifecycleKey,
     fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
+    max: PageMax,
   ): Promise<Outcome<StorePage, StoreRefusal>> {
     const lifecycle = parseLifecycle(member);
     if (lifecycle === undefined) return refused('rejected', 'not a lifecycle');
@@ -56,10 +56,7 @@ export class NatsEntryStore implements EntryStore {
     return done({ entries, nextSeq, complete, foreign: messages.length - entries.length });
   }
 
-  async readShared(
-    fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
-  ): Promise<Outcome<SharedPage, StoreRefusal>> {
+  async readShared(fromSeq: number, max: PageMax): Promise<Outcome<SharedPage, StoreRefusal>> {
     const page = await this.#page(EVERYTHING, fromSeq, max);
     if (page.kind !== 'done') return page;
     const members = new Map<LifecycleKey, { entries: StoredEntry[]; foreign: number }>();
@@ -85,7 +82,7 @@ export class NatsEntryStore implements EntryStore {
   async #page(
     subject: string,
     fromSeq: number,
-    max: { readonly entries: number; readonly bytes: number },
+    max: PageMax,
   ): Promise<Outcome<StreamPage, StoreRefusal>> {
     const from = { stream: this.#names.streams.inbox, subject, seq: fromSeq };
     return inOurWords(await readPage(this.#api, from, max));
