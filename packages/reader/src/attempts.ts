@@ -49,7 +49,7 @@ export function charge(
   }
   const dueMs = nowMs + attemptDelayMs(s.limits, attempts);
   s.charges.set(entryId, { attempts, dueMs, handOver, storedAt: facts.storedAt });
-  if (storeSeq < s.cursor) wait(s, storeSeq, dueMs); // else the pass comes to it by itself
+  if (storeSeq < s.cursor) wait(s, storeSeq, dueMs, 'refused'); // else the pass comes to it by itself
 }
 
 /** Its copy has left the window already. */
@@ -83,7 +83,7 @@ export function mayTry(s: MemberState, facts: EntryFacts, nowMs: number, out: De
     return false;
   }
   if (known.dueMs <= nowMs) return true;
-  wait(s, facts.storeSeq, known.dueMs);
+  wait(s, facts.storeSeq, known.dueMs, known.hasCrashed ? 'crashed' : 'refused');
   return false;
 }
 
@@ -96,8 +96,8 @@ export function makeRoomAmongRefused(s: MemberState, entryId: string, out: Decis
   out.push({ kind: 'acquit', entryId });
 }
 
-function wait(s: MemberState, storeSeq: number, dueMs: number): void {
-  passOver(s, storeSeq, 'refused');
+function wait(s: MemberState, storeSeq: number, dueMs: number, why: 'refused' | 'crashed'): void {
+  passOver(s, storeSeq, why);
   const gridMs = GRID_MS * (1 + Math.floor(s.charges.size / REFUSED_PER_GRID));
   const atMs = Math.ceil(dueMs / gridMs) * gridMs;
   s.dueAtMs = Math.min(s.dueAtMs ?? atMs, atMs);

@@ -83,6 +83,7 @@ export class Charges {
         dueMs: nowMs + leftMs,
         handOver: c.attempts,
         storedAt: c.storedAt,
+        hasCrashed: c.reason === 'crashed',
       });
     }
     return charges;

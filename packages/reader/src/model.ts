@@ -105,8 +105,10 @@ export type LeaveCause = 'confirmed' | 'dead-letter' | Disposal;
 /** Why an entry is passed over for now. */
 export type PassedOver =
   | Withholding
-  /** It failed by itself and waits for its next try. */
+  /** Its member has refused it, and it waits for its next try. */
   | 'refused'
+  /** It waits for its next try since a daemon ended at it: its member may never have seen it. */
+  | 'crashed'
   /** So many wait for theirs that no other is tried. */
   | 'behind-refusals'
   /** A fault of our own: the hand-over stream did not take it. */
@@ -146,6 +148,8 @@ interface Charged {
   readonly handOver: number;
   /** Of the entry that has failed. */
   readonly storedAt?: number | undefined;
+  /** Its last failure was the end of a daemon. */
+  readonly hasCrashed?: boolean;
 }
 
 /** One member. Changed in place by `step`; nobody else writes it. */

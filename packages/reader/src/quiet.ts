@@ -13,8 +13,9 @@ const COUNT_WAIT_MS = 1_000;
 const awaitsRemovals = (s: MemberState): boolean =>
   s.openEntries === 0 && s.held.size >= s.limits.heldMax && s.queue.length > 0;
 
-/** Never tried, for lack of a place among the refused. */
-const behindRefusals = (s: MemberState): number => s.passedOver.get('behind-refusals') ?? 0;
+/** Owed, and put off unknown to the member: for lack of a place among the refused, or since a daemon ended at them. */
+const putOff = ({ passedOver }: MemberState): number =>
+  (passedOver.get('behind-refusals') ?? 0) + (passedOver.get('crashed') ?? 0);
 
 const isQuiet = (s: MemberState): boolean =>
   s.issuing === 0 &&
@@ -26,7 +27,7 @@ const isQuiet = (s: MemberState): boolean =>
 /** How many copies are out; `undefined`: more are about to follow. */
 function outIfQuiet(s: MemberState): number | 'cannot-tell' | undefined {
   if (!isQuiet(s)) return undefined;
-  const isHeldUp = awaitsRemovals(s) || (s.openEntries === 0 && behindRefusals(s) > 0);
+  const isHeldUp = awaitsRemovals(s) || (s.openEntries === 0 && putOff(s) > 0);
   return s.retryAtMs !== undefined || isHeldUp ? 'cannot-tell' : s.byCopy.size;
 }
 
@@ -45,12 +46,12 @@ export async function outWhenQuiet(
 
 /** Entries that wait behind those that are handed over. It may be short, but is 0 only where that is known. */
 export async function countBehind(term: Term, s: MemberState): Promise<number> {
-  const seen = (): number => s.queue.length + s.issuing + behindRefusals(s);
+  const seen = (): number => s.queue.length + s.issuing + putOff(s);
   if (s.atEnd) return seen();
   const stored = await inTime(term, COUNT_WAIT_MS, term.ports.store.count(s.member));
   if (s.atEnd) return seen(); // by now
   if (stored?.kind !== 'done') return Math.max(seen(), 1);
-  let notWaiting = s.byCopy.size - behindRefusals(s);
+  let notWaiting = s.byCopy.size - putOff(s);
   for (const n of s.passedOver.values()) notWaiting += n;
   const atMost = stored.value - notWaiting;
   // An entry that has left the store is held until that is answered.

@@ -209,7 +209,7 @@ export class Reader {
    * Waits until nothing more can be handed over to an attached member at this moment (its store
    * is read to the end, or its window is full), and answers how many copies wait for it.
    * `cannot-tell`: more may be owed, once its store can be read or has let confirmed entries go, its rights are known again,
-   * or there is a place among its refused entries.
+   * there is a place among its refused entries, or one at which a daemon has ended is due again.
    */
   async whenHandedOver(
     member: LifecycleKey,

@@ -103,3 +103,32 @@ test('entries that wait for a place among the refused are no "no mail", are coun
     value: { state: { kind: 'deferred', reason: 'behind-refusals' } },
   });
 });
+
+test.each([
+  { beside: 0, told: 'cannot-tell' },
+  { beside: 2, told: 2 },
+])(
+  'an entry that waits since a daemon ended at it is counted until it is out, beside $beside others',
+  async ({ beside, told }) => {
+    const { entryId } = w.put(bob);
+    const { note } = w.journal;
+    if (note === undefined) throw new Error('no note');
+    w.journal.note = { ...note, handling: { member: bob, entryId } };
+    await w.boot();
+    await attachWith(beside);
+    expect(await toldWithin(0)).toEqual(done(told));
+    expect(await w.reader.behind(bob)).toEqual(done(1));
+    await w.time.advance(2_000);
+    expect(await toldWithin(0)).toEqual(done(beside + 1));
+    expect(await w.reader.behind(bob)).toEqual(done(0));
+
+    // What the member has refused itself it knows of.
+    const frames = w.direct.of(bob);
+    const said = frames.map((f) =>
+      f.entryId === entryId ? { token: f.token, refuse: 'no' } : f.token,
+    );
+    w.direct.say(bob, Buffer.from(JSON.stringify(said)));
+    expect(await toldWithin(0)).toEqual(done(0));
+    expect(await w.reader.behind(bob)).toEqual(done(0));
+  },
+);
