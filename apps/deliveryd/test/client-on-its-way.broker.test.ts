@@ -1,4 +1,4 @@
-import { JetStreamApi, Link } from '@plane3/link';
+import { JetStreamApi, Link, Publisher } from '@plane3/link';
 import { type Item, Member, type Notice } from '@plane3/member';
 import { directDurable, done, handOverDurable, spaceNames, unknown } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
@@ -244,7 +244,8 @@ describe.each(['direct', 'dlv'] as const)('by %s hand-over', (handOver) => {
   });
 });
 
-test('reads that each get a post learn of direct messages that the broker keeps back', async () => {
+/** A pull stands, and the broker keeps one direct message back. */
+async function atLimit() {
   const { relay, member, tell } = await scene('direct');
   await member.join('talk');
   for (let n = 0; n < 10; n++) await Promise.all(Array.from({ length: 100 }, () => tell('held')));
@@ -256,6 +257,19 @@ test('reads that each get a post learn of direct messages that the broker keeps 
   await tell('kept back');
   ended.abort();
   await first;
+  return { relay, member };
+}
+
+test('an empty read learns of a direct message that is kept back, also where its wait ends during its first look', async () => {
+  const { relay, member } = await atLimit();
+  await new Promise<void>((ok) => relay.onceSeen('toServer', 'presence', ok)); // an attach is due
+  relay.delay(15);
+  expect(await member.receive({ waitMs: 10 })).toMatchObject({ mail: 'unknown', more: 1 });
+  relay.delay(0);
+});
+
+test('reads that each get a post learn of direct messages that the broker keeps back', async () => {
+  const { member } = await atLimit();
   const readOfAPost = async () => {
     const got = member.receive({ waitMs: SOON_MS });
     await member.list();
@@ -265,6 +279,18 @@ test('reads that each get a post learn of direct messages that the broker keeps 
   await expect
     .poll(readOfAPost, { timeout: SOON_MS, interval: 500 })
     .toMatchObject({ mail: 'unknown', more: 1 });
+});
+
+test('a read that waits asks the daemon while its presence is not written', async () => {
+  const { relay, member } = await scene('direct');
+  const writes = vi.spyOn(Publisher.prototype, 'publish').mockResolvedValueOnce(unknown('lost'));
+  onTestFinished(() => writes.mockRestore());
+  await member.setStatus('idle');
+  const sinceMs = performance.now();
+  const asked = new Promise<void>((ok) => relay.onceSeen('toServer', '.attach.', ok));
+  void member.receive({ waitMs: SOON_MS });
+  await asked;
+  expect(performance.now() - sinceMs).toBeLessThan(8_000); // the renewal would come after 12 s
 });
 
 test('a handler is stuck once a renewal has found a daemon that cannot tell what is owed', async () => {

@@ -119,3 +119,25 @@ test.each([3, 70])('a damaged one at the end of %i dead posts holds up no start'
   await world.damage('the last', NAMES.streams.dead);
   expect(must(await (await open()).buriedAbove(0, 'a1')).seqs.size).toBe(count - 1);
 });
+
+test('a direct message that the broker cannot read is no "no mail", and comes once it can', async () => {
+  const bob = await world.agent('bob');
+  const teller = await world.member(await world.agent('teller'), { presence: false });
+  await teller.direct(bob.lifecycle, 'unreadable');
+  await teller.close();
+  await world.restartBroker('orderly');
+  const mend = failReads(world.root, NAMES.streams.dm);
+  await world.daemon();
+  const member = await world.member(bob);
+  for (const waitMs of [0, 100])
+    expect(await member.receive({ waitMs })).toMatchObject({
+      items: [],
+      mail: 'unknown',
+      reason: expect.stringContaining('does not give out'),
+      more: 1,
+    });
+  mend();
+  const got = await member.receive({ waitMs: 10_000 });
+  expect(got).toMatchObject({ items: [{ text: 'unreadable' }], more: 0 });
+  expect(await member.receive()).toMatchObject({ items: [], mail: 'answered', more: 0 });
+});

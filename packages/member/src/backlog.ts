@@ -50,9 +50,9 @@ export class Backlog {
     return this.#behind === 0;
   }
 
-  /** That, by a daemon that could tell what is owed. */
-  get isProvedAtEnd(): boolean {
-    return this.isAtEnd && this.#isUnderWayKnown;
+  /** Whether the daemon could tell what is owed. */
+  get canTell(): boolean {
+    return this.#isUnderWayKnown;
   }
 
   /** All that the daemon told of is here, and its number may have been short. */

@@ -1,4 +1,11 @@
-import { type ConsumerInfo, isAllZeros, JetStreamApi, type Link, type Msg } from '@plane3/link';
+import {
+  type ConsumerInfo,
+  isAllZeros,
+  JetStreamApi,
+  type Link,
+  type Msg,
+  within,
+} from '@plane3/link';
 import { ackSubject, done, type Outcome, parseAck, unknown } from '@plane3/protocol';
 import type { Asked } from './attachment.ts';
 import { keptBack, type Pull, PullConsumer, type PullOptions, type PullRefusal } from './pull.ts';
@@ -21,6 +28,8 @@ const LAST_LOOK_MS = 10;
 /** A pull that stands does not tell when the durable has reached its limit: only one that asks does. */
 const WATCHED_MS_MAX = 10_000;
 const INFO_TIMEOUT_MS = 1_000;
+/** Counts that were asked for before a pull are waited for so long behind its answer. A read goes on without them. */
+const COUNTS_LATE_MS = 200;
 /** A pull that was slow to reach the broker ends so much later. */
 const PULL_LATE_MS = 2_000;
 /** Of more repeats none is passed: meanwhile no other process gets them, and a usual read holds as many. */
@@ -57,6 +66,9 @@ export class DurableReader {
   #isRepeating = false;
   /** Why the broker gives out no new message, though some wait. */
   #atLimit: string | undefined;
+  /** The last look has brought none of those that the broker counts, as where it cannot read them. */
+  #isStalled = false;
+  #came = 0;
   /** While repeats are passed: their acknowledgement subjects. */
   #passed: string[] | undefined;
   /** A single broker may name a cluster too. Only a real one says where a consumer lies (ADR 74). */
@@ -85,6 +97,10 @@ export class DurableReader {
   /** Also where the count of repeats is short, as beside held messages that the broker has lost. */
   get mayHaveMore(): boolean {
     return this.waiting > 0 || this.#isRepeating;
+  }
+
+  get isStalled(): boolean {
+    return this.#isStalled;
   }
 
   /** Whether a lost pull may still take a message, which wakes nobody here. */
@@ -158,9 +174,20 @@ export class DurableReader {
     return passed.sort((a, b) => (parseAck(a)?.seq ?? 0) - (parseAck(b)?.seq ?? 0));
   }
 
-  /** After {@link now} has found nothing: takes a message that the broker had not counted yet. */
-  lastLook(): Promise<Asked> {
-    return this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
+  /**
+   * After {@link now} has found nothing: takes a message that the broker had not counted yet, and learns of those
+   * that it counts and does not give out. To a pull both look like the end (ADR 137).
+   */
+  async lastLook(): Promise<Asked> {
+    const [counted, came] = [this.#info(), this.#came];
+    const asked = await this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
+    if (!asked.answered || this.#came > came) return asked;
+    const info = await within(COUNTS_LATE_MS, counted);
+    if (info === undefined || this.#came > came) return asked;
+    this.#noteLimit(info);
+    this.#behind = info.num_pending;
+    this.#isStalled = info.num_pending > 0;
+    return { answered: this.#atLimit === undefined, reason: this.reason };
   }
 
   /** All that it has unconfirmed, whoever has pulled it; `undefined`: the broker did not say. */
@@ -215,6 +242,7 @@ export class DurableReader {
 
   async #ask(o: PullOptions): Promise<Asked> {
     this.#askedAtMs = performance.now();
+    this.#isStalled = false;
     let outcome = await this.#pull(o).answer;
     // The broker's own may be of any size, and would keep back all behind it (ADR 80).
     if (outcome.kind === 'refused' && outcome.reason === 'too-large')
@@ -238,9 +266,13 @@ export class DurableReader {
     const info = await this.#info();
     if (info === undefined) return unknown('the broker does not say what it keeps back');
     this.#behind = keptBack(info);
-    this.#atLimit =
-      this.#behind === 0 ? undefined : `none comes while ${info.num_ack_pending} are unconfirmed`;
+    this.#noteLimit(info);
     return done(0);
+  }
+
+  #noteLimit(info: ConsumerInfo): void {
+    const why = `none comes while ${info.num_ack_pending} are unconfirmed`;
+    this.#atLimit = keptBack(info) === 0 ? undefined : why;
   }
 
   async #info(): Promise<ConsumerInfo | undefined> {
@@ -256,6 +288,7 @@ export class DurableReader {
   #pull(o: PullOptions): Pull {
     const endsAtMs = performance.now() + o.waitMs + PULL_LATE_MS;
     const pull = this.#pulls.pull(o, (m) => {
+      this.#came++;
       const ack = parseAck(m.reply ?? '');
       if (ack !== undefined) this.#strays.came(ack);
       this.#behind = ack?.waiting ?? 0;

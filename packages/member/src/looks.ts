@@ -24,6 +24,7 @@ export const NOT_AT_END: Asked = {
   answered: false,
   reason: 'more waits behind what was no new message',
 };
+const STALLED: Asked = { answered: false, reason: 'the broker does not give out what it counts' };
 const NOT_FOUND: Asked = { answered: false, reason: 'what was handed over is not on the durable' };
 const NOT_HERE: Asked = { answered: false, reason: 'what was handed over is not in this process' };
 const NOT_BACK: Asked = { answered: false, reason: 'what was given back got no answer' };
@@ -296,6 +297,7 @@ export class Looks {
   }
 
   async #doubt(): Promise<Asked | undefined> {
+    if (this.#direct.isStalled || (!this.#onlyDirect && this.#handOver.isStalled)) return STALLED;
     if (this.hasUnread) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
     const { held } = this.#p;

@@ -131,6 +131,7 @@ export class Member {
       inbox,
       mailbox,
       isSeen: o.presence !== false,
+      isPresent: () => o.presence !== false && this.#beat.isWritten,
       directly: o.handOver !== 'dlv',
       onChange: () => this.#beat.changed(),
       onAnswer: ({ gaps = 0 }) => {

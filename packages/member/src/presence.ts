@@ -36,9 +36,15 @@ export class PresenceBeat {
   readonly #o: PresenceOptions;
   #status: Presence['status'] = 'idle';
   #timer: NodeJS.Timeout | undefined;
+  #isWritten = false;
 
   constructor(options: PresenceOptions) {
     this.#o = options;
+  }
+
+  /** By the last answer. */
+  get isWritten(): boolean {
+    return this.#isWritten;
   }
 
   /** Writes at once and then every heartbeat. */
@@ -79,6 +85,8 @@ export class PresenceBeat {
     };
     const body = new TextEncoder().encode(JSON.stringify(record));
     const askedMs = performance.now();
-    onWritten(await publisher.publish(bucketSubject(bucket, id), body, undefined), askedMs);
+    const written = await publisher.publish(bucketSubject(bucket, id), body, undefined);
+    this.#isWritten = written.kind === 'done';
+    onWritten(written, askedMs);
   }
 }

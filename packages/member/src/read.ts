@@ -38,6 +38,8 @@ export interface ReadPorts {
   readonly turns: Turns;
   /** Whether the member shows its presence. */
   readonly isSeen: boolean;
+  /** And whether the last write of that was answered. */
+  readonly isPresent: () => boolean;
 }
 
 export interface ReadWish {
@@ -122,9 +124,9 @@ export class Read {
    * presence and renewals keep the attachment, and what comes is handed over unasked (ADR 136).
    */
   #sparedMs({ answered }: Asked): number {
-    const { attachment, backlog, looks, isSeen } = this.#p;
+    const { attachment, backlog, looks, isPresent } = this.#p;
     if (this.#isLastRound || attachment.mode === 'none') return 0;
-    const isWell = isSeen && answered && backlog.isProvedAtEnd && looks.isCalm;
+    const isWell = isPresent() && answered && backlog.isAtEnd && backlog.canTell && looks.isCalm;
     return isWell ? Number.POSITIVE_INFINITY : backlog.freshMs(performance.now());
   }
 

@@ -48,6 +48,8 @@ export interface ReceiverPorts extends LookedAt {
   readonly prefix: string;
   /** Whether the member shows its presence. */
   readonly isSeen: boolean;
+  /** And whether the last write of that was answered. */
+  readonly isPresent: () => boolean;
   readonly confirms: ConfirmBatch;
   readonly inbox: Inbox;
 }
@@ -178,9 +180,9 @@ export class Receiver {
   /** The daemon took an attach, and says what waits. */
   attached(data: AttachData): void {
     this.#looks.attached(data.handedOver ?? 0);
-    const wasProved = this.#backlog.isProvedAtEnd;
+    const couldTell = this.#backlog.canTell;
     this.#backlog.answered(data, this.#held.posts, performance.now());
-    if (wasProved && data.handedOver === undefined) this.wake(); // a read that waits has relied on that
+    if (couldTell !== this.#backlog.canTell) this.wake(); // a read that waits goes by that
     this.overtaking.counted();
   }
 

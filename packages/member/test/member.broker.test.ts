@@ -1,3 +1,4 @@
+import type { AttachData } from '@plane3/endpoint';
 import { JetStreamApi, type Link, openLink, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
 import { directDurable, HEADER, handOverDurable, handOverSubject } from '@plane3/protocol';
@@ -40,7 +41,7 @@ const open = async (over: Parameters<typeof openAlice>[1] = {}): Promise<Member>
   members.push(member);
   return member;
 };
-const startDaemonThatSays = (counts: () => { handedOver: number; behind?: number }) =>
+const startDaemonThatSays = (counts: () => Partial<AttachData>) =>
   startDaemon(link, {
     handlers: {
       attach: async (_, { mode, window }) => ({
@@ -626,6 +627,27 @@ describe('receiving', () => {
     alice = await open();
     expect(await alice.receive()).toMatchObject({ items: [], mail: 'unknown', more: 5 });
     expect(alice.state().handOver.mode).toBe('dlv');
+  });
+
+  test.each(['dm', 'dlv'] as const)('nor beside a durable of %s that is paused', async (kind) => {
+    await startDaemonThatSays(() => ({ handedOver: kind === 'dlv' ? 1 : 0 }));
+    const durable = kind === 'dlv' ? handOverDurable(ALICE) : directDurable(ALICE);
+    const pause = JSON.stringify({ pause_until: new Date(Date.now() + 3_600_000) });
+    await link.nc.request(`$JS.API.CONSUMER.PAUSE.${NAMES.streams[kind]}.${durable}`, pause);
+    if (kind === 'dlv') await handOver(link, messageOf({}), { seq: 1 });
+    else await (await open({ lifecycle: BOB })).direct(ALICE, 'waits');
+    alice = await open();
+    expect(await alice.receive()).toMatchObject({ items: [], mail: 'unknown', more: 1 });
+  });
+
+  test('a read that waits learns with the next renewal that the daemon can tell again', async () => {
+    let doubts = 2; // as often as the read itself asks
+    await startDaemonThatSays(() => ({ renewMs: 1, ...(doubts-- <= 0 && { handedOver: 0 }) }));
+    alice = await open({ presence: true });
+    void alice.receive({ waitMs: 600_000 });
+    await expect.poll(() => alice.state().receiving).toMatchObject({ state: 'stuck' });
+    // Its pulls stand for 30 s.
+    await expect.poll(() => alice.state().receiving.state, { timeout: 15_000 }).toBe('ready');
   });
 
   test('nor is it said while copies that the daemon has handed over are gone', async () => {
