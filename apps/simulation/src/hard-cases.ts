@@ -17,6 +17,7 @@ export const HARD_CASES = [
   'copies purged',
   'spent copies purged',
   'said busy',
+  'no mail said',
   'member died',
   'asked who listens after a disconnect',
   'member retired',

@@ -131,8 +131,8 @@ export class BlackoutLedger extends Ledger {
     if (away !== undefined) away.behind = this.#made.size;
   }
 
-  override widened(member: LifecycleKey, channel: string): void {
-    super.widened(member, channel);
+  override widened(member: LifecycleKey, channel: string, nowMs: number): void {
+    super.widened(member, channel, nowMs);
     this.#away.delete(pair(member, channel));
   }
 

@@ -3,6 +3,7 @@ import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
 import { LastWord } from './last-word.ts';
+import { reading } from './no-mail.ts';
 import type { Inhabitant, Whims } from './person.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, BROKER_URL, DURABLE, SPACE } from './stage.ts';
@@ -13,6 +14,9 @@ import type { World } from './world.ts';
 const DIRECT_HELD_MS_MAX = 10_000;
 /** So long a join or a leave of our client counts, also behind its process. */
 const REQUEST_COUNTS_MS = 10_000;
+/** Of its reads. A false "no mail" is mostly said by one that does not wait. */
+const WAITS_MS = [0, 0, 300, 5_000];
+const POLL_PAUSE_MS_MAX = 1_000;
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
@@ -156,7 +160,11 @@ export class ClientPerson implements Inhabitant {
   async #receive(member: Member): Promise<void> {
     const confirmed = new Set<string>();
     while (this.#client === member) {
-      const { items: read, notices } = await member.receive({ maxEntries: 8, waitMs: 5_000 });
+      const waitMs = this.#chance.pick(WAITS_MS);
+      const saidNoMail = reading(this.#world, this.member);
+      const { items: read, notices, mail, more } = await member.receive({ maxEntries: 8, waitMs });
+      if (read.length === 0 && mail === 'answered' && more === 0 && this.#client === member)
+        saidNoMail();
       for (const item of read) if (item.kind === 'direct') void this.#workOn(item, confirmed);
       const all = read.filter((item) => item.kind !== 'direct');
       const refused = all.filter((item) => item.kind === 'durable' && this.#refuses(item.seq ?? 0));
@@ -178,12 +186,14 @@ export class ClientPerson implements Inhabitant {
         }
       for (const item of items) await this.#confirm(item);
       for (const item of refused) await item.refuse('not this one');
+      if (read.length === 0 && waitMs === 0) await sleep(this.#chance.next() * POLL_PAUSE_MS_MAX);
     }
   }
 
   /** `confirmed`: texts of the direct messages that this process is done with. */
   async #workOn(item: Item, confirmed: Set<string>): Promise<void> {
     const { ledger } = this.#world;
+    ledger.direct.shown(item.text);
     if (confirmed.has(item.text))
       this.#world.broke(broken('nothing confirmed comes again', `"${item.text}"`));
     if (this.#chance.often(0.7)) await sleep(this.#chance.next() * DIRECT_HELD_MS_MAX);

@@ -11,6 +11,7 @@ const textOf = (m: Stored): string =>
 export class DirectLedger {
   /** Texts by sequence, of those that the broker has and was not told to be done with. */
   readonly #open = new Map<number, string>();
+  readonly #shown = new Set<string>();
   readonly #confirmed = new Set<string>();
 
   stored(m: Stored): void {
@@ -20,6 +21,14 @@ export class DirectLedger {
   /** A power loss took all behind that sequence. Nobody promises those. */
   wentBack(last: number): void {
     for (const seq of this.#open.keys()) if (seq > last) this.#open.delete(seq);
+  }
+
+  /** A host has got it. */
+  shown(text: string): void {
+    this.#shown.add(text);
+  }
+  unseen(): string[] {
+    return [...this.#open.values()].filter((text) => !this.#shown.has(text));
   }
 
   /** The host is about to confirm it. */

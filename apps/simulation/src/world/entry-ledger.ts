@@ -36,6 +36,9 @@ export class EntryLedger {
   refusing(member: string, seq: number): void {
     this.#refused.add(`${seq} ${member}`);
   }
+  wasRefused(member: string, seq: number): boolean {
+    return this.#refused.has(`${seq} ${member}`);
+  }
   /** An operator is about to ask for that; it may be done at any later time. */
   asking(act: 'retry' | 'drop', id: string): void {
     (act === 'retry' ? this.#retried : this.#dropped).add(slotOf(id));

@@ -169,8 +169,8 @@ export class Ledger {
   narrowed(member: LifecycleKey, channel: string): void {
     this.rights.narrowed(member, channel, this.#frontier);
   }
-  widened(member: LifecycleKey, channel: string): void {
-    this.rights.widened(member, channel);
+  widened(member: LifecycleKey, channel: string, nowMs: number): void {
+    this.rights.widened(member, channel, nowMs);
   }
 
   retiring(member: LifecycleKey): void {
@@ -268,6 +268,15 @@ export class Ledger {
     return this.#intervals.isOwed(pair(entry.member, channel), entry.generation);
   }
 
+  /** Owed, new to its member, and nothing has kept it back since then. */
+  isMail(id: string, channel: string, sinceMs: number): boolean {
+    const entry = parseEntryId(id);
+    if (entry === undefined || !this.#isOwed(id, channel)) return false;
+    const { member, seq } = entry;
+    if (this.#surfaced.get(member)?.has(seq) || this.entries.wasRefused(member, seq)) return false;
+    return this.rights.isFreeSince(member, channel, sinceMs);
+  }
+
   /** A power loss took what a stream had stored last, and brought back what had been removed. */
   wentBack(stream: string, then: { readonly messages: readonly Stored[]; readonly last: number }) {
     const { inbox, dlv, dm, timers } = this.#names.streams;
@@ -293,6 +302,8 @@ export class Ledger {
       this.saw(
         this.mentions.left.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
       );
+      // The leave has not found it, and its note bears an earlier time: a known limit (seed 101001575).
+      if (this.entries.wasClockSetBack && this.isAcked(id)) this.mentions.left.delete(id);
       this.entries.entryBack(id, m.seq);
       this.losses.entryStored(id, m.seq);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))

@@ -5,6 +5,9 @@ import { pair } from './rights-ledger.ts';
 /** A daemon counts on the room of an entry once its removal is answered: as a rule, and where answers are late or lost. */
 const ANSWERED_MS = { usual: 20, hindered: 15_000 };
 
+/** So many daemons have to end at a post before it is put aside. */
+const ENDS_AT_A_POST = 3;
+
 /** A range that a member was told it cannot get. */
 export interface Told {
   readonly channel: string;
@@ -25,7 +28,7 @@ interface Stay {
 
 /**
  * Which losses are allowed. To have been told is not enough, or a daemon could pass over whatever it
- * likes: the post has left the channel stream, or its member had no room for it.
+ * likes: the post has left the channel stream, its member had no room for it, or daemons kept ending at it.
  */
 export class LossLedger {
   /** Posts that the channel stream has no more. */
@@ -34,6 +37,8 @@ export class LossLedger {
   readonly #nowMs: () => number;
   readonly #postedMs = new Map<number, number>();
   readonly #hinderedMs: number[] = [];
+  readonly #endsMs: number[] = [];
+  readonly #putAside = new Set<number>();
   readonly #told = new Map<LifecycleKey, Told[]>();
   readonly #joinedAt = new Map<string, number>();
   /** By store id. */
@@ -50,6 +55,16 @@ export class LossLedger {
 
   answersHindered(): void {
     this.#hinderedMs.push(this.#nowMs());
+  }
+
+  daemonEnded(): void {
+    this.#endsMs.push(this.#nowMs());
+  }
+
+  /** A daemon says that others have ended at it. Faults that lie in wait for a copy can bring that about (seed 101001676). */
+  putAside(seq: number): void {
+    const ends = this.#endsMs.filter((ms) => ms >= (this.#postedMs.get(seq) ?? 0));
+    if (ends.length >= ENDS_AT_A_POST) this.#putAside.add(seq);
   }
 
   joined(member: LifecycleKey, channel: string, frontier: number): void {
@@ -90,7 +105,7 @@ export class LossLedger {
   objection(member: LifecycleKey, { channel, seq }: Post, part: number): string | undefined {
     const gaps = this.#told.get(member) ?? [];
     if (!gaps.some((g) => g.channel === channel && seq >= g.from && seq <= g.to)) return 'untold';
-    if (this.trimmed.has(seq)) return undefined;
+    if (this.trimmed.has(seq) || this.#putAside.has(seq)) return undefined;
     // A join catches up on older posts while newer ones take room.
     const decidedAtSeq = Math.max(seq, this.#joinedAt.get(pair(member, channel)) ?? 0);
     const postedMs = this.#postedMs.get(seq) ?? 0;

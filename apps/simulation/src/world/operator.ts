@@ -73,6 +73,7 @@ export class Operator {
         again ?? (chance.often(0.5) ? { member } : { member, channel: chance.pick(CHANNELS) });
       const isFirst = !all.some((before) => before.member === args.member);
       all.push(args);
+      ledger.rights.mayBeHeld(args.member, Number.POSITIVE_INFINITY);
       if (await this.#hold(args, again !== undefined)) {
         if (isFirst || this.#world.doDatesHold) ledger.paused(args);
         ledger.saw('member paused');
@@ -83,6 +84,8 @@ export class Operator {
       again = !isResumed && !isOver() && chance.often(0.5) ? args : undefined;
       if (again !== undefined) continue;
       if (!isResumed) await this.#resume(args);
+      if (this.#world.doDatesHold && !inDoubt.some((hold) => hold.member === args.member))
+        ledger.rights.mayBeHeld(args.member, this.#world.agenda.nowMs);
       await sleep(chance.between(1_000, 8_000));
     }
     // A blackout may have taken a `resume`.

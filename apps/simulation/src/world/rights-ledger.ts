@@ -24,6 +24,8 @@ const textOf = (r: Readable): string => `${r.seq} on ${r.channel} for ${r.member
 export class RightsLedger {
   readonly #away = new Map<string, Away>();
   readonly #everAway = new Set<string>();
+  readonly #backAtMs = new Map<string, number>();
+  readonly #heldUntilMs = new Map<LifecycleKey, number>();
 
   /** The row without this channel is written; no daemon need know yet. */
   narrowing(member: LifecycleKey, channel: string, nowMs: number): void {
@@ -38,8 +40,25 @@ export class RightsLedger {
     const away = this.#away.get(pair(member, channel));
     if (away !== undefined) away.settledAt = frontier;
   }
-  widened(member: LifecycleKey, channel: string): void {
+  widened(member: LifecycleKey, channel: string, nowMs: number): void {
     this.#away.delete(pair(member, channel));
+    this.#backAtMs.set(pair(member, channel), nowMs);
+  }
+
+  /** Until then it, or a channel of it, may be on hold. */
+  mayBeHeld(member: LifecycleKey, untilMs: number): void {
+    this.#heldUntilMs.set(member, untilMs);
+  }
+
+  /** From that moment on no daemon can have gone by a hold, or by a row without that right. */
+  isFreeSince(member: LifecycleKey, channel: string, sinceMs: number): boolean {
+    const key = pair(member, channel);
+    const isOver = (atMs = Number.NEGATIVE_INFINITY) => atMs + VIEW_FRESHNESS_MS < sinceMs;
+    return (
+      !this.#away.has(key) &&
+      isOver(this.#backAtMs.get(key)) &&
+      isOver(this.#heldUntilMs.get(member))
+    );
   }
 
   /** A daemon sent a copy at that moment. One that has not heard of the row has to know that it is deaf. */

@@ -43,6 +43,7 @@ export class Seat {
     const world = this.#world;
     this.#pauseMs = RESTART_MS;
     process.onEnd(() => {
+      world.ledger.losses.daemonEnded();
       world.later(this.#pauseMs * (0.5 + this.#chance.next()), () => this.start());
     });
     world.within(process, () => this.#run(process));

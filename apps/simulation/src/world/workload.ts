@@ -302,7 +302,7 @@ export class Workload {
         ledger.saw(byCeiling ? 'ceiling lowered' : 'right taken away');
         await sleep(chance.between(500, 5_000));
       }
-      ledger.widened(member, channel);
+      ledger.widened(member, channel, this.#world.agenda.nowMs);
       if (!this.#retired.has(member)) this.#world.grant(actor);
       this.#busy.delete(actor);
     }

@@ -349,6 +349,8 @@ export class World {
 
   logged(process: Process, line: string): void {
     if (line.includes('"shard.taken"')) this.ledger.saw('shard taken over');
+    if (line.includes('"fan-out.quarantined"') && line.includes('"crashed"'))
+      this.ledger.losses.putAside((JSON.parse(line) as { seq: number }).seq);
     if (line.includes('"endpoint.fault"')) this.broke({ law: 'no defects', detail: line });
     if (this.#trace === undefined) return;
     const { time: _, space: __, pid: ___, level: ____, ...rest } = JSON.parse(line);

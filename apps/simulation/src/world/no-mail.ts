@@ -1,0 +1,50 @@
+import {
+  HEADER,
+  inboxCursorSubject,
+  type LifecycleKey,
+  parseEntryId,
+  storedEntryId,
+} from '@plane3/protocol';
+import type { Shelf } from '../broker/shelf.ts';
+import { broken } from './violation.ts';
+import type { World } from './world.ts';
+
+/**
+ * A read of our client begins. Answers what to call if it ends with "no mail": then nothing may wait that has lain
+ * in the member's store all the while, and was free to go. What fan-out is not done with is no mail yet.
+ */
+export function reading(world: World, member: LifecycleKey): () => void {
+  const sinceMs = world.agenda.nowMs;
+  const { ledger } = world;
+  const mail = () => [...waiting(world, member, sinceMs), ...ledger.direct.unseen()];
+  const before = mail();
+  return () => {
+    ledger.saw('no mail said');
+    const id = mail().find((still) => before.includes(still));
+    if (id !== undefined) ledger.judge(broken('"no mail" is true', `${id} waits`));
+  };
+}
+
+function waiting(world: World, member: LifecycleKey, sinceMs: number): string[] {
+  const { streams, prefix } = world.names;
+  const shelf = world.account('vault').jetstream.streams.get(streams.inbox)?.stream.shelf;
+  const seqs = shelf?.subjects.get(`${prefix}.dinbox.${member}`);
+  if (shelf === undefined || seqs === undefined) return [];
+  const through = fannedThrough(world, shelf);
+  return seqs.flatMap((seq) => {
+    const named = shelf.get(seq)?.named;
+    const id = storedEntryId((name) => named?.get(name)) ?? '';
+    const isFanned = (parseEntryId(id)?.seq ?? 0) <= through;
+    const channel = named?.get(HEADER.channel) ?? '';
+    return isFanned && world.ledger.isMail(id, channel, sinceMs) ? [id] : [];
+  });
+}
+
+/** By the cursor of the shard that is last. */
+function fannedThrough({ shards, names }: World, shelf: Shelf): number {
+  const cursors = Array.from({ length: shards }, (_, shard) => {
+    const body = shelf.lastOf(inboxCursorSubject(names.prefix, shard))?.body;
+    return body === undefined ? 0 : (JSON.parse(body.toString()) as { seq: number }).seq;
+  });
+  return Math.min(...cursors);
+}
