@@ -45,6 +45,8 @@ export interface Seen {
   tokens: string[];
   /** Of `refused` and `given-up`. */
   reason: string;
+  /** Of the last durable copy that has joined it. */
+  seq?: number | undefined;
   /** The host has confirmed its live copy, and the durable one is still to come. */
   isAhead?: boolean;
 }
@@ -108,11 +110,17 @@ export class Dedup {
     if (this.#seen.get(seen.key) === seen) this.#seen.delete(seen.key);
   }
 
-  #remember(copy: Copy): Seen {
+  /** Also one that was forgotten, unless another copy has taken its place. */
+  keep(seen: Seen): void {
+    if (this.#seen.has(seen.key)) return;
     if (this.#seen.size >= this.#max) this.#forgetOldest();
+    this.#seen.set(seen.key, seen);
+  }
+
+  #remember(copy: Copy): Seen {
     const tokens = copy.token === undefined ? [] : [copy.token];
     const seen: Seen = { key: copy.key, stage: 'waiting', surfacedAtMs: 0, tokens, reason: '' };
-    this.#seen.set(copy.key, seen);
+    this.keep(seen);
     return seen;
   }
 

@@ -262,7 +262,10 @@ export class Mailbox {
   putAgain(list: readonly Waiting[]): void {
     for (const w of list) {
       // Its durable copy may have joined it meanwhile.
-      if (!isOwed(w) && w.seen.tokens.length > 0) w.kind = 'durable';
+      if (!isOwed(w) && w.seen.tokens.length > 0) {
+        w.kind = 'durable';
+        w.seq = w.seen.seq;
+      }
       // The others of its channel may have changed their lane meanwhile.
       w.isEarly &&= this.#early.has(w.copy.channel ?? '');
       w.seen.stage = 'waiting';
@@ -278,6 +281,7 @@ export class Mailbox {
 
   /** The host is about to confirm it. */
   confirming({ isEarly, isMention, seen }: Waiting): void {
+    this.#dedup.keep(seen); // a leave has forgotten it, and may have ended nothing
     const isWithHost = seen.stage === 'surfaced' || seen.stage === 'handling';
     if (!(isEarly || isMention) || !isWithHost || seen.tokens.length > 0) return;
     seen.isAhead = true;
@@ -356,6 +360,7 @@ export class Mailbox {
   /** The durable copy of another one that still waits takes its place among the durable ones. */
   #merge(copy: DurableCopy | DirectCopy, seen: Seen): void {
     this.counts.merged++;
+    seen.seq = copy.seq;
     const waiting = this.#lanes.find((w) => w.seen === seen, ['early', 'live', 'history']);
     if (waiting === undefined) return;
     this.#lanes.remove(waiting);

@@ -157,6 +157,25 @@ describe('a read', () => {
     );
   });
 
+  test('gives a live copy that a handler has put back the sequence of the durable one that joined it', () => {
+    const box = new Mailbox();
+    live(box, 'team', 0);
+    const idle = box.take({ entries: 1, bytes: 9 }, 'handling');
+    box.putDurable({ ...idle[0]?.copy, seq: 7 } as DurableCopy, 'token');
+    box.putAgain(idle);
+    expect(box.first()).toMatchObject({ kind: 'durable', seq: 7 });
+  });
+
+  test('knows a post again that the host confirms behind a leave, which may never be answered', () => {
+    const box = new Mailbox();
+    put(box, 'post', 1, 9);
+    const given = box.take({ entries: 1, bytes: 9 })[0] as Waiting;
+    box.forget(given.seen);
+    box.confirming(given);
+    confirmSeen(given.seen);
+    expect(box.putDurable(given.copy as DurableCopy, 'again').kind).toBe('acknowledge');
+  });
+
   test('drops the oldest of all where no daemon would bring it again', () => {
     const box = besideTalk(false);
     for (let n = 0; n < 1_000; n++) live(box, 'talk', n);
