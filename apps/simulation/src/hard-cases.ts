@@ -18,6 +18,8 @@ export const HARD_CASES = [
   'spent copies purged',
   'said busy',
   'no mail said',
+  'peeked',
+  'handler failed',
   'member died',
   'asked who listens after a disconnect',
   'member retired',

@@ -1,22 +1,16 @@
-import { type Item, Member } from '@plane3/member';
+import { Member } from '@plane3/member';
 import { type LifecycleKey, lifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { Process } from '../host/process.ts';
+import { ClientHost } from './client-host.ts';
 import { LastWord } from './last-word.ts';
-import { reading } from './no-mail.ts';
 import type { Inhabitant, Whims } from './person.ts';
 import { sleep } from './sleep.ts';
 import { type Actor, BROKER_URL, DURABLE, SPACE } from './stage.ts';
-import { broken } from './violation.ts';
 import type { World } from './world.ts';
 
-/** A host may take so long over a direct message, while it reads on: longer than a broker is away. */
-const DIRECT_HELD_MS_MAX = 10_000;
 /** So long a join or a leave of our client counts, also behind its process. */
 const REQUEST_COUNTS_MS = 10_000;
-/** Of its reads. A false "no mail" is mostly said by one that does not wait. */
-const WAITS_MS = [0, 0, 300, 5_000];
-const POLL_PAUSE_MS_MAX = 1_000;
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
@@ -95,28 +89,39 @@ export class ClientPerson implements Inhabitant {
   }
 
   async #live(process: Process): Promise<void> {
-    const { lifecycle, creds } = this.#actor;
     while (this.#process === process) {
-      try {
-        const member = await Member.open({
-          space: SPACE,
-          lifecycle,
-          // Each of its processes may take its copies another way than the one before.
-          handOver: this.#chance.often(0.25) ? 'dlv' : 'direct',
-          link: {
-            name: lifecycle.actor,
-            servers: [BROKER_URL],
-            transport: { kind: 'plain' },
-            credentials: () => creds,
-          },
-        });
-        this.#client = member;
-        void this.#follow(member);
-        await this.#receive(member);
-      } catch {
+      const client = await this.#connect().catch(() => undefined);
+      if (client === undefined) {
         await sleep(500); // the broker is away
+        continue;
       }
+      this.#client = client;
+      void this.#follow(client);
+      await new ClientHost({
+        world: this.#world,
+        chance: this.#chance,
+        member: this.member,
+        client,
+        refuses: this.#refuses,
+        isThere: () => this.#client === client,
+      }).run();
     }
+  }
+
+  #connect(): Promise<Member> {
+    const { lifecycle, creds } = this.#actor;
+    return Member.open({
+      space: SPACE,
+      lifecycle,
+      // Each of its processes may take its copies another way than the one before.
+      handOver: this.#chance.often(0.25) ? 'dlv' : 'direct',
+      link: {
+        name: lifecycle.actor,
+        servers: [BROKER_URL],
+        transport: { kind: 'plain' },
+        credentials: () => creds,
+      },
+    });
   }
 
   async #follow(member: Member): Promise<void> {
@@ -155,59 +160,5 @@ export class ClientPerson implements Inhabitant {
       else if (this.#client === member && this.#turnsBack()) this.turn(channel);
       if (isIn.get(channel) !== this.#wishes.has(channel)) await sleep(300);
     }
-  }
-
-  async #receive(member: Member): Promise<void> {
-    const confirmed = new Set<string>();
-    while (this.#client === member) {
-      const waitMs = this.#chance.pick(WAITS_MS);
-      const saidNoMail = reading(this.#world, this.member);
-      const { items: read, notices, mail, more } = await member.receive({ maxEntries: 8, waitMs });
-      if (read.length === 0 && mail === 'answered' && more === 0 && this.#client === member)
-        saidNoMail();
-      for (const item of read) if (item.kind === 'direct') void this.#workOn(item, confirmed);
-      const all = read.filter((item) => item.kind !== 'direct');
-      const refused = all.filter((item) => item.kind === 'durable' && this.#refuses(item.seq ?? 0));
-      const items = all.filter((item) => !refused.includes(item));
-      // Before anything is waited for: what the client has given out, no leave takes back.
-      for (const item of items)
-        if (item.kind === 'durable') this.#world.ledger.surfaced(this.member, item.seq ?? 0, true);
-        else this.#world.ledger.surfacedByText(this.member, item.text);
-      for (const { text, kind } of all)
-        this.#world.ledger.shown(this.member, text, kind === 'durable' ? 'daemon' : 'broker');
-      for (const n of notices)
-        if (n.reason === 'lost') {
-          this.#world.ledger.losses.told(this.member, {
-            channel: n.channel,
-            from: n.from,
-            to: n.to,
-          });
-          await n.confirm();
-        }
-      for (const item of items) await this.#confirm(item);
-      for (const item of refused) await item.refuse('not this one');
-      if (read.length === 0 && waitMs === 0) await sleep(this.#chance.next() * POLL_PAUSE_MS_MAX);
-    }
-  }
-
-  /** `confirmed`: texts of the direct messages that this process is done with. */
-  async #workOn(item: Item, confirmed: Set<string>): Promise<void> {
-    const { ledger } = this.#world;
-    ledger.direct.shown(item.text);
-    if (confirmed.has(item.text))
-      this.#world.broke(broken('nothing confirmed comes again', `"${item.text}"`));
-    if (this.#chance.often(0.7)) await sleep(this.#chance.next() * DIRECT_HELD_MS_MAX);
-    ledger.direct.confirming(item.text);
-    confirmed.add(item.text);
-    if ((await item.confirm()).kind === 'done') ledger.saw('confirmed a direct message');
-  }
-
-  async #confirm(item: Item): Promise<void> {
-    const { ledger } = this.#world;
-    if (this.#chance.often(0.2)) await sleep(this.#chance.next() * 500);
-    if (item.kind === 'durable') ledger.acked(this.member, item.seq);
-    else ledger.ackedByText(this.member, item.text);
-    const confirmed = await item.confirm();
-    if (confirmed.kind === 'done') ledger.saw(`confirmed a ${item.kind} copy`);
   }
 }

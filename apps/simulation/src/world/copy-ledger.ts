@@ -3,14 +3,14 @@ import { broken, type Violation } from './violation.ts';
 
 /** The copies that lie in the hand-over stream, held to each member's window. */
 export class CopyLedger {
-  readonly #windowEntries: number;
+  readonly #windowEntries: () => number;
   readonly #isAcked: (id: string) => boolean;
   /** Hand-over subject → store id of an entry → where its newest copy lies. */
   readonly #copies = new Map<string, Map<string, number>>();
   /** `<store id> <sequence>`: a refusal spends one copy, and the entry's next one counts again. */
   readonly #refused = new Set<string>();
 
-  constructor(o: { readonly windowEntries: number; isAcked(id: string): boolean }) {
+  constructor(o: { readonly windowEntries: () => number; isAcked(id: string): boolean }) {
     this.#windowEntries = o.windowEntries;
     this.#isAcked = o.isAcked;
   }
@@ -23,12 +23,12 @@ export class CopyLedger {
     const copies = this.#copies.get(subject) ?? new Map<string, number>();
     this.#copies.set(subject, copies);
     copies.set(id, seq);
-    if (copies.size <= this.#windowEntries) return undefined;
+    if (copies.size <= this.#windowEntries()) return undefined;
     // One that was confirmed or refused is spent, and goes a moment later.
     const open = [...copies].filter(
       ([e, at]) => !this.#isAcked(e) && !this.#refused.has(`${e} ${at}`),
     );
-    if (open.length <= this.#windowEntries) return undefined;
+    if (open.length <= this.#windowEntries()) return undefined;
     return broken('no queue without a bound', `${open.length} copies on ${subject}`);
   }
 

@@ -11,6 +11,7 @@ const textOf = (m: Stored): string =>
 export class DirectLedger {
   /** Texts by sequence, of those that the broker has and was not told to be done with. */
   readonly #open = new Map<number, string>();
+  readonly #pulled = new Set<string>();
   readonly #shown = new Set<string>();
   readonly #confirmed = new Set<string>();
 
@@ -27,8 +28,13 @@ export class DirectLedger {
   shown(text: string): void {
     this.#shown.add(text);
   }
-  unseen(): string[] {
-    return [...this.#open.values()].filter((text) => !this.#shown.has(text));
+  pulled(m: Stored): void {
+    this.#pulled.add(textOf(m));
+  }
+  /** `mayStray`: without those that the broker has given to a pull. */
+  unseen(mayStray: boolean): string[] {
+    const isAway = (text: string) => this.#shown.has(text) || (mayStray && this.#pulled.has(text));
+    return [...this.#open.values()].filter((text) => !isAway(text));
   }
 
   /** The host is about to confirm it. */

@@ -86,7 +86,8 @@ export class Ledger {
     this.#names = o.names;
     this.#vault = o.vault;
     this.copies = new CopyLedger({
-      windowEntries: o.windowEntries,
+      // A new daemon takes copies that seem older than their entries for another's, and removes them beside its own (seed 101002441).
+      windowEntries: () => o.windowEntries * (this.entries.wasClockSetBack ? 2 : 1),
       isAcked: (id) => this.isAcked(id),
     });
     this.losses = o.losses;
@@ -312,6 +313,7 @@ export class Ledger {
 
   handedOut(stream: string, consumer: string, m: Stored): void {
     const { streams, prefix } = this.#names;
+    if (stream === streams.dm) this.direct.pulled(m);
     if (stream !== streams.dlv || !consumer.startsWith('dlv_')) return;
     const id = m.named.get('Cotal-Entry');
     const owner = parseMemberSubject(prefix, 'dlv', m.subject);

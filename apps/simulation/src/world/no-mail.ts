@@ -9,6 +9,9 @@ import type { Shelf } from '../broker/shelf.ts';
 import { broken } from './violation.ts';
 import type { World } from './world.ts';
 
+/** Behind these a message may have gone to a pull and never have come. That looks like the work of another process (ADR 87). */
+const STRAYING = ['messages lost', 'old connection late', 'a write held up'];
+
 /**
  * A read of our client begins. Answers what to call if it ends with "no mail": then nothing may wait that has lain
  * in the member's store all the while, and was free to go. What fan-out is not done with is no mail yet.
@@ -16,7 +19,8 @@ import type { World } from './world.ts';
 export function reading(world: World, member: LifecycleKey): () => void {
   const sinceMs = world.agenda.nowMs;
   const { ledger } = world;
-  const mail = () => [...waiting(world, member, sinceMs), ...ledger.direct.unseen()];
+  const direct = () => ledger.direct.unseen(STRAYING.some((fault) => ledger.sometimes.has(fault)));
+  const mail = () => [...waiting(world, member, sinceMs), ...direct()];
   const before = mail();
   return () => {
     ledger.saw('no mail said');
