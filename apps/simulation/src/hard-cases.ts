@@ -19,6 +19,7 @@ export const HARD_CASES = [
   'said busy',
   'no mail said',
   'peeked',
+  'read in slices',
   'handler failed',
   'member died',
   'asked who listens after a disconnect',

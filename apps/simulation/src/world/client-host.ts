@@ -1,4 +1,4 @@
-import type { Item, Member, Notice } from '@plane3/member';
+import type { Item, Member, Notice, ReceiveOptions } from '@plane3/member';
 import type { LifecycleKey } from '@plane3/protocol';
 import type { Chance } from '../host/chance.ts';
 import { reading } from './no-mail.ts';
@@ -26,39 +26,65 @@ export interface HostOptions {
 }
 
 /**
- * The program around our client, for one process. It reads, alone or twice at once, peeks and gives reads up; or it
+ * The program around our client, for one process. It reads, alone or twice at once or in slices, peeks and gives reads up; or it
  * has a handler called, which sometimes fails.
  */
 export class ClientHost {
   readonly #o: HostOptions;
-  /** By their texts: what it was given and has not answered for, and what it is done with. */
-  readonly #has = new Set<string>();
+  /** Its reads hold one message, and a long one in slices. */
+  readonly #isNarrow: boolean;
+  /** By their texts: what it was given and has not answered for, with its channel, and what it is done with. */
+  readonly #has = new Map<string, string | undefined>();
   readonly #confirmed = new Set<string>();
+  /** What it had when it left their channel: the client forgets those, and a leave may end nothing. */
+  readonly #forgotten = new Set<string>();
 
   constructor(options: HostOptions) {
     this.#o = options;
+    this.#isNarrow = options.chance.often(0.25);
   }
 
   async run(): Promise<void> {
     const { chance } = this.#o;
     if (chance.often(0.3)) return this.#handle();
-    await Promise.all([this.#read(), chance.often(0.25) && this.#read()]);
+    // Two that slice the same message would both be given it.
+    await Promise.all([this.#read(), !this.#isNarrow && chance.often(0.3) && this.#read()]);
+  }
+
+  leaving(channel: string): void {
+    for (const [text, of] of this.#has) if (of === channel) this.#forgotten.add(text);
   }
 
   async #read(): Promise<void> {
     const { world, chance, client, member, isThere } = this.#o;
+    let continuation: string | undefined;
     while (isThere()) {
-      const [waitMs, peek] = [chance.pick(WAITS_MS), chance.often(0.1)];
-      const ended = new AbortController();
-      if (chance.often(0.1)) setTimeout(() => ended.abort(), chance.next() ** 4 * 1_000);
+      const wish = this.#wish(continuation);
       const saidNoMail = reading(world, member);
-      const got = await client.receive({ maxEntries: 8, waitMs, peek, signal: ended.signal });
-      const isEmpty = got.items.length === 0;
-      if (isEmpty && got.mail === 'answered' && got.more === 0 && isThere()) saidNoMail();
-      if (peek && !isEmpty) world.ledger.saw('peeked');
-      await this.#take(peek ? [] : got.items, got.notices);
-      if (isEmpty && waitMs === 0) await sleep(chance.next() * POLL_PAUSE_MS_MAX);
+      const { items, slice, notices, mail, more } = await client.receive(wish);
+      const isEmpty = items.length === 0 && slice === undefined;
+      if (isEmpty && mail === 'answered' && more === 0 && isThere()) saidNoMail();
+      if (wish.peek && !isEmpty) world.ledger.saw('peeked');
+      if (slice?.item !== undefined) world.ledger.saw('read in slices');
+      continuation = slice?.continuation;
+      const given = slice?.item === undefined ? items : [slice.item];
+      await this.#take(wish.peek ? [] : given, notices);
+      if (isEmpty && wish.waitMs === 0) await sleep(chance.next() * POLL_PAUSE_MS_MAX);
     }
+  }
+
+  #wish(continuation: string | undefined): ReceiveOptions {
+    const { chance } = this.#o;
+    const ended = new AbortController();
+    if (chance.often(0.1)) setTimeout(() => ended.abort(), chance.next() ** 4 * 1_000);
+    return {
+      maxEntries: 8,
+      waitMs: chance.pick(WAITS_MS),
+      peek: chance.often(0.1),
+      signal: ended.signal,
+      ...(this.#isNarrow && { maxBytes: 1 }),
+      ...(continuation !== undefined && chance.often(0.9) && { continuation }),
+    };
   }
 
   async #take(items: readonly Item[], notices: readonly Notice[]): Promise<void> {
@@ -93,15 +119,13 @@ export class ClientHost {
   }
 
   /** Whether it takes it. */
-  #given({ kind, text, seq = 0 }: Item): boolean {
+  #given(item: Item): boolean {
+    const { kind, text, channel, seq = 0 } = item;
     const { world, member, refuses } = this.#o;
     const { ledger } = world;
-    if (kind === 'durable' && seq === 0)
-      world.broke(broken('what is owed bears its sequence', text));
-    if (this.#confirmed.has(text))
-      world.broke(broken('nothing confirmed comes again', `"${text}"`));
-    if (this.#has.has(text)) world.broke(broken('one surfacing at a time', `"${text}"`));
-    this.#has.add(text);
+    const law = this.#brokenBy(item);
+    if (law !== undefined) world.broke(broken(law, `"${text}"`));
+    this.#has.set(text, channel);
     if (kind === 'direct') {
       ledger.direct.shown(text);
       return true;
@@ -111,6 +135,13 @@ export class ClientHost {
     else if (!isRefused) ledger.surfaced(member, seq, true);
     ledger.shown(member, text, kind === 'durable' ? 'daemon' : 'broker');
     return !isRefused;
+  }
+
+  #brokenBy({ kind, text, seq }: Item): string | undefined {
+    if (kind === 'durable' && seq === undefined) return 'what is owed bears its sequence';
+    if (this.#forgotten.has(text)) return undefined;
+    if (this.#confirmed.has(text)) return 'nothing confirmed comes again';
+    return this.#has.has(text) ? 'one surfacing at a time' : undefined;
   }
 
   #told(notice: Notice): void {

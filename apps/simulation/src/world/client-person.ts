@@ -96,15 +96,16 @@ export class ClientPerson implements Inhabitant {
         continue;
       }
       this.#client = client;
-      void this.#follow(client);
-      await new ClientHost({
+      const host = new ClientHost({
         world: this.#world,
         chance: this.#chance,
         member: this.member,
         client,
         refuses: this.#refuses,
         isThere: () => this.#client === client,
-      }).run();
+      });
+      void this.#follow(client, host);
+      await host.run();
     }
   }
 
@@ -115,6 +116,7 @@ export class ClientPerson implements Inhabitant {
       lifecycle,
       // Each of its processes may take its copies another way than the one before.
       handOver: this.#chance.often(0.25) ? 'dlv' : 'direct',
+      presence: this.#chance.often(0.85),
       link: {
         name: lifecycle.actor,
         servers: [BROKER_URL],
@@ -124,7 +126,7 @@ export class ClientPerson implements Inhabitant {
     });
   }
 
-  async #follow(member: Member): Promise<void> {
+  async #follow(member: Member, host: ClientHost): Promise<void> {
     const { ledger } = this.#world;
     const isIn = new Map<string, boolean>();
     while (this.#client === member) {
@@ -150,6 +152,7 @@ export class ClientPerson implements Inhabitant {
         }
       } else {
         ledger.leaving(this.member, channel);
+        host.leaving(channel);
         const left = await member.leave(channel);
         if (left.kind === 'done') {
           ledger.left(this.member, channel, this.#world.nextGeneration());

@@ -24,10 +24,10 @@ export function postOf(prefix: string, m: Stored): Post {
   const isBad = at === undefined || text.includes(BAD);
   const { mentions = [], parts = [] } = (isBad ? {} : JSON.parse(text)) as {
     readonly mentions?: string[];
-    readonly parts?: { readonly text: string }[];
+    readonly parts?: { readonly text?: string }[];
   };
   const from = at === undefined ? '' : principalId(at.from);
-  const texts = parts.map((part) => part.text);
+  const texts = parts.flatMap((part) => part.text ?? []);
   return { seq: m.seq, storedAtMs: m.ms, channel: at?.channel ?? '', from, mentions, texts, isBad };
 }
 

@@ -32,6 +32,8 @@ const PURGE_MS_MAX = 300;
 /** As in `cotal agent set`: the new credential waits so long for the daemon's answer. */
 const CREDENTIAL_HELD_MS = 1_500;
 const STIRRED_PAUSE_MS = 500;
+/** With it a post is larger than the smallest read. */
+const LONG_PART = { kind: 'data', data: 'x'.repeat(400) };
 
 /** What people do in a run, until they are told to calm down. */
 export class Workload {
@@ -254,7 +256,7 @@ export class Workload {
       space: this.#world.names.space,
       from: { id: principalId(actor.lifecycle), name: actor.lifecycle.actor },
       channel,
-      parts: [{ kind: 'text', text }],
+      parts: [{ kind: 'text', text }, ...(chance.often(0.05) ? [LONG_PART] : [])],
       ...(channel === LIVE && chance.often(0.3)
         ? { mentions: [chance.pick(readers).lifecycle.actor] }
         : {}),
