@@ -256,7 +256,6 @@ export class DeadLetterBook {
       const left = page
         .flatMap((m) => letterOf(names.prefix, m)?.entry ?? [])
         .filter((e) => isLeft(e) && (e.kind === 'mention' || d.reason === 'retired'));
-      for (const e of left) d.onFound?.(e);
       const answers = await Promise.all(left.map((e) => api.deleteSeq(place.stream, e.storeSeq)));
       const failed = answers.find((o) => o.kind !== 'done');
       if (failed !== undefined) return failed;

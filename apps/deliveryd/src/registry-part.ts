@@ -1,7 +1,7 @@
 import type { FanOut, GapLedger } from '@plane3/fan-out';
 import { Bucket, brokerTimeOf, type JetStreamApi } from '@plane3/link';
 import { done, type LifecycleKey, MENTION_GENERATION, type Outcome } from '@plane3/protocol';
-import type { Disposing, EntryFacts, Reader } from '@plane3/reader';
+import type { Disposing, Reader } from '@plane3/reader';
 import {
   decodeRow,
   type ForgottenLeaves,
@@ -99,7 +99,7 @@ async function closeBoundary(
     readonly store: string;
     readonly rights: RightsDirectory;
   },
-  b: Required<Omit<Disposing, 'reason' | 'onFound'>>,
+  b: Required<Omit<Disposing, 'reason'>>,
 ): Promise<Outcome<{ readonly disposed: number }>> {
   const { member, channel, mentionsThrough } = b;
   const { incarnation, seq: end } = mentionsThrough;
@@ -107,15 +107,11 @@ async function closeBoundary(
     const cursor = p.fanOut.cursor();
     return cursor?.incarnation === incarnation ? cursor.seq : undefined;
   };
-  // What is stored bears a later time than the broker's where its clock was set back, or a leader before was ahead.
-  let foundAt = 0;
-  const onFound = (e: EntryFacts): void => {
-    foundAt = Math.max(foundAt, e.storedAt);
-  };
   const note = async (seq: number): Promise<Outcome<void>> => {
     const store = await p.inbox.streamInfo(p.store);
     if (store.kind !== 'done') return store;
-    const at = Math.max(brokerTimeOf(store.value), Date.parse(store.value.state.last_ts), foundAt);
+    // Its last entry is the later where a leader before had a clock that was ahead.
+    const at = Math.max(brokerTimeOf(store.value), Date.parse(store.value.state.last_ts));
     return p.leaves.note(member, { channel, incarnation, seq, at });
   };
   const decided = p.fanOut.decided() ?? 0;
@@ -128,7 +124,7 @@ async function closeBoundary(
   const settled = await p.fanOut.settle(member, channel);
   if (settled.kind !== 'done') return settled;
   const reason = p.rights.isLive(member) ? 'left' : 'retired';
-  const disposed = await p.letters.dispose({ ...b, reason, onFound });
+  const disposed = await p.letters.dispose({ ...b, reason });
   if (disposed.kind !== 'done') return disposed;
   const copied = copiedThrough();
   if (reason === 'left' && copied !== undefined) {

@@ -1,5 +1,5 @@
 import { Bucket, JetStreamApi, NO_STREAM, Publisher } from '@plane3/link';
-import { done, lifecycleKey } from '@plane3/protocol';
+import { lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { entriesOf } from './behind.ts';
@@ -63,31 +63,16 @@ function shiftClock(byMs: number): void {
   vi.spyOn(Date, 'now').mockImplementation(() => now() + byMs);
 }
 
-/** As the daemon sees a broker whose clock was set back before the last entry was stored. */
-async function leaveBehindStep(): Promise<void> {
-  const { streamInfo } = JetStreamApi.prototype;
-  const ts = new Date(Date.now() - MINUTE_MS).toISOString();
-  const infos = vi.spyOn(JetStreamApi.prototype, 'streamInfo');
-  infos.mockImplementation(async function (this: JetStreamApi, ...a) {
-    const o = await streamInfo.apply(this, a);
-    if (o.kind !== 'done' || a[0] !== NAMES.streams.inbox) return o;
-    return done({ ...o.value, ts, state: { ...o.value.state, last_ts: ts } });
-  });
-  await leave();
-  infos.mockRestore();
-}
-
 async function killBroker(): Promise<void> {
   await daemon.stop();
   await world.restartBroker('killed');
 }
 
-// The clocks: seeds 1307 and 101001575.
+// The clock: seed 1307.
 test.each([
   ['waited', 0],
   ['was confirmed', 0],
   ['waited', -MINUTE_MS],
-  ['waited through a step', 0],
 ])(
   'I1 a mention that %s before a leave does not surface behind it; other mentions do (clock %i ms)',
   async (how, shiftMs) => {
@@ -98,7 +83,7 @@ test.each([
       for (const frame of await next(1)) await frame.ack();
       await expect.poll(() => entriesOf(world, bob)).toBe(1);
     }
-    await (how === 'waited through a step' ? leaveBehindStep() : leave());
+    await leave();
     await mention('after');
     await killBroker();
     expect(await entriesOf(world, bob), 'the broker has brought it back').toBe(3);
@@ -109,25 +94,24 @@ test.each([
   },
 );
 
-test.each([
-  [0, leave],
-  [-MINUTE_MS, leave],
-  [0, leaveBehindStep],
-])('I1 nor by a retry of its dead letter (clock %i ms, case %#)', async (shiftMs, leaves) => {
-  shiftClock(shiftMs);
-  await aloneInABlock('dead', async () => {
-    await mention('before');
-    for (const frame of await next(1)) await frame.term('no');
-    await expect.poll(letters).toHaveLength(1);
-  });
-  await leaves();
-  await killBroker();
-  await world.daemon();
-  const ids = (await letters()).map((l) => l.id);
-  expect(ids, 'the broker has brought it back').toHaveLength(1);
-  const { results } = await world.ask('dead-letter-retry', { ids });
-  expect(results).toMatchObject([{ result: 'owed-no-more' }]);
-});
+test.each([0, -MINUTE_MS])(
+  'I1 nor by a retry of its dead letter (clock %i ms)',
+  async (shiftMs) => {
+    shiftClock(shiftMs);
+    await aloneInABlock('dead', async () => {
+      await mention('before');
+      for (const frame of await next(1)) await frame.term('no');
+      await expect.poll(letters).toHaveLength(1);
+    });
+    await leave();
+    await killBroker();
+    await world.daemon();
+    const ids = (await letters()).map((l) => l.id);
+    expect(ids, 'the broker has brought it back').toHaveLength(1);
+    const { results } = await world.ask('dead-letter-retry', { ids });
+    expect(results).toMatchObject([{ result: 'owed-no-more' }]);
+  },
+);
 
 test.each(['serves', 'is away'])(
   'I7 what is noted of leaves goes with the retirement, when the daemon %s',

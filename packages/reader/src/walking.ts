@@ -185,8 +185,6 @@ export interface Disposing {
    */
   readonly mentionsThrough?: { readonly incarnation: string; readonly seq: number };
   readonly reason: Disposal;
-  /** Is told each meant entry that is found, before it goes. */
-  readonly onFound?: (e: EntryFacts) => void;
 }
 
 /** Whether the disposal is of that entry. */
@@ -241,7 +239,6 @@ export async function disposeOf(
   const walked = await term.disposals.run(d.member, async () => {
     const layout = await layouts.take(d.member);
     const visit = (e: StoredEntry): 'go-on' | 'stop' => {
-      if (meant(e)) d.onFound?.(e);
       if (meant(e) && mayLeave(e)) page.push(factsOf(e));
       else {
         if (meant(e)) early.push(factsOf(e));

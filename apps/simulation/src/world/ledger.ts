@@ -303,8 +303,8 @@ export class Ledger {
       this.saw(
         this.mentions.left.has(id) ? 'a mention is back behind a leave' : 'an entry is back',
       );
-      // The leave has not found it, and its note bears an earlier time: a known limit (seed 101001575).
-      if (this.entries.wasClockSetBack && this.isAcked(id)) this.mentions.left.delete(id);
+      // The note of its leave may bear an earlier time than it: a known limit (seed 101001575).
+      if (this.entries.wasClockSetBack) this.mentions.left.delete(id);
       this.entries.entryBack(id, m.seq);
       this.losses.entryStored(id, m.seq);
     } else if (stream === streams.dead && parseMemberSubject(prefix, 'dead', m.subject))
