@@ -66,8 +66,8 @@ export class DurableReader {
   #isRepeating = false;
   /** Why the broker gives out no new message, though some wait. */
   #atLimit: string | undefined;
-  /** The last look has brought none of those that the broker counts, as where it cannot read them. */
-  #isStalled = false;
+  /** Counted by the broker and not given out, as where it cannot read them; until one comes, or it counts anew. */
+  #stalled = 0;
   #came = 0;
   /** While repeats are passed: their acknowledgement subjects. */
   #passed: string[] | undefined;
@@ -81,7 +81,7 @@ export class DurableReader {
 
   /** New messages that wait at the durable, as of the last one or of a proved end. */
   get behind(): number {
-    return this.#behind;
+    return Math.max(this.#behind, this.#stalled);
   }
 
   /** Those that come again, by the last count. */
@@ -91,7 +91,7 @@ export class DurableReader {
 
   /** With those that come again. */
   get waiting(): number {
-    return this.#behind + this.#repeats;
+    return this.behind + this.#repeats;
   }
 
   /** Also where the count of repeats is short, as beside held messages that the broker has lost. */
@@ -100,7 +100,7 @@ export class DurableReader {
   }
 
   get isStalled(): boolean {
-    return this.#isStalled;
+    return this.#stalled > 0;
   }
 
   /** Whether a lost pull may still take a message, which wakes nobody here. */
@@ -185,8 +185,7 @@ export class DurableReader {
     const info = await within(COUNTS_LATE_MS, counted);
     if (info === undefined || this.#came > came) return asked;
     this.#noteLimit(info);
-    this.#behind = info.num_pending;
-    this.#isStalled = info.num_pending > 0;
+    this.#stalled = info.num_pending;
     return { answered: this.#atLimit === undefined, reason: this.reason };
   }
 
@@ -242,7 +241,6 @@ export class DurableReader {
 
   async #ask(o: PullOptions): Promise<Asked> {
     this.#askedAtMs = performance.now();
-    this.#isStalled = false;
     let outcome = await this.#pull(o).answer;
     // The broker's own may be of any size, and would keep back all behind it (ADR 80).
     if (outcome.kind === 'refused' && outcome.reason === 'too-large')
@@ -289,6 +287,7 @@ export class DurableReader {
     const endsAtMs = performance.now() + o.waitMs + PULL_LATE_MS;
     const pull = this.#pulls.pull(o, (m) => {
       this.#came++;
+      this.#stalled = 0;
       const ack = parseAck(m.reply ?? '');
       if (ack !== undefined) this.#strays.came(ack);
       this.#behind = ack?.waiting ?? 0;

@@ -111,7 +111,7 @@ export class Mailbox {
   }
 
   putLive(copy: LiveCopy, isMention = false): void {
-    const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest));
+    const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest, copy.channel));
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
     const { seen } = verdict;
@@ -301,6 +301,7 @@ export class Mailbox {
     const all = Number.POSITIVE_INFINITY;
     this.#left.set(channel, { upTo: all, untilMs: all, heldOffSeq });
     this.#early.delete(channel);
+    this.#keys.left(channel);
     const gone = this.#lanes.removeOf(channel);
     this.counts.afterLeave += gone.length;
     for (const { seen } of gone) this.forget(seen);

@@ -7,6 +7,8 @@ import { REMEMBERED_MAX } from './dedup.ts';
 interface Content {
   /** Counts up: one that was forgotten and comes again is another one. */
   readonly no: number;
+  /** Once a live copy has come. */
+  channel?: string | undefined;
   live: number;
   durable: number;
   readonly bySeq: Map<number, number>;
@@ -36,8 +38,9 @@ export class PostKeys {
   }
 
   /** `digest`: of the whole message. */
-  idlessLive(digest: string): string {
+  idlessLive(digest: string, channel?: string): string {
     const c = this.#content(digest);
+    c.channel = channel;
     return `c\n${digest}\n${c.no}\n${c.live++}`;
   }
 
@@ -48,6 +51,12 @@ export class PostKeys {
     const n = known ?? c.durable++;
     if (seq !== undefined && known === undefined) c.bySeq.set(seq, n);
     return `c\n${digest}\n${c.no}\n${n}`;
+  }
+
+  /** A leave may end the durable copies that its live ones still lack: the next one is of another post. */
+  left(channel: string): void {
+    for (const c of this.#contents.values())
+      if (c.channel === channel) c.durable = Math.max(c.durable, c.live);
   }
 
   #content(digest: string): Content {

@@ -55,7 +55,19 @@ test('the zeros of a broker with an empty disk are no end of a durable that is a
   expect(await reader.now(1)).toMatchObject({ answered: true });
 });
 
-test('nor do they end the search for what went to a lost pull', async () => {
+test('what the broker has counted and not given out waits until it says otherwise', async () => {
+  const { reader, info } = rig(done(0));
+  info.mockResolvedValueOnce(infoOf(0, 1, 'a')).mockResolvedValue(unknown('timeout'));
+  await reader.lastLook();
+  await reader.now(1);
+  await reader.lastLook();
+  expect(reader).toMatchObject({ isStalled: true, isCalm: false, waiting: 1 });
+  info.mockResolvedValue(infoOf(0, 0, 'a'));
+  await reader.lastLook();
+  expect(reader).toMatchObject({ isStalled: false, isCalm: true, waiting: 0 });
+});
+
+test('zeros do not end the search for what went to a lost pull', async () => {
   const { reader, info, strays } = rig(unknown('the connection was lost'));
   await reader.now(1);
   const behindPullMs = performance.now() + 30_000;

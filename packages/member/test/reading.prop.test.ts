@@ -176,6 +176,17 @@ describe('a read', () => {
     expect(box.putDurable(given.copy as DurableCopy, 'again').kind).toBe('acknowledge');
   });
 
+  test('takes no mention of behind a leave for the copy of a live post without an id that says the same', () => {
+    const box = new Mailbox();
+    const copy = { kind: 'post', channel: 'talk', message: { id: '', parts: [] }, bytes: 9 };
+    box.putLive(copy as unknown as LiveCopy, true);
+    confirmSeen((box.take({ entries: 1, bytes: 9 })[0] as Waiting).seen);
+    box.left('talk');
+    box.leftUpTo('talk', 1);
+    expect(box.putDurable({ ...copy, seq: 2 } as unknown as DurableCopy, 't').kind).toBe('held');
+    expect(box.size).toBe(1);
+  });
+
   test('drops the oldest of all where no daemon would bring it again', () => {
     const box = besideTalk(false);
     for (let n = 0; n < 1_000; n++) live(box, 'talk', n);
