@@ -36,7 +36,9 @@ export class ClientHost {
   /** By their texts: what it was given and has not answered for, with its channel, and what it is done with. */
   readonly #has = new Map<string, string | undefined>();
   readonly #confirmed = new Set<string>();
-  /** What it had when it left their channel: the client forgets those, and a leave may end nothing. */
+  /** Those without an id that it was given by a live copy, with their channels. */
+  readonly #idless = new Map<string, string | undefined>();
+  /** What it had of either kind when it left their channel: the client forgets those, and a leave may end nothing. */
   readonly #forgotten = new Set<string>();
 
   constructor(options: HostOptions) {
@@ -52,7 +54,8 @@ export class ClientHost {
   }
 
   leaving(channel: string): void {
-    for (const [text, of] of this.#has) if (of === channel) this.#forgotten.add(text);
+    for (const [text, of] of [...this.#has, ...this.#idless])
+      if (of === channel) this.#forgotten.add(text);
   }
 
   async #read(): Promise<void> {
@@ -126,6 +129,7 @@ export class ClientHost {
     const law = this.#brokenBy(item);
     if (law !== undefined) world.broke(broken(law, `"${text}"`));
     this.#has.set(text, channel);
+    if (kind === 'live' && item.id === '') this.#idless.set(text, channel);
     if (kind === 'direct') {
       ledger.direct.shown(text);
       return true;

@@ -295,7 +295,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /** On a connection that stays, or of a dead daemon, whose successor has counted the store before (seed 100365498). */
-const HINDER_ANSWERS = [
+export const HINDER_ANSWERS = [
   'answers late',
   'answers lost',
   'requests lost',

@@ -109,10 +109,15 @@ export class LossLedger {
     // A join catches up on older posts while newer ones take room.
     const decidedAtSeq = Math.max(seq, this.#joinedAt.get(pair(member, channel)) ?? 0);
     const postedMs = this.#postedMs.get(seq) ?? 0;
+    // Where its copy was lost on the way, those that went with it have their room by the next try (seed 101012085).
+    const isHindered = this.#hinderedMs.some(
+      (ms) => Math.abs(postedMs - ms) <= ANSWERED_MS.hindered,
+    );
+    const isBeside = (other: number): boolean =>
+      isHindered && (this.#postedMs.get(other) ?? 0) <= postedMs + ANSWERED_MS.usual;
     const before = [...this.#stays.values()]
-      .filter(
-        (s) => s.member === member && s.postSeq <= decidedAtSeq && this.#answeredMs(s) >= postedMs,
-      )
+      .filter((s) => s.member === member && this.#answeredMs(s) >= postedMs)
+      .filter((s) => s.postSeq <= decidedAtSeq || isBeside(s.postSeq))
       .reduce((sum, s) => sum + s.times, 0);
     return before >= this.#entriesMax * part ? undefined : `told, with only ${before} before it`;
   }

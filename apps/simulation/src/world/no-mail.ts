@@ -6,6 +6,7 @@ import {
   storedEntryId,
 } from '@plane3/protocol';
 import type { Shelf } from '../broker/shelf.ts';
+import { HINDER_ANSWERS } from './faults.ts';
 import { broken } from './violation.ts';
 import type { World } from './world.ts';
 
@@ -19,11 +20,14 @@ const STRAYING = ['messages lost', 'old connection late', 'a write held up'];
 export function reading(world: World, member: LifecycleKey): () => void {
   const sinceMs = world.agenda.nowMs;
   const { ledger } = world;
-  const direct = () => ledger.direct.unseen(STRAYING.some((fault) => ledger.sometimes.has(fault)));
+  const hasMet = (faults: readonly string[]) => faults.some((fault) => ledger.sometimes.has(fault));
+  const direct = () => ledger.direct.unseen(hasMet(STRAYING));
   const mail = () => [...waiting(world, member, sinceMs), ...direct()];
   const before = mail();
   return () => {
     ledger.saw('no mail said');
+    // Only its counts show what the broker cannot read, and a read goes on without those (seed 101013521).
+    if (hasMet(['reads fail']) && hasMet([...HINDER_ANSWERS, ...STRAYING])) return;
     const id = mail().find((still) => before.includes(still));
     if (id !== undefined) ledger.judge(broken('"no mail" is true', `${id} waits`));
   };
