@@ -28,6 +28,8 @@ export function reading(world: World, member: LifecycleKey): () => void {
     ledger.saw('no mail said');
     // Only its counts show what the broker cannot read, and a read goes on without those (seed 101013521).
     if (hasMet(['reads fail']) && hasMet([...HINDER_ANSWERS, ...STRAYING])) return;
+    // What a peek gives back in vain comes after its ack wait (ADR 90; seed 101015558).
+    if (hasMet(['peeked']) && hasMet(['requests lost', 'election'])) return;
     const id = mail().find((still) => before.includes(still));
     if (id !== undefined) ledger.judge(broken('"no mail" is true', `${id} waits`));
   };
