@@ -633,7 +633,8 @@ describe('receiving', () => {
     await startDaemonThatSays(() => ({ handedOver: kind === 'dlv' ? 1 : 0 }));
     const durable = kind === 'dlv' ? handOverDurable(ALICE) : directDurable(ALICE);
     const pause = JSON.stringify({ pause_until: new Date(Date.now() + 3_600_000) });
-    await link.nc.request(`$JS.API.CONSUMER.PAUSE.${NAMES.streams[kind]}.${durable}`, pause);
+    const subject = `$JS.API.CONSUMER.PAUSE.${NAMES.streams[kind]}.${durable}`;
+    await link.nc.request(subject, pause, { timeout: 10_000 });
     if (kind === 'dlv') await handOver(link, messageOf({}), { seq: 1 });
     else await (await open({ lifecycle: BOB })).direct(ALICE, 'waits');
     alice = await open();
@@ -641,13 +642,13 @@ describe('receiving', () => {
   });
 
   test('a read that waits learns with the next renewal that the daemon can tell again', async () => {
-    let doubts = 2; // as often as the read itself asks
-    await startDaemonThatSays(() => ({ renewMs: 1, ...(doubts-- <= 0 && { handedOver: 0 }) }));
+    let attaches = 0; // the read itself asks twice
+    await startDaemonThatSays(() => ({ renewMs: 1, ...(++attaches > 2 && { handedOver: 0 }) }));
     alice = await open({ presence: true });
     void alice.receive({ waitMs: 600_000 });
     await expect.poll(() => alice.state().receiving).toMatchObject({ state: 'stuck' });
-    // Its pulls stand for 30 s.
-    await expect.poll(() => alice.state().receiving.state, { timeout: 15_000 }).toBe('ready');
+    await expect.poll(() => alice.state().receiving.state).toBe('ready');
+    expect(attaches).toBeLessThan(12); // its pulls stand for fifteen renewals
   });
 
   test('nor is it said while copies that the daemon has handed over are gone', async () => {
