@@ -2,6 +2,7 @@ import { bucketStream, bucketSubject, leaseKey, spaceNames } from '@plane3/proto
 import { expect, test } from 'vitest';
 import type { Stored } from '../src/broker/shelf.ts';
 import { Process } from '../src/host/process.ts';
+import { DirectLedger } from '../src/world/direct-ledger.ts';
 import { LeaseLedger } from '../src/world/lease-ledger.ts';
 import { Ledger } from '../src/world/ledger.ts';
 import { LossLedger } from '../src/world/loss-ledger.ts';
@@ -20,6 +21,7 @@ test.each([
     vault: 'vault',
     windowEntries: 1,
     losses: new LossLedger(1, () => 0),
+    direct: new DirectLedger(() => 0),
     onViolation: (v) => found.push(v),
   });
   const write = (by: Process, account: string, atMs: number): void => {

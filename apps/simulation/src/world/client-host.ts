@@ -67,7 +67,7 @@ export class ClientHost {
       const { items, slice, notices, mail, more } = await client.receive(wish);
       const isEmpty = items.length === 0 && slice === undefined;
       if (isEmpty && mail === 'answered' && more === 0 && isThere()) saidNoMail();
-      if (wish.peek && !isEmpty) world.ledger.saw('peeked');
+      if (wish.peek && !isEmpty) world.mark('peeked');
       if (slice?.item !== undefined) world.ledger.saw('read in slices');
       continuation = slice?.continuation;
       const given = slice?.item === undefined ? items : [slice.item];

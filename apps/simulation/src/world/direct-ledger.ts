@@ -11,9 +11,15 @@ const textOf = (m: Stored): string =>
 export class DirectLedger {
   /** Texts by sequence, of those that the broker has and was not told to be done with. */
   readonly #open = new Map<number, string>();
-  readonly #pulled = new Set<string>();
+  /** When the broker last gave each to a pull. */
+  readonly #pulledAtMs = new Map<string, number>();
   readonly #shown = new Set<string>();
   readonly #confirmed = new Set<string>();
+  readonly #nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
 
   stored(m: Stored): void {
     this.#open.set(m.seq, textOf(m));
@@ -29,11 +35,14 @@ export class DirectLedger {
     this.#shown.add(text);
   }
   pulled(m: Stored): void {
-    this.#pulled.add(textOf(m));
+    this.#pulledAtMs.set(textOf(m), this.#nowMs());
   }
-  /** `mayStray`: without those that the broker has given to a pull. */
-  unseen(mayStray: boolean): string[] {
-    const isAway = (text: string) => this.#shown.has(text) || (mayStray && this.#pulled.has(text));
+  /** Without those that the broker has given to a pull at a time when they may have gone astray. */
+  unseen(mayStray: (pulledAtMs: number) => boolean): string[] {
+    const isAway = (text: string): boolean => {
+      const atMs = this.#pulledAtMs.get(text);
+      return this.#shown.has(text) || (atMs !== undefined && mayStray(atMs));
+    };
     return [...this.#open.values()].filter((text) => !isAway(text));
   }
 

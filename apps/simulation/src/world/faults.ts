@@ -8,7 +8,7 @@ import type { Line } from '../host/network.ts';
 import type { Process } from '../host/process.ts';
 import { elect } from './elections.ts';
 import { failReads } from './failing-reads.ts';
-import { holdUpWrites } from './late-writes.ts';
+import { holdUpWrites, LATE } from './late-writes.ts';
 import { LEASE_TTL_MS, RESTLESS_MS } from './stage.ts';
 import type { World } from './world.ts';
 
@@ -85,7 +85,6 @@ export function killBroker(
   });
 }
 
-const LATE = 'a write held up';
 const FLOW_CONTROL = headerBlock('100 FlowControl Request', []);
 
 /** An agent has the broker confirm copies of others. It guesses each ack's subject right. */

@@ -10,6 +10,7 @@ const DECISIONS = [
   /^\$KV\.cotal_state_.*hold/,
   /\.delivery\.(join|leave|resume)\./,
 ];
+export const LATE = 'a write held up';
 const HELD_UP_MS = { min: 3_000, max: 25_000 };
 
 /** Some of the next such messages land when their sender has long given them up, and had others acknowledged (ADR 124). */
@@ -26,7 +27,9 @@ export function holdUpWrites(world: World, chance: Chance, others: readonly RegE
         return;
       }
       world.ledger.losses.answersHindered();
-      line.linger(chance.between(HELD_UP_MS.min, Math.min(HELD_UP_MS.max, leftMs)));
+      const heldMs = chance.between(HELD_UP_MS.min, Math.min(HELD_UP_MS.max, leftMs));
+      world.timeline.began(LATE, heldMs);
+      line.linger(heldMs);
       // Before it can repeat that itself.
       if (seats.some((s) => s.process === line.process) && chance.often(0.6))
         world.later(0, () => line.process.kill());

@@ -13,7 +13,7 @@ import type { Stored } from '../broker/shelf.ts';
 import type { Message } from '../broker/wire.ts';
 import type { Process } from '../host/process.ts';
 import { CopyLedger } from './copy-ledger.ts';
-import { DirectLedger } from './direct-ledger.ts';
+import type { DirectLedger } from './direct-ledger.ts';
 import { EntryLedger } from './entry-ledger.ts';
 import { fenceMet, isFenced, isInRun } from './fences.ts';
 import { IntervalLedger, type Membership } from './interval-ledger.ts';
@@ -43,10 +43,11 @@ export interface LedgerOptions {
   /** Unconfirmed copies of a member at most. */
   readonly windowEntries: number;
   readonly losses: LossLedger;
+  readonly direct: DirectLedger;
   readonly onViolation: (v: Violation) => void;
 }
 
-const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
+export const idOf = (m: Stored): string => storedEntryId((name) => m.named.get(name)) ?? '';
 
 /**
  * The auditor. It learns from outside what was promised to whom and what became of it, and holds the
@@ -56,7 +57,7 @@ export class Ledger {
   readonly posts = new Map<number, Post>();
   readonly sometimes = new Map<string, number>();
   readonly timers: TimerLedger;
-  readonly direct = new DirectLedger();
+  readonly direct: DirectLedger;
   readonly entries = new EntryLedger();
   readonly copies: CopyLedger;
   readonly losses: LossLedger;
@@ -91,6 +92,7 @@ export class Ledger {
       isAcked: (id) => this.isAcked(id),
     });
     this.losses = o.losses;
+    this.direct = o.direct;
     this.#onViolation = o.onViolation;
     this.timers = new TimerLedger(o.names.prefix);
   }

@@ -22,11 +22,13 @@ import { useMachine } from '../host/host.ts';
 import { type Line, Network } from '../host/network.ts';
 import { Process, resetPids } from '../host/process.ts';
 import { BlackoutLedger } from './blackout-ledger.ts';
+import { DirectLedger } from './direct-ledger.ts';
 import { Ear } from './ear.ts';
 import { Ledger } from './ledger.ts';
 import { LossLedger } from './loss-ledger.ts';
 import { settingsOf } from './settings.ts';
 import { type Actor, CHANNELS, LEASE_TTL_MS, LIVE, type Stage, WINDOW_ENTRIES } from './stage.ts';
+import { Timeline } from './timeline.ts';
 import type { Violation } from './violation.ts';
 
 export const EPOCH_MS = Date.UTC(2030, 0, 1);
@@ -54,6 +56,7 @@ export class World {
   readonly brokerProcess: Process;
   readonly network: Network;
   readonly ledger: Ledger;
+  readonly timeline = new Timeline(() => this.agenda.nowMs);
   readonly seats: {
     readonly process: Process | undefined;
     stop(how: 'stopped' | 'drained'): void;
@@ -110,6 +113,7 @@ export class World {
     this.settings = settingsOf(this.chanceOf('limits'), this.hasBlackouts);
     this.ledger = new (this.hasBlackouts ? BlackoutLedger : Ledger)({
       losses: new LossLedger(Number(this.settings.memberEntriesMax), () => this.agenda.nowMs),
+      direct: new DirectLedger(() => this.agenda.nowMs),
       names: this.names,
       vault: o.stage.trust.accountKey('vault'),
       windowEntries: WINDOW_ENTRIES,
@@ -339,6 +343,7 @@ export class World {
   /** Something happened that every set of runs has to have met. */
   mark(what: string): void {
     this.ledger.saw(what);
+    this.timeline.began(what);
     this.#traced('fate', what);
   }
 
