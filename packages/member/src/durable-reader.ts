@@ -68,7 +68,6 @@ export class DurableReader {
   #atLimit: string | undefined;
   /** Counted by the broker and not given out, as where it cannot read them; until one comes, or it counts anew. */
   #stalled = 0;
-  #came = 0;
   /** While repeats are passed: their acknowledgement subjects. */
   #passed: string[] | undefined;
   /** A single broker may name a cluster too. Only a real one says where a consumer lies (ADR 74). */
@@ -179,11 +178,11 @@ export class DurableReader {
    * that it counts and does not give out. To a pull both look like the end (ADR 137).
    */
   async lastLook(): Promise<Asked> {
-    const [counted, came] = [this.#info(), this.#came];
+    const [counted, came] = [this.#info(), this.#strays.cameCount];
     const asked = await this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
-    if (!asked.answered || this.#came > came) return asked;
+    if (!asked.answered || this.#strays.cameCount > came) return asked;
     const info = await within(COUNTS_LATE_MS, counted);
-    if (info === undefined || this.#came > came) return asked;
+    if (info === undefined || this.#strays.cameCount > came) return asked;
     this.#noteLimit(info);
     this.#stalled = info.num_pending;
     return { answered: this.#atLimit === undefined, reason: this.reason };
@@ -286,7 +285,6 @@ export class DurableReader {
   #pull(o: PullOptions): Pull {
     const endsAtMs = performance.now() + o.waitMs + PULL_LATE_MS;
     const pull = this.#pulls.pull(o, (m) => {
-      this.#came++;
       this.#stalled = 0;
       const ack = parseAck(m.reply ?? '');
       if (ack !== undefined) this.#strays.came(ack);

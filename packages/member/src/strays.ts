@@ -31,6 +31,11 @@ export class Strays {
     return this.#roundsLeft > 0;
   }
 
+  /** Deliveries that have reached this process. */
+  get cameCount(): number {
+    return this.#came;
+  }
+
   /** A pull has no answer, and may stand until then. */
   lost(untilMs: number): void {
     this.#untilMs = Math.max(this.#untilMs, untilMs);
