@@ -22,7 +22,7 @@
 // Exit 1: something owed was lost, something was released that must not be, an entry was left in
 // the store although all was confirmed, one fault repeated more than a member's window, or a
 // connection ended because its credential was over. With `--disk` or `replace` also: an acknowledged post is gone,
-// or replicas differ at the end.
+// or replicas differ at the end. A run that does not pass keeps its folder, with all logs.
 // Build first (scripts/bootstrap.mjs).
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
@@ -289,7 +289,9 @@ async function main() {
     world.stopping = world.drained = true;
     await world.witness.stop();
     await mesh.down();
-    if (!flags.keep) rmSync(root, { recursive: true, force: true });
+    // Such a run seldom goes the same way again.
+    if (flags.keep || process.exitCode !== 0) say(`logs and stores stay in ${root}`);
+    else rmSync(root, { recursive: true, force: true });
   });
   try {
     if (flags.cluster) {
