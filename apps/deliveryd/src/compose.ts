@@ -27,6 +27,7 @@ import { proveFlowControl, proveSendRights, unlessStoreDenied } from './send-rig
 import { loadServeKey, type ServeKey } from './serve-key.ts';
 import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
+import { StartSteps } from './start-steps.ts';
 import { type ConditionFacts, overallState, statusParts } from './status-parts.ts';
 import { type Stores, storesOf } from './stores.ts';
 import { Witness } from './witness.ts';
@@ -62,6 +63,7 @@ class DeliveryEngine implements Engine {
   readonly #progress: Progress;
   readonly #revisions: SeenRevisions;
   readonly #witness: Witness;
+  readonly #steps: StartSteps;
   readonly #endsLost = new Set<string>();
   readonly #sinceMs = Date.now();
   readonly #writeFanOut: (e: FanOutEvent) => void;
@@ -75,6 +77,7 @@ class DeliveryEngine implements Engine {
     const vault = { link: connections.vault, publisher: connections.vaultWrites };
     this.#p = p;
     this.#stores = stores;
+    this.#steps = new StartSteps(p.log);
     this.#writeFanOut = fanOutLog(p.log);
     this.#progress = new Progress(() => ({
       fanOut: this.#fanOut,
@@ -244,7 +247,7 @@ class DeliveryEngine implements Engine {
   /** The lease may come into doubt during a start: what began since then ends too, and no more does. */
   async #step<T>(what: string, begin: () => Promise<Outcome<T, string>>): Promise<T> {
     if (!this.#stopped) {
-      const answer = await begin();
+      const answer = await this.#steps.run(what, begin);
       if (answer.kind === 'refused' && answer.reason === 'end-lost')
         await askForRepair(this.#p, this.#stores.stream.lives[0]);
       if (!this.#stopped) return must(what, answer);
@@ -279,6 +282,7 @@ class DeliveryEngine implements Engine {
   async #end(inDoubt: boolean): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
+    this.#steps.end();
     await this.#endParts(inDoubt);
   }
 
@@ -396,6 +400,8 @@ class DeliveryEngine implements Engine {
   }
 
   #state(): ReturnType<typeof overallState> {
+    const { reason } = this.#steps;
+    if (reason !== undefined) return { state: 'starting', reason };
     return overallState(this.#p.lease.status().ready, this.#condition());
   }
 

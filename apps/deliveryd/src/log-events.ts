@@ -9,6 +9,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'daemon.starved': 'the process did not run for a while; the broker is not to blame',
   'daemon.drain': 'an operator lets it finish and stop',
   'start.unanswered': 'the broker has left a question of the start unanswered, which is begun anew',
+  'start.slow':
+    'a step of a start or of a new term has run for ten seconds; nothing is handed over yet',
   'term.cut-off': 'a term of the lease was cut off and is begun anew',
   'bucket.end-lost': 'a bucket ends before what was seen of it, as after a power cut; it goes on',
   'bucket.loss-accepted':

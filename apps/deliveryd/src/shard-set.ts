@@ -54,6 +54,8 @@ export class ShardSet {
   readonly #standby: readonly number[];
   readonly #vacancies: Vacancies;
   readonly #daemons = new Map<number, ShardDaemon>();
+  /** Not among those yet: their start is not through. */
+  readonly #beginning = new Set<ShardDaemon>();
   /** Shards that are being started. */
   readonly #starting = new Map<number, Promise<void>>();
   /** Since when nobody was seen to hold a shard that this process waits for. */
@@ -140,8 +142,14 @@ export class ShardSet {
   status(reports = this.reports()): DeliveryReport {
     const { space } = this.#p.settings;
     const standsBy = [...this.#serve, ...this.#standby].every((i) => this.#elsewhere.has(i));
-    const all = reportOfAll(reports) ?? (standsBy ? standbyReport : startingReport)(space);
+    const all = reportOfAll(reports) ?? (standsBy ? standbyReport(space) : this.#startReport());
     return this.#isDraining ? { ...all, state: 'closing', reason: 'it was told to drain' } : all;
+  }
+
+  #startReport(): DeliveryReport {
+    const report = startingReport(this.#p.settings.space);
+    const [first] = this.#beginning;
+    return { ...report, reason: first?.status().reason ?? report.reason };
   }
 
   get heldShare(): number {
@@ -213,7 +221,8 @@ export class ShardSet {
         if (!this.#isDraining) this.drain({ waitMs }).catch(() => {}); // its own shard answers why
       },
     });
-    await daemon.start(orStopped);
+    this.#beginning.add(daemon);
+    await daemon.start(orStopped).finally(() => this.#beginning.delete(daemon));
     this.#daemons.set(index, daemon);
     void daemon.ended.then((e) => this.#ended(index, daemon, e));
   }

@@ -160,7 +160,7 @@ export class StoreWatch {
   /** A mark that is written behind a lost end is as young as the new entry that takes the id of a lost one. */
   guardMarks<M extends Pick<ConfirmedMarks, 'save'>>(marks: M): M {
     const save = marks.save.bind(marks);
-    marks.save = (member, ids) => (this.#isEndOpen ? Promise.resolve(END_OPEN) : save(member, ids));
+    marks.save = (...what) => (this.#isEndOpen ? Promise.resolve(END_OPEN) : save(...what));
     return marks;
   }
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '@plane3/broker';
 import { JetStreamApi } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import type { Relay } from '@plane3/testkit';
@@ -84,4 +85,29 @@ test('a start is not begun anew with a broker that was away meanwhile', async ()
     relay = r;
   };
   await expect(world.daemon({}, through)).rejects.toMatchObject({ code: 'broker-unreachable' });
+});
+
+test('the status of a start that waits says at which step', async () => {
+  const http = `127.0.0.1:${await freePort('127.0.0.1')}`;
+  const { call } = JetStreamApi.prototype;
+  const calls = vi.spyOn(JetStreamApi.prototype, 'call');
+  onTestFinished(() => calls.mockRestore());
+  let told: unknown;
+  calls.mockImplementation(async function (this: JetStreamApi, operation, payload) {
+    if (told === undefined && JSON.stringify(payload ?? '').includes(QUESTIONS.letters)) {
+      told = null; // the status asks the broker too
+      const headers = { authorization: `Bearer ${httpToken}` };
+      told = await (await fetch(`http://${http}/statusz`, { headers })).json();
+    }
+    return call.call(this, operation, payload);
+  });
+  const httpToken = 't'.repeat(32);
+  const flags = { space: 'main', root: world.root, http };
+  const delivery = await startDelivery({
+    settings: { ...resolveSettings({ flags, env: {} }), httpToken },
+    log: createLogger({ space: 'main', level: 'silent' }),
+  });
+  onTestFinished(async () => void (await delivery.close()));
+  expect(told).toMatchObject({ state: 'starting', reason: 'the start is at: changed rights' });
+  expect(delivery.status().state).not.toBe('starting');
 });

@@ -1,5 +1,13 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import { answerOf, type Desk, type LateAcks, type Term } from './desk.ts';
+import type { AckSeen } from './confirmation.ts';
+import {
+  answerOf,
+  type Desk,
+  eachUntilFailure,
+  type LateAcks,
+  MEMBERS_AT_ONCE,
+  type Term,
+} from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { Listener } from './listening.ts';
 import type { Marker } from './marking.ts';
@@ -8,11 +16,10 @@ import type { FloorSeen, StoredCopy, StoreRefusal } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 import { answeredThrough } from './reconciling.ts';
 import { isStoredSince } from './stored-since.ts';
-import { walk } from './walking.ts';
-import { factsOf } from './window.ts';
+import { findEntries, spanOf } from './walking.ts';
 
-/** Members looked at together at start. */
-export const MEMBERS_AT_ONCE = 8;
+/** Of one member, copies whose kept ack is asked for together. */
+const COPIES_AT_ONCE = 8;
 const NS_PER_MS = 1_000_000n;
 
 /**
@@ -38,18 +45,10 @@ export async function adoptAll(
     if (of === undefined) byMember.set(c.member, [c]);
     else of.push(c);
   }
-  const waiting = [...byMember];
-  let failed: Outcome<never, StoreRefusal> | undefined;
   const floorOf = floorsUntilSilence(term);
-  const worker = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined && !failed; next = waiting.pop()) {
-      const [member, own] = next;
-      const o = await adoptMember(term, parts, member, own, await floorOf(member));
-      if (o.kind !== 'done') failed = o;
-    }
-  };
-  await Promise.all(Array.from({ length: MEMBERS_AT_ONCE }, worker));
-  return failed ?? done(undefined);
+  return eachUntilFailure(term, [...byMember], MEMBERS_AT_ONCE, async ([member, own]) =>
+    adoptMember(term, parts, member, own, await floorOf(member)),
+  );
 }
 
 type Parts = Parameters<typeof adoptAll>[1];
@@ -73,7 +72,6 @@ async function adoptMember(
   copies: readonly StoredCopy[],
   floor: Floor,
 ): Promise<Outcome<void, StoreRefusal>> {
-  const { handOver } = term.ports;
   if (floor.kind === 'refused' || (floor.kind === 'unknown' && term.ended)) return floor;
   const matched = await matchEntries(term, member, copies);
   if (matched.kind !== 'done') return matched;
@@ -84,6 +82,7 @@ async function adoptMember(
       ? [floor.value?.floor ?? 0, answeredThrough(floor.value, copySeqs)]
       : [0, Number.POSITIVE_INFINITY];
   const adopted: AdoptedCopy[] = [];
+  const given = new Map<StoredCopy, EntryFacts>();
   const desk = parts.deskOf(member);
   const confirmed = (facts: EntryFacts, copySeq: number): void => {
     if (!parts.leaver.leave({ facts, cause: 'confirmed', copySeq })) {
@@ -100,17 +99,30 @@ async function adoptMember(
       parts.leaver.dropCopy(desk, copy.copySeq);
     } else if (parts.marker.isMarked(facts)) confirmed(facts, copy.copySeq);
     else if (term.charges.isRefused(copy)) parts.leaver.dropCopy(desk, copy.copySeq);
-    else if (copy.copySeq <= upTo) {
-      const kept = await answerOf(term, () => handOver.keptAckOf(copy));
-      if (kept.kind !== 'done') return kept;
-      if (kept.value?.payload === 'ack') confirmed(facts, copy.copySeq);
-      else {
-        adopted.push({ facts, ...copy });
-        parts.listener.makeUp(copy, kept.value, floorSeq);
-      }
-    } else adopted.push({ facts, ...copy });
+    else if (copy.copySeq <= upTo) given.set(copy, facts);
+    else adopted.push({ facts, ...copy });
+  }
+  const kept = await keptAcksOf(term, [...given.keys()]);
+  if (kept.kind !== 'done') return kept;
+  for (const [copy, facts] of given) {
+    const ack = kept.value.get(copy);
+    if (ack?.payload === 'ack') confirmed(facts, copy.copySeq);
+    else {
+      adopted.push({ facts, ...copy });
+      parts.listener.makeUp(copy, ack, floorSeq);
+    }
   }
   return adoptNewest(term, parts, desk, adopted);
+}
+
+async function keptAcksOf(term: Term, copies: readonly StoredCopy[]) {
+  const acks = new Map<StoredCopy, AckSeen | undefined>();
+  const o = await eachUntilFailure(term, copies, COPIES_AT_ONCE, async (copy) => {
+    const kept = await answerOf(term, () => term.ports.handOver.keptAckOf(copy));
+    if (kept.kind === 'done') acks.set(copy, kept.value);
+    return kept;
+  });
+  return o.kind === 'done' ? done(acks) : o;
 }
 
 /** Of several copies of one entry the newest is kept; an ack of the others still counts. */
@@ -136,19 +148,8 @@ async function adoptNewest(
   return o.kind === 'done' ? done(undefined) : o;
 }
 
-async function matchEntries(
-  term: Term,
-  member: LifecycleKey,
-  copies: readonly StoredCopy[],
-): Promise<Outcome<ReadonlyMap<string, EntryFacts>, StoreRefusal>> {
-  const wanted = new Set(copies.map((c) => c.entryId));
-  const found = new Map<string, EntryFacts>();
-  // A copy whose entry is gone must not have all read that waits behind the others.
-  const lastSeq = Math.max(...copies.map((c) => c.storeSeq ?? Number.POSITIVE_INFINITY));
-  const o = await walk(term, member, (e) => {
-    if (e.storeSeq > lastSeq) return 'stop';
-    if (wanted.has(e.entryId)) found.set(e.entryId, factsOf(e));
-    return found.size === wanted.size ? 'stop' : 'go-on';
-  });
-  return o.kind === 'done' ? done(found) : o;
+function matchEntries(term: Term, member: LifecycleKey, copies: readonly StoredCopy[]) {
+  const storeSeqs = copies.flatMap((c) => c.storeSeq ?? []);
+  const span = storeSeqs.length === copies.length ? spanOf(storeSeqs) : undefined;
+  return findEntries(term, member, new Set(copies.map((c) => c.entryId)), span);
 }

@@ -1,4 +1,11 @@
-import { done, type LifecycleKey, type OneAtATime, type Outcome, SeqSet } from '@plane3/protocol';
+import {
+  done,
+  type LifecycleKey,
+  type OneAtATime,
+  type Outcome,
+  SeqSet,
+  unknown,
+} from '@plane3/protocol';
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
@@ -210,6 +217,9 @@ export async function readCopyOf(
   return o.kind === 'done' && o.value?.entryId !== entryId ? done(undefined) : o;
 }
 
+/** Members looked at together at start. */
+export const MEMBERS_AT_ONCE = 8;
+
 /** Runs `run` for each item, so many at a time, until the term ends. */
 export async function eachOf<T>(
   term: Pick<Term, 'ended'>,
@@ -225,6 +235,21 @@ export async function eachOf<T>(
     }
   };
   await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, worker));
+}
+
+/** As {@link eachOf}, and no further than to the first that is not done, which is the answer. */
+export async function eachUntilFailure<T, R extends string>(
+  term: Pick<Term, 'ended'>,
+  items: readonly T[],
+  atOnce: number,
+  run: (item: T) => Promise<Outcome<unknown, R>>,
+): Promise<Outcome<void, R>> {
+  let failed: Outcome<never, R> | undefined;
+  await eachOf(term, items, atOnce, async (item) => {
+    const o = failed ?? (await run(item));
+    if (o.kind !== 'done') failed ??= o;
+  });
+  return failed ?? (term.ended ? unknown('the term has ended') : done(undefined));
 }
 
 export interface LateCopy {

@@ -60,6 +60,7 @@ export type {
   FloorSeen,
   HandOver,
   HandOverAnswer,
+  Mark,
   Memberships,
   Progress,
   ReaderPorts,
@@ -67,6 +68,7 @@ export type {
   StoredCopy,
   StorePage,
   StoreRefusal,
+  StoreSpan,
   Timers,
 } from './ports.ts';
 export {

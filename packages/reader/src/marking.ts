@@ -1,11 +1,10 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
-import type { Term } from './desk.ts';
+import { eachOf, eachUntilFailure, MEMBERS_AT_ONCE, type Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
-import type { StoreRefusal } from './ports.ts';
+import type { Mark, StoreRefusal } from './ports.ts';
 import { isStoredSince } from './stored-since.ts';
-import { walk } from './walking.ts';
-import { factsOf } from './window.ts';
+import { findEntries, spanOf } from './walking.ts';
 
 /** A confirmed entry that may not leave the store for so long is marked as confirmed. */
 const MARK_AFTER_MS = 50;
@@ -19,7 +18,7 @@ export class Marker {
   readonly #term: Term;
   readonly #leaver: Leaver;
   /** As they are stored. */
-  readonly #saved = new Map<LifecycleKey, ReadonlySet<string>>();
+  readonly #saved = new Map<LifecycleKey, Mark>();
   /** When earlier daemons wrote theirs. */
   readonly #savedAtMs = new Map<LifecycleKey, number>();
   #ticking = false;
@@ -35,19 +34,22 @@ export class Marker {
     const loaded = await marks?.load();
     if (loaded === undefined) return done(undefined);
     if (loaded.kind !== 'done') return loaded;
-    for (const [member, ids] of loaded.value) {
+    for (const [member, mark] of loaded.value) this.#saved.set(member, mark);
+    return this.#eachMarked(async (member) => {
       const at = (await marks?.savedAtMs?.(member)) ?? done(undefined);
-      if (at.kind !== 'done') return at;
-      if (at.value !== undefined) this.#savedAtMs.set(member, at.value);
-      this.#saved.set(member, ids);
-    }
-    return done(undefined);
+      if (at.kind === 'done' && at.value !== undefined) this.#savedAtMs.set(member, at.value);
+      return at;
+    });
+  }
+
+  #eachMarked(run: (member: LifecycleKey, mark: Mark) => Promise<Outcome<unknown, StoreRefusal>>) {
+    return eachUntilFailure(this.#term, [...this.#saved], MEMBERS_AT_ONCE, (of) => run(...of));
   }
 
   /** By an earlier daemon. */
   isMarked(facts: EntryFacts): boolean {
     const { member } = facts.entry;
-    if (this.#saved.get(member)?.has(facts.entryId) !== true) return false;
+    if (this.#saved.get(member)?.entryIds.has(facts.entryId) !== true) return false;
     return !isStoredSince(facts, this.#savedAtMs.get(member));
   }
 
@@ -57,21 +59,19 @@ export class Marker {
    */
   async adopt(): Promise<Outcome<number, StoreRefusal>> {
     let count = 0;
-    for (const [member, ids] of this.#saved) {
-      const found: EntryFacts[] = [];
-      const walked = await walk(this.#term, member, (e) => {
-        if (ids.has(e.entryId)) found.push(factsOf(e));
-        return found.length === ids.size ? 'stop' : 'go-on';
-      });
-      if (walked.kind !== 'done') return walked;
+    const o = await this.#eachMarked(async (member, { entryIds, span }) => {
+      const found = await findEntries(this.#term, member, entryIds, span);
+      if (found.kind !== 'done') return found;
       const desk = this.#term.desks.get(member);
-      for (const facts of found.filter((f) => this.isMarked(f))) {
+      for (const facts of [...found.value.values()].filter((f) => this.isMarked(f))) {
         if (!this.#leaver.leave({ facts, cause: 'confirmed', copySeq: undefined })) continue;
         count++;
         if (desk !== undefined)
           this.#term.tell(desk, { kind: 'late', facts, nowMs: this.#term.nowMs() });
       }
-    }
+      return found;
+    });
+    if (o.kind !== 'done') return o;
     if (this.#saved.size > 0) this.parked();
     return done(count);
   }
@@ -89,28 +89,29 @@ export class Marker {
   }
 
   async #tick(): Promise<void> {
-    const wanted = new Map<LifecycleKey, Set<string>>();
+    const wanted = new Map<LifecycleKey, EntryFacts[]>();
     const before = this.#term.nowMs() - MARK_AFTER_MS;
-    const add = ({ entry, entryId }: EntryFacts): void => {
-      const ids = wanted.get(entry.member);
-      if (ids === undefined) wanted.set(entry.member, new Set([entryId]));
-      else ids.add(entryId);
+    const add = (facts: EntryFacts): void => {
+      const all = wanted.get(facts.entry.member);
+      if (all === undefined) wanted.set(facts.entry.member, [facts]);
+      else all.push(facts);
     };
     for (const facts of this.#leaver.confirmedSince(before)) add(facts);
     // What is on its way out now needs its mark until it is out.
-    for (const [member, saved] of this.#saved)
-      for (const { facts } of this.#leaver.of(member)) if (saved.has(facts.entryId)) add(facts);
-    for (const member of new Set([...wanted.keys(), ...this.#saved.keys()]))
-      await this.#save(member, wanted.get(member) ?? new Set());
+    for (const [member, { entryIds }] of this.#saved)
+      for (const { facts } of this.#leaver.of(member)) if (entryIds.has(facts.entryId)) add(facts);
+    const members = [...new Set([...wanted.keys(), ...this.#saved.keys()])];
+    await eachOf(this.#term, members, MEMBERS_AT_ONCE, (m) => this.#save(m, wanted.get(m) ?? []));
   }
 
-  async #save(member: LifecycleKey, ids: ReadonlySet<string>): Promise<void> {
-    const saved = this.#saved.get(member) ?? new Set();
-    const same = saved.size === ids.size && [...ids].every((id) => saved.has(id));
-    if (same || this.#term.ended) return;
-    const o = await this.#term.ports.marks?.save(member, ids);
+  async #save(member: LifecycleKey, entries: readonly EntryFacts[]): Promise<void> {
+    const entryIds = new Set(entries.map((e) => e.entryId));
+    const saved = this.#saved.get(member)?.entryIds ?? new Set();
+    if (saved.size === entryIds.size && [...entryIds].every((id) => saved.has(id))) return;
+    const span = entries.length === 0 ? undefined : spanOf(entries.map((e) => e.storeSeq));
+    const o = await this.#term.ports.marks?.save(member, { entryIds, span });
     if (o?.kind !== 'done') return; // the next tick tries again
-    if (ids.size === 0) this.#saved.delete(member);
-    else this.#saved.set(member, ids);
+    if (span === undefined) this.#saved.delete(member);
+    else this.#saved.set(member, { entryIds, span });
   }
 }

@@ -271,16 +271,29 @@ export interface Progress {
   missed?(entry: EntryFacts): void;
 }
 
+/** Sequences of the member store, both included. */
+export interface StoreSpan {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Of one member. */
+export interface Mark {
+  readonly entryIds: ReadonlySet<string>;
+  /** Where they lie. Without it a start may read all that the member has. */
+  readonly span?: StoreSpan | undefined;
+}
+
 /** Confirmed entries that may not leave the store yet, kept where a crash does not reach. */
 export interface ConfirmedMarks {
-  load(): Promise<Outcome<ReadonlyMap<LifecycleKey, ReadonlySet<string>>, StoreRefusal>>;
+  load(): Promise<Outcome<ReadonlyMap<LifecycleKey, Mark>, StoreRefusal>>;
   /**
    * When the member's row was stored, by the clock of an entry's `storedAt`. Needed where marks can outlive
    * the end of the channel stream, whose sequences new posts then get.
    */
   savedAtMs?(member: LifecycleKey): Promise<Outcome<number | undefined, StoreRefusal>>;
-  /** The entry ids of the member from now on; none removes the row. */
-  save(member: LifecycleKey, entryIds: ReadonlySet<string>): Promise<Outcome<void, StoreRefusal>>;
+  /** The member's mark from now on; one without entries removes the row. */
+  save(member: LifecycleKey, mark: Mark): Promise<Outcome<void, StoreRefusal>>;
 }
 
 /** How often an entry failed by itself, and why it did the last time. */

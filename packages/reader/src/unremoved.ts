@@ -1,9 +1,8 @@
 import type { LifecycleKey } from '@plane3/protocol';
-import { MEMBERS_AT_ONCE } from './adopting.ts';
-import { eachOf, type Term } from './desk.ts';
+import { eachOf, MEMBERS_AT_ONCE, type Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, StoredEntry } from './model.ts';
-import { walk } from './walking.ts';
+import { spanOf, walk } from './walking.ts';
 
 /** At the end of a term. What has cost it the lease has mostly kept it from writing marks, too. */
 export function keepUnremoved({ ports: { unremoved } }: Term, leaver: Leaver): void {
@@ -31,7 +30,8 @@ async function confirmOf(
   member: LifecycleKey,
   kept: ReadonlyMap<number, EntryFacts>,
 ): Promise<boolean> {
-  const storeSeqs = [...kept.keys()].sort((a, b) => a - b);
+  if (kept.size === 0) return true;
+  const { first, last } = spanOf([...kept.keys()]);
   const visit = (e: StoredEntry): 'go-on' | 'stop' => {
     const facts = kept.get(e.storeSeq);
     // After a power cut another post may have its place and its id (ADR 91). An estimated time proves nothing.
@@ -42,7 +42,9 @@ async function confirmOf(
       if (desk === undefined) leaver.leave({ facts, cause: 'confirmed', copySeq: undefined });
       else term.tell(desk, { kind: 'late', facts, nowMs: term.nowMs() });
     }
-    return e.storeSeq < (storeSeqs.at(-1) ?? 0) ? 'go-on' : 'stop';
+    return e.storeSeq < last ? 'go-on' : 'stop';
   };
-  return (await walk(term, member, visit, undefined, storeSeqs[0])).kind === 'done';
+  return (
+    (await walk(term, member, visit, { fromSeq: first, firstEntries: kept.size })).kind === 'done'
+  );
 }

@@ -5,7 +5,7 @@ import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk
 import type { Layouts } from './layouts.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts, PageMax, StoredEntry } from './model.ts';
-import type { StorePage, StoreRefusal } from './ports.ts';
+import type { StorePage, StoreRefusal, StoreSpan } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
 import { factsOf, isFull } from './window.ts';
 
@@ -54,18 +54,24 @@ export const listEntries = (
     complete,
   }));
 
+interface WalkOptions {
+  readonly onPage?: () => Promise<void>;
+  readonly fromSeq?: number;
+  /** Of the first page; each next one has twice as many, up to a whole page. */
+  readonly firstEntries?: number;
+}
+
 /** Visits every entry of a member in store order, page by page: memory holds one page. */
 export async function walk(
   term: Term,
   member: LifecycleKey,
   visit: (entry: StoredEntry) => 'go-on' | 'stop',
-  onPage: () => Promise<void> = () => Promise.resolve(),
-  fromSeq = 1,
+  { onPage, fromSeq = 1, firstEntries = term.settings.pageEntries }: WalkOptions = {},
 ): Promise<Outcome<void, StoreRefusal>> {
   const { pageEntries, pageBytes } = term.settings;
-  const max = { entries: pageEntries, bytes: pageBytes };
   let from = fromSeq;
   for (let page = 0; page < PAGES_MAX; page++) {
+    const max = { entries: Math.min(pageEntries, firstEntries * 2 ** page), bytes: pageBytes };
     const o = await answerOf(term, () =>
       lookAtPage(term, member, from, max, ({ entries, complete, nextSeq }) => ({
         isStopped: entries.some((e) => visit(e) === 'stop'),
@@ -75,11 +81,39 @@ export async function walk(
     );
     if (o.kind !== 'done') return o;
     if (o.value.isStopped) return done(undefined);
-    await onPage();
+    await onPage?.();
     if (o.value.complete) return done(undefined);
     from = o.value.nextSeq;
   }
   return unknown('the store of one member does not end');
+}
+
+/** Of one at least. Not by `Math.min(…)`: a mark may name more entries than a call takes arguments. */
+export const spanOf = (storeSeqs: readonly number[]): StoreSpan => ({
+  first: storeSeqs.reduce((a, b) => Math.min(a, b)),
+  last: storeSeqs.reduce((a, b) => Math.max(a, b)),
+});
+
+/**
+ * The entries with these ids. One that is gone must not have all read that waits beside it: a start waits for this (ADR 138).
+ * @param span where they lay; unknown for what an older daemon has written
+ */
+export async function findEntries(
+  term: Term,
+  member: LifecycleKey,
+  entryIds: ReadonlySet<string>,
+  { first, last }: StoreSpan = { first: 1, last: Number.POSITIVE_INFINITY },
+): Promise<Outcome<ReadonlyMap<string, EntryFacts>, StoreRefusal>> {
+  const found = new Map<string, EntryFacts>();
+  const visit = (e: StoredEntry): 'go-on' | 'stop' => {
+    if (e.storeSeq <= last && entryIds.has(e.entryId)) found.set(e.entryId, factsOf(e));
+    return found.size === entryIds.size || e.storeSeq >= last ? 'stop' : 'go-on';
+  };
+  const o = await walk(term, member, visit, {
+    fromSeq: first,
+    firstEntries: Math.max(1, entryIds.size),
+  });
+  return o.kind === 'done' ? done(found) : o;
 }
 
 /** What a member is owed, by one definition wherever it is shown. */
@@ -247,7 +281,7 @@ export async function disposeOf(
       return failed === undefined ? 'go-on' : 'stop';
     };
     const fromSeq = d.channel === undefined ? 1 : layout.begin(d.channel);
-    const o = await walk(term, d.member, visit, flush, fromSeq);
+    const o = await walk(term, d.member, visit, { onPage: flush, fromSeq });
     if (o.kind === 'done' && failed === undefined) layouts.keep(d.member, layout);
     return o;
   });

@@ -15,6 +15,7 @@ import {
   NatsCrashJournal,
   NatsDeadLetters,
   NatsEntryStore,
+  NatsMarks,
 } from '@plane3/reader/nats';
 import { eventually, type NatsProc, startRelay } from '@plane3/testkit';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -150,6 +151,21 @@ describe('hand-over on the broker', () => {
     await handOver.close();
     await Promise.all([...ahead, last]);
     expect(must(await s.handOver().list())).toHaveLength(1);
+  });
+});
+
+test('a mark keeps its span, and one that an older daemon wrote is read without', async () => {
+  const s = await fresh();
+  const bucket = s.names.buckets.state;
+  await s.makeBucket(bucket);
+  const marks = new NatsMarks({ link: s.link, publisher: s.publisher, bucket });
+  const [ann, bob] = [memberKey('ann'), memberKey('bob')];
+  const mark = { entryIds: new Set(['a', 'b']), span: { first: 7, last: 90 } };
+  must(await marks.save(ann, mark));
+  must(await s.publisher.publish(`$KV.${bucket}.confirmed.${bob}`, Buffer.from('["c"]'), []));
+  expect(Object.fromEntries(must(await marks.load()))).toEqual({
+    [ann]: mark,
+    [bob]: { entryIds: new Set(['c']) },
   });
 });
 

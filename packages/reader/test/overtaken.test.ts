@@ -62,7 +62,7 @@ describe.each([
 test('what an earlier daemon has marked as confirmed is not pending while its member is away', async () => {
   const eve = w.member('eve');
   w.mayLeave = () => false;
-  await w.marks.save(eve, new Set([w.put(eve).entryId]));
+  await w.marks.save(eve, { entryIds: new Set([w.put(eve).entryId]) });
   await w.boot();
   expect(await w.reader.pendingOf(eve)).toMatchObject({ value: { pending: 0 } });
 });

@@ -1,23 +1,20 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
-import type { ConfirmedMarks, StoreRefusal } from '../ports.ts';
+import type { ConfirmedMarks, Mark, StoreRefusal } from '../ports.ts';
 
 /** Confirmations of entries that may not leave yet, in memory; outlives the daemons. */
 export class MemoryMarks implements ConfirmedMarks {
-  readonly rows = new Map<LifecycleKey, ReadonlySet<string>>();
+  readonly rows = new Map<LifecycleKey, Mark>();
   /** Asked for every call; true: it is not done, and not answered. */
   fault: () => boolean = () => false;
 
-  async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, ReadonlySet<string>>, StoreRefusal>> {
+  async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, Mark>, StoreRefusal>> {
     return this.fault() ? unknown('no answer') : done(new Map(this.rows));
   }
 
-  async save(
-    member: LifecycleKey,
-    entryIds: ReadonlySet<string>,
-  ): Promise<Outcome<void, StoreRefusal>> {
+  async save(member: LifecycleKey, mark: Mark): Promise<Outcome<void, StoreRefusal>> {
     if (this.fault()) return unknown('no answer');
-    if (entryIds.size === 0) this.rows.delete(member);
-    else this.rows.set(member, new Set(entryIds));
+    if (mark.entryIds.size === 0) this.rows.delete(member);
+    else this.rows.set(member, mark);
     return done(undefined);
   }
 }

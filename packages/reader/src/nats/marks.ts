@@ -1,12 +1,15 @@
 import { Bucket, type Link, type Publisher, readBucket } from '@plane3/link';
 import { done, type LifecycleKey, type Outcome, parseJson, parseLifecycle } from '@plane3/protocol';
-import type { ConfirmedMarks, StoreRefusal } from '../ports.ts';
+import type { ConfirmedMarks, Mark, StoreRefusal } from '../ports.ts';
 import { inOurWords, notWritten } from './refusals.ts';
 
 /** Stands before the member in a key. */
 export const MARKS_PREFIX = 'confirmed.';
 
-/** The rows `confirmed.<member>` of the daemon's state bucket: JSON arrays of entry ids. */
+/**
+ * The rows `confirmed.<member>` of the daemon's state bucket: JSON arrays of entry ids and, behind them, the two
+ * numbers of their span. Daemons from before ADR 138 write none, and pass over them.
+ */
 export class NatsMarks implements ConfirmedMarks {
   readonly #link: Link;
   readonly #bucket: Bucket;
@@ -16,13 +19,13 @@ export class NatsMarks implements ConfirmedMarks {
     this.#bucket = new Bucket(o.link, o.publisher, o.bucket);
   }
 
-  async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, ReadonlySet<string>>, StoreRefusal>> {
+  async load(): Promise<Outcome<ReadonlyMap<LifecycleKey, Mark>, StoreRefusal>> {
     const o = await readBucket(this.#link, this.#bucket.name, {
-      parse: idsOf,
+      parse: markOf,
       keyFilter: `${MARKS_PREFIX}>`,
     });
     if (o.kind !== 'done') return inOurWords(o);
-    const rows = new Map<LifecycleKey, ReadonlySet<string>>();
+    const rows = new Map<LifecycleKey, Mark>();
     for (const [key, { value }] of o.value) {
       const member = key.slice(MARKS_PREFIX.length);
       if (parseLifecycle(member) !== undefined) rows.set(member, value);
@@ -36,20 +39,20 @@ export class NatsMarks implements ConfirmedMarks {
   }
 
   /** The fence decides who acts; a row of a stale holder could only repeat true confirmations. */
-  async save(
-    member: LifecycleKey,
-    entryIds: ReadonlySet<string>,
-  ): Promise<Outcome<void, StoreRefusal>> {
+  async save(member: LifecycleKey, { entryIds, span }: Mark): Promise<Outcome<void, StoreRefusal>> {
     const key = `${MARKS_PREFIX}${member}`;
-    const body = new TextEncoder().encode(JSON.stringify([...entryIds]));
+    const row = [...entryIds, ...(span === undefined ? [] : [span.first, span.last])];
+    const body = new TextEncoder().encode(JSON.stringify(row));
     const o =
       entryIds.size === 0 ? await this.#bucket.remove(key) : await this.#bucket.put(key, body);
     return o.kind === 'done' ? done(undefined) : notWritten(o);
   }
 }
 
-function idsOf(bytes: Uint8Array): ReadonlySet<string> | undefined {
+function markOf(bytes: Uint8Array): Mark | undefined {
   const json = parseJson(bytes);
   if (!json.ok || !Array.isArray(json.value)) return undefined;
-  return new Set(json.value.filter((id): id is string => typeof id === 'string'));
+  const entryIds = new Set(json.value.filter((id): id is string => typeof id === 'string'));
+  const [first = 0, last = 0] = json.value.filter((n): n is number => Number.isSafeInteger(n));
+  return first > 0 && last >= first ? { entryIds, span: { first, last } } : { entryIds };
 }
