@@ -63,6 +63,8 @@ export class Person implements Inhabitant {
   readonly #lies: boolean;
   /** By channel, the leaves that were not answered: they may end a membership behind any claim. */
   readonly #leavesInDoubt = new Map<string, number>();
+  /** Channels where a join with an older claim has landed since the present one was made (seed 101023036). */
+  readonly #overtaken = new Set<string>();
   /** It gives joins and leaves a deadline by the daemon's clock. */
   readonly #dates: boolean;
   readonly #lastWord: LastWord;
@@ -170,6 +172,7 @@ export class Person implements Inhabitant {
     const claim = this.#lies
       ? this.#chance.pick([0, this.#chance.below(frontier + 1), frontier + 1_000])
       : (this.#claims.get(channel) ?? frontier);
+    if (!this.#claims.has(channel)) this.#overtaken.delete(channel);
     this.#claims.set(channel, claim);
     ledger.joining(this.member, channel, this.#lies);
     const { answer, granted } = await this.#ask(calls, 'join', { channel, joinCursor: claim });
@@ -185,7 +188,12 @@ export class Person implements Inhabitant {
         channel,
         generation: generation > 1 ? generation - 1 : NO_GENERATION,
       });
-    } else if (!this.#leavesInDoubt.get(channel) && joinCursor > claim && lost?.from !== claim + 1)
+    } else if (
+      !this.#leavesInDoubt.get(channel) &&
+      !this.#overtaken.has(channel) &&
+      joinCursor > claim &&
+      lost?.from !== claim + 1
+    )
       ledger.judge(
         broken(
           'a true claim holds',
@@ -218,6 +226,8 @@ export class Person implements Inhabitant {
       // Held up on an old connection it undoes a later one (seed 100162298), and claims a place of before.
       this.#world.ambush(new RegExp(nonce), () => {
         if (!this.#lastWord.mayLand(wish, channel)) return;
+        if ('joinCursor' in args && args.joinCursor !== this.#claims.get(channel))
+          this.#overtaken.add(channel);
         if (wish === 'join') ledger.joining(this.member, channel, true);
         else ledger.leaving(this.member, channel);
       });
