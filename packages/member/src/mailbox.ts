@@ -111,7 +111,7 @@ export class Mailbox {
   }
 
   putLive(copy: LiveCopy, isMention = false): void {
-    const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest, copy.channel));
+    const key = this.#keyOf(copy, (digest) => this.#keys.idlessLive(digest, now(), copy.channel));
     const verdict = this.#dedup.arrive({ path: 'live', key, again: false, atMs: now() });
     if (verdict.kind !== 'new') return;
     const { seen } = verdict;
@@ -153,7 +153,7 @@ export class Mailbox {
       if (left !== undefined) left.heldOffSeq = Math.max(left.heldOffSeq, seq ?? 0);
       return { kind: 'ignored' };
     }
-    const key = this.#keyOf(copy, (digest) => this.#keys.idlessDurable(digest, seq));
+    const key = this.#keyOf(copy, (digest) => this.#keys.idlessDurable(digest, seq, now()));
     const verdict = this.#dedup.arrive({ path: 'durable', key, token, again, atMs: now() });
     switch (verdict.kind) {
       case 'dropped':

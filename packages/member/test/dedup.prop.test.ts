@@ -10,6 +10,7 @@ import {
 } from '@plane3/member';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { LIVE_LATE_MS } from '../src/post-key.ts';
 
 /** When copies come: what surfaced at 0 may be lost by then. */
 const atMs = 60_000;
@@ -230,7 +231,7 @@ describe('posts without an id', () => {
           const c = content as 'a' | 'b';
           count[p][c]++;
           const live = p === 'live';
-          const key = live ? keys.idlessLive(c) : keys.idlessDurable(c, i);
+          const key = live ? keys.idlessLive(c, atMs) : keys.idlessDurable(c, i, atMs);
           const v = dedup.arrive({
             path: p,
             key,
@@ -244,6 +245,36 @@ describe('posts without an id', () => {
           expect(surfaced[c]).toBe(Math.max(count.live[c], count.durable[c]));
       }),
     );
+  });
+
+  test('that follow each other get a key each, whichever copies of earlier ones never came', () => {
+    const posts = fc.array(fc.constantFrom('both', 'overtaken', 'live', 'durable', 'history'));
+    fc.assert(
+      fc.property(posts, (list) => {
+        const keys = new PostKeys();
+        const had = new Set<string>();
+        let isLiveOpen = false;
+        list.forEach((came, seq) => {
+          const nowMs = seq * (LIVE_LATE_MS + 1);
+          // Nothing tells that from the copy which an earlier one lacks: docs/limits.md.
+          if (isLiveOpen && came !== 'both' && came !== 'live') return;
+          isLiveOpen ||= came === 'live';
+          const live = () => keys.idlessLive('d', nowMs);
+          const durable = () => keys.idlessDurable('d', seq, nowMs);
+          const history = () => keys.idlessDurable('d', seq);
+          const ways = { both: [live, durable], overtaken: [durable, live] };
+          const all = { ...ways, live: [live], durable: [durable], history: [history] }[came];
+          const [key = '', ...others] = new Set(all.map((copy) => copy()));
+          expect([had.has(key), others]).toEqual([false, []]);
+          had.add(key);
+        });
+      }),
+    );
+  });
+
+  test('no live one is taken for one of the history, however soon it follows', () => {
+    const keys = new PostKeys();
+    expect(keys.idlessDurable('d', 1)).not.toBe(keys.idlessLive('d', atMs));
   });
 
   test('the same channel sequence is the same post, however often it is handed over', () => {
@@ -264,7 +295,7 @@ describe('posts without an id', () => {
 
   test('their memory is bounded', () => {
     const keys = new PostKeys(8);
-    for (let i = 0; i < 100; i++) keys.idlessLive(`d${i}`);
+    for (let i = 0; i < 100; i++) keys.idlessLive(`d${i}`, atMs);
     for (let i = 0; i < 100; i++) keys.idlessDurable('one', i);
     expect(keys.size).toBeLessThanOrEqual(9);
   });
