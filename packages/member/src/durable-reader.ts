@@ -37,6 +37,14 @@ const PASS_REPEATS_MAX = 64;
 /** No pull of a pass begins later; the repeats that are left then come first. */
 const PASS_MAX_MS = 2_000;
 
+/** All that a durable has unconfirmed, whoever has pulled it. */
+const unconfirmedOf = (info: ConsumerInfo): number => info.num_pending + info.num_ack_pending;
+
+interface LastLook extends Asked {
+  /** Where the counts came in time. */
+  readonly unconfirmed?: number;
+}
+
 export interface DurableReaderPorts {
   readonly link: Link;
   readonly stream: string;
@@ -177,7 +185,7 @@ export class DurableReader {
    * After {@link now} has found nothing: takes a message that the broker had not counted yet, and learns of those
    * that it counts and does not give out. To a pull both look like the end (ADR 137).
    */
-  async lastLook(): Promise<Asked> {
+  async lastLook(): Promise<LastLook> {
     const [counted, came] = [this.#info(), this.#strays.cameCount];
     const asked = await this.#ask({ batch: 1, waitMs: LAST_LOOK_MS });
     if (!asked.answered || this.#strays.cameCount > came) return asked;
@@ -185,13 +193,17 @@ export class DurableReader {
     if (info === undefined || this.#strays.cameCount > came) return asked;
     this.#noteLimit(info);
     this.#stalled = info.num_pending;
-    return { answered: this.#atLimit === undefined, reason: this.reason };
+    return {
+      answered: this.#atLimit === undefined,
+      reason: this.reason,
+      unconfirmed: unconfirmedOf(info),
+    };
   }
 
-  /** All that it has unconfirmed, whoever has pulled it; `undefined`: the broker did not say. */
+  /** `undefined`: the broker did not say. */
   async unconfirmed(): Promise<number | undefined> {
     const info = await this.#info();
-    return info && info.num_pending + info.num_ack_pending;
+    return info && unconfirmedOf(info);
   }
 
   /** Given out, unconfirmed, and not with this process; `undefined`: the broker did not say. */
@@ -259,10 +271,11 @@ export class DurableReader {
     this.#repeats = 0;
     this.#isRepeating = false;
     this.#behind = 0;
-    if (!isNotServed && this.#atLimit === undefined) return done(0);
+    if (!isNotServed && this.#atLimit === undefined && !this.isStalled) return done(0);
     const info = await this.#info();
     if (info === undefined) return unknown('the broker does not say what it keeps back');
     this.#behind = keptBack(info);
+    this.#stalled = Math.min(this.#stalled, info.num_pending);
     this.#noteLimit(info);
     return done(0);
   }

@@ -263,8 +263,8 @@ export class Looks {
     const untilMs = performance.now() + NO_NEWS_MAX_MS;
     let known = mailbox.counts.acknowledgedAgain;
     for (let vain = 0; ; vain++) {
-      const asked = await this.#lastLook();
-      const doubt = asked.answered && mailbox.size === 0 ? await this.#doubt() : undefined;
+      const [asked, onDurable] = await this.#lastLook();
+      const doubt = asked.answered && mailbox.size === 0 ? await this.#doubt(onDurable) : undefined;
       if (doubt === undefined) {
         if (asked.answered && mailbox.size === 0) await this.#countElsewhere();
         return asked;
@@ -296,18 +296,24 @@ export class Looks {
     this.#isElsewhereCounted = true;
   }
 
-  async #doubt(): Promise<Asked | undefined> {
+  /** @param onDurable copies that the last look has counted on the durable for posts */
+  async #doubt(onDurable: number | undefined): Promise<Asked | undefined> {
     if (this.#direct.isStalled || (!this.#onlyDirect && this.#handOver.isStalled)) return STALLED;
     if (this.hasUnread) return NOT_AT_END;
     if (this.#p.behind() > 0 && !(await this.#isWindowHeld())) return NOT_AT_END;
     const { held } = this.#p;
-    if (this.#handedOver <= (this.isDirect ? Math.max(held.copies, this.#heldAtAsk) : held.posts)) {
+    // The durable's count comes first: what is held here may have been taken back since.
+    const known = this.isDirect
+      ? Math.max(held.copies, this.#heldAtAsk)
+      : (onDurable ?? held.posts);
+    if (this.#handedOver <= known) {
       this.#hasAskedAnew = false;
       return undefined;
     }
     // As where another process of the member has had them, and this one has dropped them or come too late.
     if (this.isDirect) return NOT_HERE;
-    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
+    const counted = onDurable ?? (await this.#handOver.unconfirmed()) ?? 0;
+    return this.#handedOver <= counted ? undefined : NOT_FOUND;
   }
 
   /** Whether a host has all that the daemon counts as out. Else that hands over more: they were confirmed as they came. */
@@ -318,11 +324,11 @@ export class Looks {
     return missing <= ((await this.#handOver.elsewhere()) ?? 0);
   }
 
-  async #lastLook(): Promise<Asked> {
+  async #lastLook(): Promise<[Asked, unconfirmed: number | undefined]> {
     const direct = this.#direct.lastLook();
-    const pulled = this.#onlyDirect ? ANSWERED : await this.#handOver.lastLook();
-    this.#asked = both(pulled, await direct);
-    return this.#asked;
+    const pulled = this.#onlyDirect ? undefined : await this.#handOver.lastLook();
+    this.#asked = both(pulled ?? ANSWERED, await direct);
+    return [this.#asked, pulled?.unconfirmed];
   }
 
   /** On the own durables. A pull is bounded, and all that it brings may be junk or known. */

@@ -67,6 +67,14 @@ test('what the broker has counted and not given out waits until it says otherwis
   expect(reader).toMatchObject({ isStalled: false, isCalm: true, waiting: 0 });
 });
 
+test('a stall also ends for a reader that never takes a last look, as beside steady posts', async () => {
+  const { reader, info } = rig(done(0));
+  info.mockResolvedValueOnce(infoOf(0, 1, 'a')).mockResolvedValue(infoOf(0, 0, 'a'));
+  await reader.lastLook();
+  await reader.now(1);
+  expect(reader).toMatchObject({ isCalm: true, waiting: 0 });
+});
+
 test('zeros do not end the search for what went to a lost pull', async () => {
   const { reader, info, strays } = rig(unknown('the connection was lost'));
   await reader.now(1);
