@@ -11,6 +11,8 @@ import type { World } from './world.ts';
 
 /** So long a join or a leave of our client counts, also behind its process. */
 const REQUEST_COUNTS_MS = 10_000;
+/** Of the processes: those that ask for no membership which the one before had. */
+const RELIES_SHARE = 0.4;
 
 /** A member with our own client: live copies, direct hand-over and all that it promises. */
 export class ClientPerson implements Inhabitant {
@@ -24,6 +26,8 @@ export class ClientPerson implements Inhabitant {
   readonly #lastWord: LastWord;
   readonly #wishes = new Set<string>(DURABLE);
   readonly #open = new Set<string>();
+  /** By channel, what its last process was answered. */
+  #isIn = new Map<string, boolean>();
   #wake: () => void = () => {};
   #process: Process | undefined;
   /** Of that process, until it ends or closes. */
@@ -128,7 +132,10 @@ export class ClientPerson implements Inhabitant {
 
   async #follow(member: Member, host: ClientHost): Promise<void> {
     const { ledger } = this.#world;
-    const isIn = new Map<string, boolean>();
+    // One that relies on that hears nothing live, so no live copy covers for a durable one that it misses.
+    const isIn = new Map(this.#chance.often(RELIES_SHARE) ? this.#isIn : []);
+    this.#isIn = isIn;
+    if ([...isIn.values()].includes(true)) ledger.saw('read without a join');
     while (this.#client === member) {
       const channel = DURABLE.find((c) => isIn.get(c) !== this.#wishes.has(c));
       if (channel === undefined) {

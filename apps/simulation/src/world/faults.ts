@@ -200,6 +200,17 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     world.ledger.wentBack(old.name, { messages: [], last });
     world.broker.flush();
   },
+  // By hand, and nobody tells the daemon: to a pull that looks like no mail.
+  'copies vanish': (world, chance) => {
+    const { prefix, streams } = world.names;
+    const purge = (): void => {
+      const shelf = world.account('space').jetstream.streams.get(streams.dlv)?.stream.shelf;
+      if (!world.network.brokerIsDown)
+        shelf?.purge(new Filter([`${prefix}.dlv.*.*.*`]), Number.POSITIVE_INFINITY);
+    };
+    const everyMs = chance.between(20, 500);
+    for (let ms = chance.next() * 3_000; ms >= 0; ms -= everyMs) world.later(ms, purge);
+  },
   'answers twice': (world, chance) => {
     const accounts = [world.account('space'), world.account('vault')];
     for (const a of accounts) a.repeatsOneIn = 1 + chance.below(10);
