@@ -68,6 +68,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
     'a cluster: nothing is handed over by durable until all durables are known to lie within their stream',
   'reader.durables-silent':
     'a cluster: some durables did not say where they stand, and are not waited for any longer',
+  'reader.junk':
+    'a start empties a hand-over stream that is full of junk; unconfirmed copies come again',
   'reader.retraction-late': 'copies could not be taken back in time; it goes on trying',
   'rights.unsettled':
     'a retirement is in force, and what its agent had is not all removed yet; tried again',

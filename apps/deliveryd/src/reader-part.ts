@@ -74,6 +74,7 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       copyTtlMs: copyTtlMs(settings),
       sign: n.sign,
       renewFence: n.renewFence,
+      onJunk: () => p.log.warn({ event: 'reader.junk', component: 'reader' }, 'junk'),
       onEndNews: (e) =>
         p.log.warn({ event: `reader.${e.kind}`, component: 'reader', ...e }, e.kind),
     }),

@@ -140,6 +140,11 @@ export interface HandOver {
   /** Removes the copies below the sequence, of one member or of all, whoever made them; answers how many. */
   removeCopiesBelow(copySeq: number, member?: LifecycleKey): Promise<Outcome<number, StoreRefusal>>;
   /**
+   * A sequence above all that was stored before the call, as the leader gives it out. Absent or refused: junk is
+   * removed one by one, and what keeps coming of it holds up its member's leave (ADR 140).
+   */
+  beyondEnd?(): Promise<Outcome<number, StoreRefusal>>;
+  /**
    * Leader read: where the first copy of the member at or above the sequence lies, whoever made it.
    * `undefined`: there is none.
    */

@@ -20,10 +20,11 @@ import {
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy, StoreRefusal } from './ports.ts';
+import { spanOf } from './walking.ts';
 
 /** After so many removals nothing more may be found: else somebody goes on putting it there. */
 const REMOVALS_MAX = 3;
-/** So many go at once, that a try which runs out of time has taken some away. */
+/** So many go at once, that a try which runs out of time has taken some away. Where there are more they are purged. */
 const FOUND_MAX = 256;
 /** Places where one member's are looked for together: rights of a thousand may change at once. */
 const GAPS_AT_ONCE = 4;
@@ -52,6 +53,10 @@ export class Strays {
   /** Never one from before the last of them. */
   #survey: Survey | undefined;
   readonly #clearing = new OneAtATime<LifecycleKey>();
+
+  /** Copies that were known may have gone with the strays. */
+  onPurged: (desk: Desk) => void = () => {};
+  readonly #purged = new WeakSet<Desk>();
 
   constructor(term: Term, leaver: Leaver) {
     this.#term = term;
@@ -109,6 +114,7 @@ export class Strays {
       ? await this.#takeAway(member, desk, deadlineMs)
       : unknown('a publish is unanswered');
     term.tell(desk, { kind: 'resume' });
+    if (this.#purged.delete(desk)) this.onPurged(desk);
     return answer;
   }
 
@@ -120,6 +126,8 @@ export class Strays {
     const term = this.#term;
     const { handOver } = term.ports;
     let useless = this.#useless(member, desk);
+    // What is stored from then on is no stray of ours, and an agent can have junk stored without end (ADR 140).
+    let endSeq: number | undefined;
     for (let removals = 0, count = 0; ; removals++) {
       const answers = await Promise.all(
         useless.map((seq) =>
@@ -133,19 +141,45 @@ export class Strays {
       if (removals > 0)
         term.counters.straysRemoved += answers.filter((o) => o.kind === 'done' && o.value).length;
       for (const seq of useless) desk?.spentCopies.delete(seq);
-      const found = await this.#find(member, this.#known(member, desk), deadlineMs);
+      const known = this.#known(member, desk);
+      const found = await this.#find(member, known, endSeq, deadlineMs);
       if (term.ended) return unknown('the term has ended');
       // The member came while it was looked for: some may be copies that it was just given.
       if (term.desks.get(member) !== desk) return this.takeAway(member);
       if (found.kind !== 'done') return unknown('nobody says what lies there');
       if (found.value.length === 0) return done(count);
       if (removals === REMOVALS_MAX) return unknown('there are more after each removal');
+      if (endSeq === undefined) {
+        const end = await handOver.beyondEnd?.();
+        if (end?.kind === 'done') endSeq = end.value;
+      }
       // Of a daemon that was cut off a successor may have taken over: then they are its copies.
       const mine = await (term.ports.holdsFence?.() ?? done(undefined));
       if (mine.kind !== 'done') return unknown('they may be those of a successor');
-      useless = found.value;
-      count += useless.length;
+      const isMany = found.value.length >= FOUND_MAX;
+      const purged = isMany ? await this.#purge(member, found.value, known, endSeq) : undefined;
+      useless = purged === undefined ? found.value : [];
+      count += purged ?? useless.length;
     }
+  }
+
+  /** Answers how many; `undefined`: they have to go one by one. Known copies stay if all that was found lies before them. */
+  async #purge(
+    member: LifecycleKey,
+    found: readonly number[],
+    known: ReadonlySet<number>,
+    endSeq: number | undefined,
+  ): Promise<number | undefined> {
+    const term = this.#term;
+    if (endSeq === undefined || term.ended) return undefined;
+    const firstKnown = spanOf([endSeq, ...known]).first;
+    const takesKnown = found.some((seq) => seq > firstKnown);
+    const desk = term.desks.get(member);
+    if (desk !== undefined) this.#purged.add(desk); // also one that has come meanwhile
+    const o = await term.ports.handOver.removeCopiesBelow(takesKnown ? endSeq : firstKnown, member);
+    if (o.kind !== 'done') return undefined;
+    term.counters.straysRemoved += o.value;
+    return o.value;
   }
 
   /** Copies that prove nothing any more and are about to be removed without anybody waiting. */
@@ -173,6 +207,7 @@ export class Strays {
   async #find(
     member: LifecycleKey,
     known: ReadonlySet<number>,
+    endSeq: number | undefined,
     deadlineMs: number,
   ): Promise<Outcome<number[], StoreRefusal>> {
     const term = this.#term;
@@ -185,6 +220,7 @@ export class Strays {
         );
         if (next.kind !== 'done') return next;
         if (next.value === undefined || known.has(next.value)) return done(undefined);
+        if (endSeq !== undefined && next.value >= endSeq) return done(undefined);
         seq = next.value;
         found.add(seq);
         if (found.size >= FOUND_MAX) return done(undefined); // these first, then it is looked again

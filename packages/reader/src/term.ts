@@ -131,6 +131,7 @@ export class ReaderTerm implements Term {
       unheard: (member) => this.keeper.unheard(member),
     });
     this.missing = new MissingCopies(this, { recaller, listener: this.listener });
+    this.strays.onPurged = (desk) => void this.missing.lookAt(desk);
     this.#reconciler = new Reconciler(this, { recaller, listener: this.listener, modes: o.modes });
     this.keeper = new DurableKeeper(this, {
       clear: (member) => this.#clear(member),

@@ -1,5 +1,5 @@
 import { done, refused, unknown } from '@plane3/protocol';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { World } from './world.ts';
 
 /**
@@ -286,3 +286,60 @@ test.each(['is there', 'is away'])(
     expect(world.reader.status().counters.straysRemoved).toBe(300);
   },
 );
+
+// An agent can have the broker store its answers on anybody's subject, some ten thousand a second (ADR 140).
+describe('junk', () => {
+  const junk = (count: number): void => {
+    for (let n = 0; n < count; n++) w.handOver.storeJunk(bob);
+  };
+  const calls = (): string[] => {
+    const made: string[] = [];
+    w.handOver.fault = (call) => void made.push(call);
+    return made;
+  };
+  const ACTS = {
+    leave,
+    'good-bye': () => w.reader.detach(bob),
+  };
+
+  test.each(Object.entries(ACTS))('costs a %s the same however much it is', async (_, act) => {
+    junk(5_000);
+    const made = calls();
+    const answered = act();
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect((await answer<{ kind: string }>(answered)).kind).toBe('done');
+    expect([ids().length, made.length < 300]).toEqual([0, true]);
+  });
+
+  test.each(Object.entries(ACTS))('that keeps coming holds up no %s', async (_, act) => {
+    junk(1);
+    w.handOver.fault = (call) => void (call === 'nextCopy' && junk(1));
+    const answered = act();
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect((await answer<{ kind: string }>(answered)).kind).toBe('done');
+  });
+
+  test.each([
+    ['before a copy leaves that', true],
+    ['around a copy has that handed over anew', false],
+  ])('%s', async (_, stays) => {
+    await w.attach(bob);
+    junk(1_000);
+    const other = w.post(bob, { channel: 'other' });
+    await w.time.settle();
+    if (!stays) junk(1_000);
+    const left = leave();
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect((await left).kind).toBe('done');
+    expect([ids(), w.handOver.history.length]).toEqual([[other.entryId], stays ? 1 : 2]);
+  });
+
+  test("is not purged with a successor's copies", async () => {
+    junk(1_000);
+    const stale = w.reader;
+    w.reader = Object.create(stale); // it holds the fence no more
+    const left = stale.dispose({ member: bob, channel: 'general', generation: 1, reason: 'left' });
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect([(await answer(left)).kind, ids().length]).toEqual(['unknown', 1_000]);
+  });
+});

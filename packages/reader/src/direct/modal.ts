@@ -1,4 +1,4 @@
-import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
+import { done, type LifecycleKey, type Outcome, refused } from '@plane3/protocol';
 import type { AckSeen } from '../confirmation.ts';
 import type {
   Confirmations,
@@ -92,6 +92,10 @@ export class ModalHandOver implements HandOver {
     member?: LifecycleKey,
   ): Promise<Outcome<number, StoreRefusal>> {
     return this.#stream.removeCopiesBelow(copySeq, member);
+  }
+
+  async beyondEnd(): Promise<Outcome<number, StoreRefusal>> {
+    return (await this.#stream.beyondEnd?.()) ?? refused('rejected', 'it cannot tell');
   }
 
   /** The stream's in either mode: a member that takes direct copies may still pull. */

@@ -107,6 +107,7 @@ export class MemoryHandOver implements HandOver {
       readCopy: (copySeq) => this.readCopy(copySeq),
       removeCopy: (copySeq) => this.removeCopy(copySeq),
       removeCopiesBelow: (copySeq, member) => this.removeCopiesBelow(copySeq, member),
+      beyondEnd: () => this.beyondEnd(),
       followed: () => this.followed(),
       nextCopy: (member, fromSeq) => this.nextCopy(member, fromSeq),
       floorOf: (member) => this.floorOf(member),
@@ -158,6 +159,13 @@ export class MemoryHandOver implements HandOver {
     return done({ copySeq, duplicate: false });
   }
 
+  /** As an agent can have the broker store it: on that member's subject, and of no entry. */
+  storeJunk(member: LifecycleKey): void {
+    const copySeq = this.#next++;
+    const none = { storedNs: '0', entryId: '', storeSeq: undefined, handOver: 1, bytes: 0 };
+    this.copies.set(copySeq, { ...none, member, copySeq, body: new Uint8Array(0) });
+  }
+
   storedNs(_copySeq: number): string | undefined {
     return undefined;
   }
@@ -178,6 +186,10 @@ export class MemoryHandOver implements HandOver {
       const copies = member === undefined ? [...this.copies.values()] : this.of(member);
       return copies.filter((c) => c.copySeq < copySeq && this.#gone(c.copySeq)).length;
     });
+  }
+
+  beyondEnd(): Promise<Outcome<number, StoreRefusal>> {
+    return this.#call('beyondEnd', () => this.#next);
   }
 
   followed(): Promise<Outcome<void, StoreRefusal>> {

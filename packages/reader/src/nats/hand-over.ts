@@ -62,6 +62,9 @@ const REMOVALS_OPEN_MAX = 1_024;
 /** For the proof of the stream's end. Brokers take four seconds to list consumers while one of them is gone. */
 const HELD_MS_MAX = 6_000;
 const BLANKS_AT_ONCE = 512;
+/** Messages that are no copies, of which a start reads so many in about a second. */
+const JUNK_MAX = 50_000;
+const FULL_OF_JUNK = unknown('the hand-over stream is full of junk');
 
 export interface NatsHandOverOptions {
   /** The space account's connection. */
@@ -76,6 +79,10 @@ export interface NatsHandOverOptions {
   /** So many copies that wait together are one atomic batch. Unset: only where the stream is replicated (ADR 100). */
   readonly batchFrom?: number | undefined;
   readonly sign: SignFrame;
+  /** A start that meets more messages which are no copies purges all before its fence; default 50,000 (ADR 140). */
+  readonly junkMax?: number;
+  /** Called before that purge, which may take longer than its answer is waited for. */
+  readonly onJunk?: () => void;
   /**
    * The fence to write under after a copy was refused for the one given, where that was no
    * successor's doing; `undefined`: the refusal stands.
@@ -199,16 +206,28 @@ export class NatsHandOver implements HandOver {
     this.#isReplicated = info.value.config.num_replicas > 1;
     // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
     if (!this.#isReplicated) await this.#guard.prove();
-    return this.list();
+    const listed = await this.#list(this.#o.junkMax ?? JUNK_MAX);
+    if (listed !== FULL_OF_JUNK) return listed;
+    this.#o.onJunk?.();
+    // It may lie on any number of subjects. The copies that go with it are handed over anew.
+    const purged = await this.removeCopiesBelow(this.#fence);
+    return purged.kind === 'unknown' ? purged : this.list();
   }
 
-  async list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
+  list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
+    return this.#list(Number.POSITIVE_INFINITY);
+  }
+
+  async #list(junkMax: number): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
     for (let tries = 1; ; tries++) {
       const copies: StoredCopy[] = [];
+      let junk = 0;
       const opened = await this.#tap.open((m, at) => {
         const copy = copyOfHeaders(this.#o.names.prefix, m, at);
         if (copy !== undefined) copies.push(copy);
+        else if (junk++ === junkMax) this.#tap.close();
       });
+      if (junk > junkMax) return FULL_OF_JUNK;
       if (opened.kind === 'done') return done(copies);
       if (opened !== STRANDED || tries === LISTS_MAX || this.#closed) return opened;
     }
@@ -344,6 +363,10 @@ export class NatsHandOver implements HandOver {
     const subject = member === undefined ? `${this.#head}*.*.*` : this.#subjectOf(member);
     if (subject === undefined) return refused('rejected', 'not a lifecycle');
     return this.#closed ? unknown('closed') : this.#purges.below(copySeq, subject);
+  }
+
+  async beyondEnd(): Promise<Outcome<number, StoreRefusal>> {
+    return this.#closed ? unknown('closed') : this.#purges.blankAtEnd();
   }
 
   async nextCopy(

@@ -39,12 +39,18 @@ export class LastingPurges {
 
   /** Answers how many copies of `subject` lay below the sequence. */
   async below(copySeq: number, subject: string): Promise<Outcome<number, StoreRefusal>> {
-    const { api, names, ttl } = this.#o;
+    const { api, names } = this.#o;
     if (copySeq <= 1) return done(0); // the broker would take that for no bound
-    if (ttl().length === 0) return refused('rejected', 'a blank would stay for ever');
-    const blank = await this.#blank(); // for the last block, which may have none yet
-    if (blank.kind !== 'done') return notWritten(blank);
+    const blank = await this.blankAtEnd(); // for the last block, which may have none yet
+    if (blank.kind !== 'done') return blank;
     return inOurWords(await api.purge(names.streams.dlv, { subject, upToSeq: copySeq }));
+  }
+
+  /** Answers its sequence. */
+  async blankAtEnd(): Promise<Outcome<number, StoreRefusal>> {
+    if (this.#o.ttl().length === 0) return refused('rejected', 'a blank would stay for ever');
+    const blank = await this.#blank();
+    return blank.kind === 'done' ? done(blank.value.seq) : notWritten(blank);
   }
 
   #blank(): Promise<PublishAnswer> {

@@ -20,7 +20,7 @@ export function copyOfStored(prefix: string, m: StoredMessage): StoredCopy | und
   return copyOf(prefix, m.subject, m.seq, rfc3339ToNs(m.time), m.body.length, (n) => m.header(n));
 }
 
-/** `undefined` for what no reader has written: it belongs to nobody and is left to expire. */
+/** `undefined` for what no reader has written: it belongs to nobody, and never expires (ADR 140). */
 function copyOf(
   prefix: string,
   subject: string,
