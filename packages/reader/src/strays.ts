@@ -20,12 +20,13 @@ import {
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy, StoreRefusal } from './ports.ts';
-import { spanOf } from './walking.ts';
 
 /** After so many removals nothing more may be found: else somebody goes on putting it there. */
 const REMOVALS_MAX = 3;
-/** So many go at once, that a try which runs out of time has taken some away. Where there are more they are purged. */
+/** So many go at once, that a try which runs out of time has taken some away. */
 const FOUND_MAX = 256;
+/** Of so many the last is read: if it is no copy they are purged. Under a flood each read is slow, and a first attach waits for all. */
+const SAMPLE = 16;
 /** Places where one member's are looked for together: rights of a thousand may change at once. */
 const GAPS_AT_ONCE = 4;
 /** Members whose strays are taken away together once the connection is back. */
@@ -38,6 +39,13 @@ interface Survey {
   readonly untilMs: number;
   /** Members that may have strays; the others have none. */
   readonly suspects: Set<LifecycleKey>;
+}
+
+interface Search {
+  /** Nothing is looked for from there on. */
+  readonly endSeq: number | undefined;
+  readonly mayPurge: boolean;
+  readonly deadlineMs: number;
 }
 
 /**
@@ -128,6 +136,7 @@ export class Strays {
     let useless = this.#useless(member, desk);
     // What is stored from then on is no stray of ours, and an agent can have junk stored without end (ADR 140).
     let endSeq: number | undefined;
+    let mayPurge = true;
     for (let removals = 0, count = 0; ; removals++) {
       const answers = await Promise.all(
         useless.map((seq) =>
@@ -141,13 +150,17 @@ export class Strays {
       if (removals > 0)
         term.counters.straysRemoved += answers.filter((o) => o.kind === 'done' && o.value).length;
       for (const seq of useless) desk?.spentCopies.delete(seq);
-      const known = this.#known(member, desk);
-      const found = await this.#find(member, known, endSeq, deadlineMs);
+      const found = await this.#find(member, this.#known(member, desk), {
+        endSeq,
+        mayPurge,
+        deadlineMs,
+      });
       if (term.ended) return unknown('the term has ended');
       // The member came while it was looked for: some may be copies that it was just given.
       if (term.desks.get(member) !== desk) return this.takeAway(member);
       if (found.kind !== 'done') return unknown('nobody says what lies there');
-      if (found.value.length === 0) return done(count);
+      const { seqs, isJunk } = found.value;
+      if (seqs.length === 0) return done(count);
       if (removals === REMOVALS_MAX) return unknown('there are more after each removal');
       if (endSeq === undefined) {
         const end = await handOver.beyondEnd?.();
@@ -156,27 +169,23 @@ export class Strays {
       // Of a daemon that was cut off a successor may have taken over: then they are its copies.
       const mine = await (term.ports.holdsFence?.() ?? done(undefined));
       if (mine.kind !== 'done') return unknown('they may be those of a successor');
-      const isMany = found.value.length >= FOUND_MAX;
-      const purged = isMany ? await this.#purge(member, found.value, known, endSeq) : undefined;
-      useless = purged === undefined ? found.value : [];
+      const purged = isJunk ? await this.#purge(member, endSeq) : undefined;
+      if (isJunk && purged === undefined) mayPurge = false;
+      useless = purged === undefined ? seqs : [];
       count += purged ?? useless.length;
     }
   }
 
-  /** Answers how many; `undefined`: they have to go one by one. Known copies stay if all that was found lies before them. */
-  async #purge(
-    member: LifecycleKey,
-    found: readonly number[],
-    known: ReadonlySet<number>,
-    endSeq: number | undefined,
-  ): Promise<number | undefined> {
+  /**
+   * Answers how many; `undefined`: they have to go one by one. Known copies go too: of one that stayed the
+   * broker would forget that it was given back (ADR 72).
+   */
+  async #purge(member: LifecycleKey, endSeq: number | undefined): Promise<number | undefined> {
     const term = this.#term;
     if (endSeq === undefined || term.ended) return undefined;
-    const firstKnown = spanOf([endSeq, ...known]).first;
-    const takesKnown = found.some((seq) => seq > firstKnown);
     const desk = term.desks.get(member);
     if (desk !== undefined) this.#purged.add(desk); // also one that has come meanwhile
-    const o = await term.ports.handOver.removeCopiesBelow(takesKnown ? endSeq : firstKnown, member);
+    const o = await term.ports.handOver.removeCopiesBelow(endSeq, member);
     if (o.kind !== 'done') return undefined;
     term.counters.straysRemoved += o.value;
     return o.value;
@@ -207,13 +216,13 @@ export class Strays {
   async #find(
     member: LifecycleKey,
     known: ReadonlySet<number>,
-    endSeq: number | undefined,
-    deadlineMs: number,
-  ): Promise<Outcome<number[], StoreRefusal>> {
+    { endSeq, mayPurge, deadlineMs }: Search,
+  ): Promise<Outcome<{ readonly seqs: number[]; readonly isJunk: boolean }, StoreRefusal>> {
     const term = this.#term;
     const found = new Set<number>();
+    let isJunk = false;
     const look = async (after: number): Promise<Outcome<void, StoreRefusal>> => {
-      for (let seq = after; ; ) {
+      for (let seq = after; !isJunk; ) {
         const from = seq + 1;
         const next = await untilAnswered(term, deadlineMs, async () =>
           orWithoutStream(await term.ports.handOver.nextCopy(member, from), undefined),
@@ -223,15 +232,20 @@ export class Strays {
         if (endSeq !== undefined && next.value >= endSeq) return done(undefined);
         seq = next.value;
         found.add(seq);
-        if (found.size >= FOUND_MAX) return done(undefined); // these first, then it is looked again
+        if (found.size >= FOUND_MAX) break; // these first, then it is looked again
+        if (mayPurge && found.size === SAMPLE) {
+          const read = await term.ports.handOver.readCopy(seq);
+          isJunk = read.kind === 'done' && read.value === undefined;
+        }
       }
+      return done(undefined);
     };
     let failed: Outcome<never, StoreRefusal> | undefined;
     await eachOf(term, [0, ...known], GAPS_AT_ONCE, async (after) => {
       const o = failed ?? (await look(after));
       if (o.kind !== 'done') failed = o;
     });
-    return failed ?? done([...found]);
+    return failed ?? done({ seqs: [...found], isJunk });
   }
 
   async #lookAtAll(): Promise<void> {

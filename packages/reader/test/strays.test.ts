@@ -308,7 +308,7 @@ describe('junk', () => {
     const answered = act();
     for (let n = 0; n < 100; n++) await w.time.settle();
     expect((await answer<{ kind: string }>(answered)).kind).toBe('done');
-    expect([ids().length, made.length < 300]).toEqual([0, true]);
+    expect([ids().length, made.length < 30]).toEqual([0, true]);
   });
 
   test.each(Object.entries(ACTS))('that keeps coming holds up no %s', async (_, act) => {
@@ -319,19 +319,37 @@ describe('junk', () => {
     expect((await answer<{ kind: string }>(answered)).kind).toBe('done');
   });
 
-  test.each([
-    ['before a copy leaves that', true],
-    ['around a copy has that handed over anew', false],
-  ])('%s', async (_, stays) => {
+  test('takes the copies behind it along, which are handed over anew at once', async () => {
     await w.attach(bob);
     junk(1_000);
     const other = w.post(bob, { channel: 'other' });
     await w.time.settle();
-    if (!stays) junk(1_000);
     const left = leave();
     for (let n = 0; n < 100; n++) await w.time.settle();
     expect((await left).kind).toBe('done');
-    expect([ids(), w.handOver.history.length]).toEqual([[other.entryId], stays ? 1 : 2]);
+    expect([ids(), w.handOver.history.length]).toEqual([[other.entryId], 2]);
+  });
+
+  test('is not what a broker brings back: however many those are, nothing is purged', async () => {
+    (await confirmed(4))();
+    const [stray] = w.handOver.of(bob);
+    for (let n = 1; n <= 500 && stray !== undefined; n++) {
+      junk(1);
+      w.handOver.copies.set(stray.copySeq + 3 + n, { ...stray, copySeq: stray.copySeq + 3 + n });
+    }
+    const made = calls();
+    const left = leave();
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect([(await left).kind, ids()]).toEqual(['done', []]);
+    expect(made).not.toContain('removeCopiesBelow');
+  });
+
+  test('that cannot be purged goes one by one', async () => {
+    junk(300);
+    w.handOver.beyondEnd = async () => refused('rejected', 'the stream is full');
+    const left = leave();
+    for (let n = 0; n < 100; n++) await w.time.settle();
+    expect([(await left).kind, ids()]).toEqual(['done', []]);
   });
 
   test("is not purged with a successor's copies", async () => {

@@ -171,7 +171,10 @@ export class MemoryHandOver implements HandOver {
   }
 
   readCopy(copySeq: number): Promise<Outcome<StoredCopy | undefined, StoreRefusal>> {
-    return this.#call('readCopy', () => this.copies.get(copySeq));
+    return this.#call('readCopy', () => {
+      const found = this.copies.get(copySeq);
+      return found?.entryId === '' ? undefined : found; // junk
+    });
   }
 
   removeCopy(copySeq: number): Promise<Outcome<boolean, StoreRefusal>> {
