@@ -150,7 +150,9 @@ export class Consumer {
     const pending = this.#pending.get(seq);
     if (pending === undefined) return;
     if (body.startsWith('-NAK')) {
-      pending.dueMs = this.#around.clock.wallMs() + nakDelayMs(body);
+      // Without a delay it is queued, whatever the clock does then (seed 101028330).
+      const delayMs = nakDelayMs(body);
+      pending.dueMs = delayMs === 0 ? 0 : this.#around.clock.wallMs() + delayMs;
       this.#watchDue();
     } else if (body.startsWith('+WPI')) {
       pending.dueMs = this.#around.clock.wallMs() + this.#ackWaitMs;
