@@ -35,12 +35,12 @@ async function talk(
 
 test('a broker is ready at once, and a restart keeps its port and store', async () => {
   const nats = await start();
-  expect(await talk(nats.port, 'CONNECT {}\r\nPING\r\n', /PONG/)).toMatch(/^INFO /);
+  expect(await talk(nats.port, 'CONNECT {}\r\nPING\r\n', /^PONG/m)).toMatch(/^INFO /);
   const { port, pid, store } = nats;
   await nats.restart();
   expect(nats).toMatchObject({ port, store });
   expect(nats.pid).not.toBe(pid);
-  expect(await talk(port, 'CONNECT {}\r\nPING\r\n', /PONG/)).toMatch(/^INFO /);
+  expect(await talk(port, 'CONNECT {}\r\nPING\r\n', /^PONG/m)).toMatch(/^INFO /);
 });
 
 test('a paused broker accepts and says nothing until it is resumed', async () => {
@@ -48,7 +48,7 @@ test('a paused broker accepts and says nothing until it is resumed', async () =>
   nats.pause();
   await expect(talk(nats.port, '', /INFO/, 200)).rejects.toThrow();
   nats.resume();
-  expect(await talk(nats.port, 'CONNECT {}\r\nPING\r\n', /PONG/)).toMatch(/PONG/);
+  expect(await talk(nats.port, 'CONNECT {}\r\nPING\r\n', /^PONG/m)).toMatch(/PONG/);
 });
 
 test('a configuration is used, reloaded, and refused publishes show as violations', async () => {
@@ -56,10 +56,10 @@ test('a configuration is used, reloaded, and refused publishes show as violation
     `authorization { users = [{user: u, password: p, permissions: {publish: ["${allow}"]}}] }`;
   const nats = await start({ config: user('ok') });
   const attempt = 'CONNECT {"user":"u","pass":"p"}\r\nPUB no 0\r\n\r\nPING\r\n';
-  expect(await talk(nats.port, attempt, /PONG/)).toMatch(/Permissions Violation/);
+  expect(await talk(nats.port, attempt, /^PONG/m)).toMatch(/Permissions Violation/);
   await eventually(() => nats.violations().length === 1);
   await nats.reload(user('no'));
-  expect(await talk(nats.port, attempt, /PONG/)).not.toMatch(/Permissions Violation/);
+  expect(await talk(nats.port, attempt, /^PONG/m)).not.toMatch(/Permissions Violation/);
   expect(nats.violations()).toHaveLength(1);
 });
 
@@ -71,14 +71,14 @@ test('the relay holds, releases, drops, delays and cuts, each direction by itsel
   const nats = await start();
   const relay = await startRelay(nats.url);
   relay.hold('toClient');
-  const held = talk(relay.port, 'CONNECT {}\r\nPING\r\n', /PONG/);
+  const held = talk(relay.port, 'CONNECT {}\r\nPING\r\n', /^PONG/m);
   await eventually(() => relay.captured('toServer').includes('PING'));
   expect(relay.captured('toClient')).toBe('');
   relay.release('toClient');
   expect(await held).toMatch(/^INFO /);
   relay.delay(150, 'toServer');
   const beganMs = performance.now();
-  await talk(relay.port, 'CONNECT {}\r\nPING\r\n', /PONG/);
+  await talk(relay.port, 'CONNECT {}\r\nPING\r\n', /^PONG/m);
   expect(performance.now() - beganMs).toBeGreaterThan(140);
   relay.delay(0);
   relay.drop('toServer');
