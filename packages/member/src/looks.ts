@@ -312,8 +312,8 @@ export class Looks {
     }
     // As where another process of the member has had them, and this one has dropped them or come too late.
     if (this.isDirect) return NOT_HERE;
-    const counted = onDurable ?? (await this.#handOver.unconfirmed()) ?? 0;
-    return this.#handedOver <= counted ? undefined : NOT_FOUND;
+    if (onDurable !== undefined) return NOT_FOUND;
+    return this.#handedOver <= ((await this.#handOver.unconfirmed()) ?? 0) ? undefined : NOT_FOUND;
   }
 
   /** Whether a host has all that the daemon counts as out. Else that hands over more: they were confirmed as they came. */

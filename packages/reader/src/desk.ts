@@ -217,7 +217,7 @@ export async function readCopyOf(
   return o.kind === 'done' && o.value?.entryId !== entryId ? done(undefined) : o;
 }
 
-/** Members looked at together at start. */
+/** Members looked at together at a start, or once the connection is back. */
 export const MEMBERS_AT_ONCE = 8;
 
 /** Runs `run` for each item, so many at a time, until the term ends. */

@@ -11,6 +11,8 @@ import {
   answerOf,
   type Desk,
   eachOf,
+  eachUntilFailure,
+  MEMBERS_AT_ONCE,
   orWithoutStream,
   pause,
   repeatDelayMs,
@@ -29,8 +31,6 @@ const FOUND_MAX = 256;
 const SAMPLE = 16;
 /** Places where one member's are looked for together: rights of a thousand may change at once. */
 const GAPS_AT_ONCE = 4;
-/** Members whose strays are taken away together once the connection is back. */
-const MEMBERS_AT_ONCE = 8;
 /** For the durables that went with the broker to be made. No longer: of a cluster only our broker is heard to return. */
 const SURVEY_HOLDS_MS = 10_000;
 
@@ -240,12 +240,8 @@ export class Strays {
       }
       return done(undefined);
     };
-    let failed: Outcome<never, StoreRefusal> | undefined;
-    await eachOf(term, [0, ...known], GAPS_AT_ONCE, async (after) => {
-      const o = failed ?? (await look(after));
-      if (o.kind !== 'done') failed = o;
-    });
-    return failed ?? done({ seqs: [...found], isJunk });
+    const looked = await eachUntilFailure(term, [0, ...known], GAPS_AT_ONCE, look);
+    return looked.kind === 'done' ? done({ seqs: [...found], isJunk }) : looked;
   }
 
   async #lookAtAll(): Promise<void> {

@@ -1,8 +1,8 @@
 import type { LifecycleKey } from '@plane3/protocol';
 import { eachOf, MEMBERS_AT_ONCE, type Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
-import type { EntryFacts, StoredEntry } from './model.ts';
-import { spanOf, walk } from './walking.ts';
+import type { EntryFacts } from './model.ts';
+import { spanOf, walkSpan } from './walking.ts';
 
 /** At the end of a term. What has cost it the lease has mostly kept it from writing marks, too. */
 export function keepUnremoved({ ports: { unremoved } }: Term, leaver: Leaver): void {
@@ -31,8 +31,7 @@ async function confirmOf(
   kept: ReadonlyMap<number, EntryFacts>,
 ): Promise<boolean> {
   if (kept.size === 0) return true;
-  const { first, last } = spanOf([...kept.keys()]);
-  const visit = (e: StoredEntry): 'go-on' | 'stop' => {
+  const o = await walkSpan(term, member, spanOf([...kept.keys()]), kept.size, (e) => {
     const facts = kept.get(e.storeSeq);
     // After a power cut another post may have its place and its id (ADR 91). An estimated time proves nothing.
     const isSame = facts?.entryId === e.entryId && facts.storedAt === e.storedAt;
@@ -42,9 +41,7 @@ async function confirmOf(
       if (desk === undefined) leaver.leave({ facts, cause: 'confirmed', copySeq: undefined });
       else term.tell(desk, { kind: 'late', facts, nowMs: term.nowMs() });
     }
-    return e.storeSeq < last ? 'go-on' : 'stop';
-  };
-  return (
-    (await walk(term, member, visit, { fromSeq: first, firstEntries: kept.size })).kind === 'done'
-  );
+    return 'go-on';
+  });
+  return o.kind === 'done';
 }

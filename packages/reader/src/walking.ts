@@ -88,6 +88,21 @@ export async function walk(
   return unknown('the store of one member does not end');
 }
 
+/** As {@link walk}, over a span in which so many entries are expected. */
+export const walkSpan = (
+  term: Term,
+  member: LifecycleKey,
+  { first, last }: StoreSpan,
+  expected: number,
+  visit: (entry: StoredEntry) => 'go-on' | 'stop',
+): Promise<Outcome<void, StoreRefusal>> =>
+  walk(
+    term,
+    member,
+    (e) => (e.storeSeq > last || visit(e) === 'stop' || e.storeSeq === last ? 'stop' : 'go-on'),
+    { fromSeq: first, firstEntries: Math.max(1, expected) },
+  );
+
 /** Of one at least. Not by `Math.min(…)`: a mark may name more entries than a call takes arguments. */
 export const spanOf = (storeSeqs: readonly number[]): StoreSpan => ({
   first: storeSeqs.reduce((a, b) => Math.min(a, b)),
@@ -102,16 +117,12 @@ export async function findEntries(
   term: Term,
   member: LifecycleKey,
   entryIds: ReadonlySet<string>,
-  { first, last }: StoreSpan = { first: 1, last: Number.POSITIVE_INFINITY },
+  span: StoreSpan = { first: 1, last: Number.POSITIVE_INFINITY },
 ): Promise<Outcome<ReadonlyMap<string, EntryFacts>, StoreRefusal>> {
   const found = new Map<string, EntryFacts>();
-  const visit = (e: StoredEntry): 'go-on' | 'stop' => {
-    if (e.storeSeq <= last && entryIds.has(e.entryId)) found.set(e.entryId, factsOf(e));
-    return found.size === entryIds.size || e.storeSeq >= last ? 'stop' : 'go-on';
-  };
-  const o = await walk(term, member, visit, {
-    fromSeq: first,
-    firstEntries: Math.max(1, entryIds.size),
+  const o = await walkSpan(term, member, span, entryIds.size, (e) => {
+    if (entryIds.has(e.entryId)) found.set(e.entryId, factsOf(e));
+    return found.size === entryIds.size ? 'stop' : 'go-on';
   });
   return o.kind === 'done' ? done(found) : o;
 }
