@@ -233,6 +233,7 @@ export class JetStreamApi implements LeaderReads, ReplySink<Call> {
 
   /** Answers how many went, where the broker tells it. */
   async purge(stream: string, o: PurgeRange): Promise<Outcome<number, ApiRefusal>> {
+    if (o.upToSeq !== undefined && o.upToSeq <= 1) return done(0); // the broker would take that for no bound
     const answer = await this.call<{ purged: number }>(`STREAM.PURGE.${stream}`, {
       filter: o.subject,
       ...(o.upToSeq === undefined ? {} : { seq: o.upToSeq }),

@@ -238,6 +238,8 @@ test('a deletion says whether the message was there, a purge how many it took', 
   expect(await api.deleteSeq('S', 1)).toEqual({ kind: 'done', value: true });
   expect(await api.deleteSeq('S', 1)).toEqual({ kind: 'done', value: false });
   expect(await api.deleteSeq('S', 99)).toEqual({ kind: 'done', value: false });
+  for (const upToSeq of [0, 1])
+    expect(await api.purge('S', { subject: 's.a', upToSeq })).toEqual({ kind: 'done', value: 0 });
   expect(await api.purge('S', { subject: 's.a', upToSeq: 4 })).toEqual({ kind: 'done', value: 1 });
   expect(found(await api.lastOf('S', 's.a'))?.seq).toBe(4);
   expect(await api.purge('S', { subject: 's.a' })).toEqual({ kind: 'done', value: 1 });

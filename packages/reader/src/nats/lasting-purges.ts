@@ -40,7 +40,7 @@ export class LastingPurges {
   /** Answers how many copies of `subject` lay below the sequence. */
   async below(copySeq: number, subject: string): Promise<Outcome<number, StoreRefusal>> {
     const { api, names } = this.#o;
-    if (copySeq <= 1) return done(0); // the broker would take that for no bound
+    if (copySeq <= 1) return done(0); // nothing lies there, so no blank is needed
     const blank = await this.blankAtEnd(); // for the last block, which may have none yet
     if (blank.kind !== 'done') return blank;
     return inOurWords(await api.purge(names.streams.dlv, { subject, upToSeq: copySeq }));

@@ -149,8 +149,7 @@ export async function removeDirectMessages<R extends string>(
   const lives = await living();
   if (lives.kind !== 'done') return lives;
   const { last_seq: lastSeq } = info.value.state;
-  // A broker may take a purge below 1 for one without a bound.
-  if (lives.value.length > 0 || lastSeq === 0) return done(undefined);
+  if (lives.value.length > 0) return done(undefined);
   const subject = directSubject(prefix, to, { owner: '*', actor: '*' });
   const purged = await api.purge(streams.dm, { subject, upToSeq: lastSeq + 1 });
   return purged.kind === 'done' ? done(undefined) : purged;
