@@ -103,6 +103,9 @@ export const MUTANTS = [
     ['a purge forgets a copy that was given back', 'this.#givenBackOf(d) === undefined', 'true'],
     ['a member stays held after a purge', 'of this.#held', 'of []'],
   ]),
+  ...of('fan-out', 'past-cursors.ts', [
+    ['a catch-up takes the floor of a later cursor', 'c.seq <= seq', 'c.seq <= seq + 1'],
+  ]),
   ...of('fan-out', 'decide.ts', [
     ['senders get their own posts', 'if (isOwn(member, post.from)) continue;', ''],
     [

@@ -61,6 +61,8 @@ export interface CatchUpContext {
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Why to end: the member was settled, fan-out stopped. Asked before each page, each write, and each copy that is scanned. */
   readonly ended: () => 'settled' | 'stopped' | undefined;
+  /** Copies of the range lie above this sequence of the store. Asked for each scan. */
+  readonly storeFloor: () => number;
   /** Whether the member's part of the store has room for one more copy of this size. */
   readonly hasRoom: (bytes: number) => boolean;
   readonly noteLosses: (losses: readonly Loss[]) => Promise<Answer>;
@@ -134,7 +136,8 @@ async function presentCopies(
     (generation === request.generation || generation === MENTION_GENERATION) &&
     request.from < seq &&
     seq <= request.to;
-  const scanned = await context.store.scan({ member: request.member }, (copy) => {
+  const above = { member: request.member, storeFloor: context.storeFloor() };
+  const scanned = await context.store.scan(above, (copy) => {
     if (context.ended() !== undefined) return false;
     if (!takesSlot(copy)) return true;
     seqs.set(copy.seq, copy.generation === request.generation ? copy.storeSeq : undefined);

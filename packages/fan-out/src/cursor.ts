@@ -47,6 +47,7 @@ function floors(s: State): { storeFloor: number; deadFloor: number } {
 
 export function covered(s: State, cursor: FanOutCursor, out: Decision[]): void {
   s.cursor = cursor;
+  s.pastCursors.add(cursor);
   if (s.phase === 'recovering') out.push({ kind: 'open-source', fromSeq: s.completed + 1 });
   else s.recoveriesInARow = 0; // only progress ends the growth of the back-off
   const { seq } = cursor;

@@ -3,6 +3,7 @@ import { noCounts } from './counters.ts';
 import { writeCursor, writeCursorIfBehind } from './cursor.ts';
 import { end, fenceLost, goOnWhenDrained, halt, trouble } from './ending.ts';
 import type { Counters, Decision, Event, Limits, State, Stepped } from './model.ts';
+import { PastCursors } from './past-cursors.ts';
 import {
   onAnswered,
   onBuried,
@@ -81,6 +82,7 @@ export const initial = (
   unresolved: [],
   foundThrough: 0,
   recoveredFloors: { storeFloor: 0, deadFloor: 0 },
+  pastCursors: new PastCursors(),
   evictedThrough: 0,
   passed: 0,
   passedOver: 0,
@@ -183,6 +185,7 @@ function apply(s: State, event: Event, out: Decision[]): void {
 
 function recover(s: State, out: Decision[]): void {
   s.phase = 'recovering';
+  s.pastCursors = new PastCursors();
   out.push({ kind: 'recover' });
 }
 

@@ -1,5 +1,6 @@
 import type { Fifo, LifecycleKey } from '@plane3/protocol';
 import type { Loss } from './losses.ts';
+import type { PastCursors } from './past-cursors.ts';
 import type { BurialReason, MentionOutcome, Owed, Plan, Post, Verdict } from './plan.ts';
 
 /**
@@ -225,6 +226,7 @@ export interface State {
   foundThrough: number;
   /** Floors of the cursor that the last recovery read. */
   recoveredFloors: { readonly storeFloor: number; readonly deadFloor: number };
+  pastCursors: PastCursors;
   /** Every hole up to this sequence is counted. */
   evictedThrough: number;
   /** Everything up to this is in the window or behind it: a post, or a hole. */

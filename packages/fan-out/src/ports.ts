@@ -167,12 +167,12 @@ export interface CopyStore {
     },
   ): Promise<Answer>;
   /**
-   * Every copy above `storeFloor`, or of one member from the beginning. Complete: it reaches the
+   * Every copy above `storeFloor` (0 if unset), of `member` alone if that is set. Complete: it reaches the
    * sequence that the leader named as last when the scan began, which `done` carries; a replica
    * that lags is `unknown`, and so is a scan that `onCopy` ended by `false`.
    */
   scan(
-    what: { readonly storeFloor: number } | { readonly member: LifecycleKey },
+    what: { readonly storeFloor?: number; readonly member?: LifecycleKey },
     onCopy: (copy: ScannedCopy) => unknown,
   ): Promise<Outcome<{ readonly storeSeq: number }, ReadRefusal>>;
   /** How many entries each member has, or one of them, and the mean size of any; by the leader. */

@@ -214,6 +214,7 @@ export class FanOut {
       store,
       ...(sign === undefined ? {} : { sign }),
       ended,
+      storeFloor: () => this.state.pastCursors.storeFloorBehind(request.from),
       hasRoom: (bytes) => this.performer.hasRoom(request.member, request.channel, bytes),
       noteLosses: (losses) => new Promise((told) => this.ports.losses.note(losses, told)),
       onStored: (post, storeSeq, signature) => {

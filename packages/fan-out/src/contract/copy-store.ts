@@ -197,6 +197,8 @@ export const copyStoreContract: readonly Case<CopyStoreUnderTest>[] = [
       const bob = await scanned(store, { member: MEMBER('bob') });
       assert.equal(bob.copies.length, 400);
       assert.ok(bob.copies.every((c) => c.member === MEMBER('bob') && c.generation === 4));
+      const later = await scanned(store, { member: MEMBER('bob'), storeFloor: floor });
+      assert.deepEqual(later.copies, bob.copies.slice(34));
       const none = await scanned(store, { storeFloor: above.storeSeq });
       assert.deepEqual(none, { copies: [], storeSeq: above.storeSeq });
     },

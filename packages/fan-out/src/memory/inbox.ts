@@ -151,12 +151,12 @@ export class MemoryCopyStore implements CopyStore {
   }
 
   async scan(
-    what: { readonly storeFloor: number } | { readonly member: LifecycleKey },
+    { member, storeFloor = 0 }: Parameters<CopyStore['scan']>[0],
     onCopy: (copy: ScannedCopy) => unknown,
   ): Promise<Outcome<{ readonly storeSeq: number }, ReadRefusal>> {
     if (this.inbox.fault('read') !== 'none') return unknown('no answer');
     const wanted = (c: MemoryCopy): boolean =>
-      'member' in what ? c.member === what.member : c.storeSeq > what.storeFloor;
+      c.storeSeq > storeFloor && (member === undefined || c.member === member);
     for (const copy of this.inbox.copies) {
       const { entry, storeSeq, body } = copy;
       if (wanted(copy) && onCopy({ ...entry, storeSeq, bytes: body.length }) === false)

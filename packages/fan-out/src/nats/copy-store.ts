@@ -168,15 +168,15 @@ export class NatsCopyStore implements CopyStore {
   }
 
   async scan(
-    what: { readonly storeFloor: number } | { readonly member: string },
+    { member = '*.*.*', storeFloor = 0 }: Parameters<CopyStore['scan']>[0],
     onCopy: (copy: ScannedCopy) => unknown,
   ): Promise<Outcome<{ readonly storeSeq: number }, ReadRefusal>> {
     const info = await this.api.streamInfo(this.stream);
     if (info.kind !== 'done') return toRead(info);
     const storeSeq = info.value.state.last_seq;
     this.useAbilities(info.value.config);
-    const subject = `${this.prefix}.dinbox.${'member' in what ? what.member : '*.*.*'}`;
-    let last = 'member' in what ? 0 : what.storeFloor;
+    const subject = `${this.prefix}.dinbox.${member}`;
+    let last = storeFloor;
     for (let complete = false; !complete && last < storeSeq; ) {
       const o = await this.pageOf(subject, last + 1);
       if (o.kind !== 'done') return toRead(o);
