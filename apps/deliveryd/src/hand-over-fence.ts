@@ -1,6 +1,6 @@
-import type { FenceMark } from '@plane3/lease';
+import type { FenceMark, FencePort } from '@plane3/lease';
 import { NatsFence } from '@plane3/lease/nats';
-import type { JetStreamApi } from '@plane3/link';
+import { JetStreamApi } from '@plane3/link';
 import {
   done,
   handOverFenceSubject,
@@ -8,6 +8,7 @@ import {
   type Outcome,
   refused,
 } from '@plane3/protocol';
+import { makeRoomForFence } from '@plane3/reader/nats';
 import type { EngineParts } from './engine.ts';
 
 /** Whether the last fence of the member store is ours, by the leader, at a moment after this call. */
@@ -19,6 +20,34 @@ export async function holdsStoreFence(
   const last = await inbox.lastOf(names.streams.inbox, subject);
   if (last.kind !== 'done') return last;
   return last.value?.seq === fence.inbox ? done(undefined) : refused('fence-lost', 'another fence');
+}
+
+type FenceParts = Pick<EngineParts, 'names' | 'connections' | 'shard'>;
+
+const fenceOf = ({ names, connections, shard }: FenceParts): NatsFence =>
+  new NatsFence({
+    link: connections.space,
+    stream: names.streams.dlv,
+    subject: handOverFenceSubject(names.prefix, shard.index),
+  });
+
+/** For the lease. Else junk that has filled the account would keep every daemon from starting, and only a daemon purges it (ADR 142). */
+export function fenceThatMakesRoom(
+  p: FenceParts & Pick<EngineParts, 'log'>,
+  isTrusted: () => boolean,
+): FencePort {
+  const fence = fenceOf(p);
+  const stream = { api: new JetStreamApi(p.connections.space), names: p.names };
+  return {
+    read: () => fence.read(),
+    async write(mark, expectedSeq) {
+      const o = await fence.write(mark, expectedSeq);
+      if (o.kind !== 'refused' || o.reason !== 'store-full') return o;
+      if (await makeRoomForFence(stream, isTrusted))
+        p.log.warn({ event: 'fence.room-made', component: 'fence' }, 'purged the hand-over stream');
+      return fence.write(mark, expectedSeq); // another shard may have made it
+    },
+  };
 }
 
 /**
@@ -38,7 +67,7 @@ export class HandOverFence {
   repairs = 0;
 
   constructor(
-    p: Pick<EngineParts, 'names' | 'connections' | 'shard' | 'incarnation' | 'epoch' | 'fence'>,
+    p: FenceParts & Pick<EngineParts, 'incarnation' | 'epoch' | 'fence'>,
     o: {
       /** The lease is trusted at this moment and the engine runs. */
       readonly mayWrite: () => boolean;
@@ -46,13 +75,8 @@ export class HandOverFence {
       readonly holds: () => Promise<Outcome<void>>;
     },
   ) {
-    const { names, connections, shard, incarnation, epoch } = p;
-    this.#port = () =>
-      new NatsFence({
-        link: connections.space,
-        stream: names.streams.dlv,
-        subject: handOverFenceSubject(names.prefix, shard.index),
-      });
+    const { incarnation, epoch } = p;
+    this.#port = () => fenceOf(p);
     this.#mark = { incarnation, leaseRevision: Number(epoch), at: Date.now() };
     this.#mayWrite = o.mayWrite;
     this.#holds = o.holds;

@@ -20,6 +20,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'lease.regained': 'the lease is held again',
   'lease.left': 'the row could not be released and ends by itself',
   'fence.refused': 'the broker refused a write for its fence: a successor, or something planted',
+  'fence.room-made':
+    'the account was too full for a fence, so the hand-over stream was purged; unconfirmed copies may come again',
   'shard.standby': 'it serves no shard, and takes over what others leave',
   'shard.taken': 'a shard that nobody served was taken over',
   'shard.not-taken': 'that failed and is tried again',
@@ -69,7 +71,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'reader.durables-silent':
     'a cluster: some durables did not say where they stand, and are not waited for any longer',
   'reader.junk':
-    'a start empties a hand-over stream that is full of junk; unconfirmed copies come again',
+    'the hand-over stream is emptied, for it is full of junk; unconfirmed copies come again',
   'reader.retraction-late': 'copies could not be taken back in time; it goes on trying',
   'rights.unsettled':
     'a retirement is in force, and what its agent had is not all removed yet; tried again',

@@ -70,10 +70,12 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       publisher: connections.spaceWrites,
       names,
       shard: shard.index,
+      shardCount: shard.count,
       ackWaitMs,
       copyTtlMs: copyTtlMs(settings),
       sign: n.sign,
       renewFence: n.renewFence,
+      holdsFence: n.holdsFence,
       onJunk: () => p.log.warn({ event: 'reader.junk', component: 'reader' }, 'junk'),
       onEndNews: (e) =>
         p.log.warn({ event: `reader.${e.kind}`, component: 'reader', ...e }, e.kind),

@@ -6,7 +6,6 @@ import { NatsFence, NatsLeaseRow } from '@plane3/lease/nats';
 import { racing, within } from '@plane3/link';
 import {
   ERRORS,
-  handOverFenceSubject,
   inboxFenceSubject,
   isPlane3Error,
   leaseKey,
@@ -20,6 +19,7 @@ import { IN_THE_WAY_MS_MAX } from './broker-watch.ts';
 import { startEngine } from './compose.ts';
 import type { Connections } from './connections.ts';
 import type { Engine } from './engine.ts';
+import { fenceThatMakesRoom } from './hand-over-fence.ts';
 import { clock, type Time } from './host.ts';
 import { hostHandlers } from './host-handlers.ts';
 import { LeaseDisplay } from './lease-display.ts';
@@ -163,11 +163,7 @@ export class ShardDaemon {
             stream: names.streams.inbox,
             subject: inboxFenceSubject(names.prefix, shard),
           }),
-          dlv: new NatsFence({
-            link: connections.space,
-            stream: names.streams.dlv,
-            subject: handOverFenceSubject(names.prefix, shard),
-          }),
+          dlv: fenceThatMakesRoom(this.#p, () => this.#lease.trusted()),
         },
         hostProbe: probe,
         host: { arm: () => {}, quiesce: (reason) => this.#quiesce(reason) },

@@ -1,10 +1,4 @@
-import {
-  type ConsumerInfo,
-  JetStreamApi,
-  type Link,
-  type Msg,
-  type StreamInfo,
-} from '@plane3/link';
+import { type ConsumerInfo, JetStreamApi, type Link, type Msg } from '@plane3/link';
 import { done, refused } from '@plane3/protocol';
 import { eventually, type NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -137,23 +131,4 @@ test.each([
   must(await api.purge(s.names.streams.dlv, { subject }));
   vi.spyOn(api, 'consumerInfo').mockResolvedValue(told);
   expect(await new Tap(s.link, api, s.names).open(() => {})).toMatchObject({ kind: 'unknown' });
-});
-
-test.each([
-  [3, 'stays beside the copies', 3],
-  [40, 'is purged with all before the fence', 0],
-])('at a start junk of %i messages %s', async (count, _, left) => {
-  const s = await Space.make(nats, `junk${count}`);
-  onTestFinished(() => s.close());
-  const nobody = (n: number) => `${s.names.prefix}.dlv.local.nobody${n}.${'n'.repeat(26)}`;
-  for (let n = 0; n < count; n++) must(await s.publisher.publish(nobody(n), new Uint8Array(1), []));
-  const onJunk = vi.fn();
-  const handOver = s.handOver(s.link, s.publisher, { junkMax: 10, onJunk });
-  handOver.useFence(await s.newFence());
-  expect(await handOver.open()).toEqual(done([]));
-  await handOver.close();
-  const { state } = must<StreamInfo>(await s.api.streamInfo(s.names.streams.dlv));
-  const purges = onJunk.mock.calls.length;
-  // Beside the fence, and the blank of a purge.
-  expect([state.messages - 1 - purges, purges]).toEqual([left, left === 0 ? 1 : 0]);
 });

@@ -41,16 +41,15 @@ import { Barrier } from './barrier.ts';
 import { publishBlank } from './blanks.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { FenceRaise } from './fence-raise.ts';
+import { JUNK_MAX, purgeAmongCopies, purgeBeforeFences } from './junk.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { LastingPurges } from './lasting-purges.ts';
+import { FULL_OF_JUNK, type Listed, listCopies } from './listing.ts';
 import { MemberDurable } from './member-durable.ts';
 import { PostHeaders, type SignFrame } from './post-headers.ts';
 import { inOurWords, notWritten } from './refusals.ts';
-import { copyOfHeaders, copyOfStored } from './stored-copy.ts';
-import { STRANDED, Tap } from './tap.ts';
-
-/** Every third is drawn for a stuck broker, where one of three is. */
-const LISTS_MAX = 8;
+import { copyOfStored } from './stored-copy.ts';
+import { Tap } from './tap.ts';
 
 /** How often one copy is sent again at once under a renewed fence. */
 const RENEWALS_MAX = 8;
@@ -62,9 +61,6 @@ const REMOVALS_OPEN_MAX = 1_024;
 /** For the proof of the stream's end. Brokers take four seconds to list consumers while one of them is gone. */
 const HELD_MS_MAX = 6_000;
 const BLANKS_AT_ONCE = 512;
-/** Messages that are no copies, of which a start reads so many in about a second. */
-const JUNK_MAX = 50_000;
-const FULL_OF_JUNK = unknown('the hand-over stream is full of junk');
 
 export interface NatsHandOverOptions {
   /** The space account's connection. */
@@ -72,6 +68,8 @@ export interface NatsHandOverOptions {
   readonly publisher: Publisher;
   readonly names: SpaceNames;
   readonly shard?: number;
+  /** Of the space; default 1. */
+  readonly shardCount?: number;
   /** Of the members' durables. */
   readonly ackWaitMs: number;
   /** Copies expire by themselves after this, where the stream allows it. */
@@ -79,10 +77,12 @@ export interface NatsHandOverOptions {
   /** So many copies that wait together are one atomic batch. Unset: only where the stream is replicated (ADR 100). */
   readonly batchFrom?: number | undefined;
   readonly sign: SignFrame;
-  /** A start that meets more messages which are no copies purges all before its fence; default 50,000 (ADR 140). */
+  /** A list that meets more messages which are no copies purges them with all copies; default 50,000 (ADR 140). */
   readonly junkMax?: number;
-  /** Called before that purge, which may take longer than its answer is waited for. */
+  /** For the log: junk is purged, and copies may go with it. */
   readonly onJunk?: () => void;
+  /** As the reader's port. Absent: no junk is purged that lies behind the fence. */
+  readonly holdsFence?: () => Promise<Outcome<void>>;
   /**
    * The fence to write under after a copy was refused for the one given, where that was no
    * successor's doing; `undefined`: the refusal stands.
@@ -206,31 +206,50 @@ export class NatsHandOver implements HandOver {
     this.#isReplicated = info.value.config.num_replicas > 1;
     // So that it knows how far adopted copies go. On a cluster that takes long, and durables tell it.
     if (!this.#isReplicated) await this.#guard.prove();
-    const listed = await this.#list(this.#o.junkMax ?? JUNK_MAX);
-    if (listed !== FULL_OF_JUNK) return listed;
-    this.#o.onJunk?.();
-    // It may lie on any number of subjects. The copies that go with it are handed over anew.
-    const purged = await this.removeCopiesBelow(this.#fence);
+    const listed = await this.#list();
+    if (listed.kind !== 'done') return listed;
+    const { copies, bytes } = listed.value;
+    if (!(await this.#hasUnlisted(info.value.state.bytes, bytes))) return done(copies);
+    const { names, shardCount = 1 } = this.#o;
+    const purged = await purgeBeforeFences({ api: this.#api, names }, this.#fence, shardCount);
+    if (purged.kind === 'done' && purged.value > 0) this.#o.onJunk?.();
     return purged.kind === 'unknown' ? purged : this.list();
   }
 
-  list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
-    return this.#list(Number.POSITIVE_INFINITY);
+  /** Whether much lies where no list looks: before that one and still, for copies come and go meanwhile. */
+  async #hasUnlisted(beforeBytes: number, listedBytes: number): Promise<boolean> {
+    const isMuch = (allBytes: number) => allBytes - listedBytes > JUNK_MAX.bytes;
+    if (!isMuch(beforeBytes)) return false;
+    const now = await this.#api.streamInfo(this.#stream);
+    return now.kind === 'done' && isMuch(now.value.state.bytes) && !this.#closed;
   }
 
-  async #list(junkMax: number): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
-    for (let tries = 1; ; tries++) {
-      const copies: StoredCopy[] = [];
-      let junk = 0;
-      const opened = await this.#tap.open((m, at) => {
-        const copy = copyOfHeaders(this.#o.names.prefix, m, at);
-        if (copy !== undefined) copies.push(copy);
-        else if (junk++ === junkMax) this.#tap.close();
-      });
-      if (junk > junkMax) return FULL_OF_JUNK;
-      if (opened.kind === 'done') return done(copies);
-      if (opened !== STRANDED || tries === LISTS_MAX || this.#closed) return opened;
-    }
+  async list(): Promise<Outcome<readonly StoredCopy[], StoreRefusal>> {
+    const listed = await this.#list();
+    return listed.kind === 'done' ? done(listed.value.copies) : listed;
+  }
+
+  async #list(): Promise<Outcome<Listed, StoreRefusal>> {
+    const { names, junkMax: messages = JUNK_MAX.messages } = this.#o;
+    const from = { tap: this.#tap, prefix: names.prefix, isClosed: () => this.#closed };
+    const listed = await listCopies(from, { ...JUNK_MAX, messages });
+    if (listed !== FULL_OF_JUNK) return listed;
+    this.#o.onJunk?.(); // beforehand: the purge may take longer than its answer is waited for
+    const purged = await this.#purgeJunk();
+    return purged.kind === 'unknown' ? purged : listCopies(from);
+  }
+
+  /** It may lie on any number of subjects. The copies that go with it are handed over anew. */
+  async #purgeJunk(): Promise<Outcome<number, string>> {
+    const info = await this.#api.streamInfo(this.#stream);
+    if (info.kind !== 'done') return info;
+    await this.beyondEnd(); // a blank where there is room: without one a killed broker has more strays
+    // Proved behind the look at the end, so a successor's copies lie above that.
+    const held = await this.#o.holdsFence?.();
+    if (held?.kind === 'unknown') return held;
+    if (this.#closed) return unknown('closed');
+    const belowSeq = held?.kind === 'done' ? info.value.state.last_seq + 1 : this.#fence;
+    return purgeAmongCopies({ api: this.#api, names: this.#o.names }, belowSeq);
   }
 
   async close(): Promise<void> {

@@ -23,5 +23,6 @@ export { NatsDurables } from './durables.ts';
 export type { EndNews } from './end-guard.ts';
 export { entryOf, NatsEntryStore } from './entry-store.ts';
 export { NatsHandOver, type NatsHandOverOptions } from './hand-over.ts';
+export { makeRoomForFence } from './junk.ts';
 export { MARKS_PREFIX, NatsMarks } from './marks.ts';
 export type { SignFrame } from './post-headers.ts';

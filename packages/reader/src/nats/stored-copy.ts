@@ -1,4 +1,4 @@
-import { headerOf, type Msg, type StoredMessage } from '@plane3/link';
+import { headerBlockOf, headerOf, type Msg, type StoredMessage } from '@plane3/link';
 import {
   type AckSubject,
   BROKER_HEADERS,
@@ -14,6 +14,16 @@ export function copyOfHeaders(prefix: string, m: Msg, at: AckSubject): StoredCop
   const bytes = sizeOf(m.headers?.get(SIZE_HEADER));
   return copyOf(prefix, m.subject, at.seq, at.storedNs, bytes, headerOf(m));
 }
+
+/** What the broker stores with each message: lengths, sequence, time and checksum. */
+const RECORD_BYTES = 34;
+
+/** The room that a message of that consumer takes in the stream, or a little more. */
+export const storedBytesOf = (m: Msg): number =>
+  RECORD_BYTES +
+  m.subject.length +
+  (headerBlockOf(m)?.length ?? 0) +
+  sizeOf(m.headers?.get(SIZE_HEADER));
 
 /** As the stream's leader answers it. */
 export function copyOfStored(prefix: string, m: StoredMessage): StoredCopy | undefined {

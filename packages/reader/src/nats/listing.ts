@@ -1,0 +1,44 @@
+import { done, type Outcome, unknown } from '@plane3/protocol';
+import type { StoredCopy, StoreRefusal } from '../ports.ts';
+import type { JUNK_MAX } from './junk.ts';
+import { copyOfHeaders, storedBytesOf } from './stored-copy.ts';
+import { STRANDED, type Tap } from './tap.ts';
+
+/** Every third is drawn for a stuck broker, where one of three is. */
+const LISTS_MAX = 8;
+
+export const FULL_OF_JUNK = unknown('the hand-over stream is full of junk');
+
+export interface Listed {
+  readonly copies: readonly StoredCopy[];
+  /** The room that they take. */
+  readonly bytes: number;
+}
+
+/** All copies in the hand-over stream; {@link FULL_OF_JUNK} once more than `junkMax` was read that is none. */
+export async function listCopies(
+  o: { readonly tap: Tap; readonly prefix: string; readonly isClosed: () => boolean },
+  junkMax?: typeof JUNK_MAX,
+): Promise<Outcome<Listed, StoreRefusal>> {
+  for (let tries = 1; ; tries++) {
+    const copies: StoredCopy[] = [];
+    let bytes = 0;
+    const junk = { messages: 0, bytes: 0 };
+    const isTooMuch = () =>
+      junkMax !== undefined && (junk.messages > junkMax.messages || junk.bytes > junkMax.bytes);
+    const opened = await o.tap.open((m, at) => {
+      const copy = copyOfHeaders(o.prefix, m, at);
+      if (copy !== undefined) {
+        copies.push(copy);
+        bytes += storedBytesOf(m);
+        return;
+      }
+      junk.messages++;
+      junk.bytes += storedBytesOf(m);
+      if (isTooMuch()) o.tap.close();
+    });
+    if (isTooMuch()) return FULL_OF_JUNK;
+    if (opened.kind === 'done') return done({ copies, bytes });
+    if (opened !== STRANDED || tries === LISTS_MAX || o.isClosed()) return opened;
+  }
+}
