@@ -166,6 +166,7 @@ export {
   handOverBlankSubject,
   handOverDurable,
   handOverFenceSubject,
+  handOverFilter,
   handOverSubject,
   handSubject,
   historyDurable,

@@ -38,6 +38,8 @@ export const inboxCursorSubject = (prefix: string, shard: number): string =>
 export const inboxCursorFilter = (prefix: string): string => `${prefix}.dinbox._cursor.*`;
 export const handOverSubject = (prefix: string, member: Lifecycle): string =>
   `${prefix}.dlv.${lifecycleKey(member)}`;
+/** The copies of all members, and no fence. */
+export const handOverFilter = (prefix: string): string => `${prefix}.dlv.*.*.*`;
 export const handOverFenceSubject = (prefix: string, shard: number): string =>
   `${prefix}.dlv._fence.${shard}`;
 /** For empty messages that use up the id of a copy. Beside the fences: whoever may write those may write here. */

@@ -1,4 +1,9 @@
-import { bucketStream, handOverDurable, parseMemberSubject } from '@plane3/protocol';
+import {
+  bucketStream,
+  handOverDurable,
+  handOverFilter,
+  parseMemberSubject,
+} from '@plane3/protocol';
 import { epochNs } from '../broker/clock.ts';
 import { Shelf } from '../broker/shelf.ts';
 import { Filter } from '../broker/subjects.ts';
@@ -206,7 +211,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     const purge = (): void => {
       const shelf = world.account('space').jetstream.streams.get(streams.dlv)?.stream.shelf;
       if (!world.network.brokerIsDown)
-        shelf?.purge(new Filter([`${prefix}.dlv.*.*.*`]), Number.POSITIVE_INFINITY);
+        shelf?.purge(new Filter([handOverFilter(prefix)]), Number.POSITIVE_INFINITY);
     };
     const everyMs = chance.between(20, 500);
     for (let ms = chance.next() * 3_000; ms >= 0; ms -= everyMs) world.later(ms, purge);

@@ -1,5 +1,10 @@
 import type { JetStreamApi } from '@plane3/link';
-import { handOverFenceSubject, type Outcome, type SpaceNames } from '@plane3/protocol';
+import {
+  handOverFenceSubject,
+  handOverFilter,
+  type Outcome,
+  type SpaceNames,
+} from '@plane3/protocol';
 
 /**
  * How much junk is borne in the hand-over stream, where an agent can have the broker store it for good
@@ -21,7 +26,7 @@ const purge = ({ api, names }: Stream, subject: string, upToSeq: number) =>
 
 /** Copies go with it, fences stay. */
 export const purgeAmongCopies = (stream: Stream, belowSeq: number) =>
-  purge(stream, `${stream.names.prefix}.dlv.*.*.*`, belowSeq);
+  purge(stream, handOverFilter(stream.names.prefix), belowSeq);
 
 /** All below the oldest fence that stands, ours or another shard's. Answers how many messages. */
 export async function purgeBeforeFences(

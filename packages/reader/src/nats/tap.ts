@@ -3,6 +3,7 @@ import {
   type AckSubject,
   causeOf,
   done,
+  handOverFilter,
   type Outcome,
   parseAck,
   type SpaceNames,
@@ -51,7 +52,7 @@ export class Tap {
     this.close();
     if (!this.#link.connected) return unknown('disconnected');
     const { prefix, streams } = this.#names;
-    const filter = `${prefix}.dlv.*.*.*`;
+    const filter = handOverFilter(prefix);
     const name = `tap_${crypto.randomUUID().replaceAll('-', '')}`;
     const inbox = `${this.#link.inboxPrefix}.${name}`;
     let loading = true;

@@ -1,4 +1,10 @@
-import { bucketStream, bucketSubject, type SpaceNames, terminatedSubject } from '@plane3/protocol';
+import {
+  bucketStream,
+  bucketSubject,
+  handOverFilter,
+  type SpaceNames,
+  terminatedSubject,
+} from '@plane3/protocol';
 import {
   accountInfo,
   bucketRead,
@@ -58,7 +64,7 @@ function posts({ prefix: P, streams, durables }: SpaceNames): GrantLine[] {
 function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
   const { dlv } = streams;
   return [
-    pub(`${P}.dlv.*.*.*`, 'hands copies over, and stores barriers'),
+    pub(handOverFilter(P), 'hands copies over, and stores barriers'),
     pub(
       `${P}.dlv._fence.*`,
       'fence of the hand-over stream, and blanks that use up the id of a copy',
@@ -70,7 +76,7 @@ function handOver({ prefix: P, streams }: SpaceNames): GrantLine[] {
     consumerCreate(
       dlv,
       '*',
-      `${P}.dlv.*.*.*`,
+      handOverFilter(P),
       'repairs the durable of one member; follows copies and barriers',
     ),
     consumerInfo(dlv, '*', 'looks at the durables of members'),
