@@ -1,6 +1,7 @@
 import { BlackoutLedger } from './blackout-ledger.ts';
 import { planBlackouts } from './blackouts.ts';
 import { planFaults } from './faults.ts';
+import { planJunk } from './junk.ts';
 import { Seat } from './seat.ts';
 import { RESTLESS_MS } from './stage.ts';
 import type { Violation } from './violation.ts';
@@ -47,6 +48,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
   }
   workload.start();
   planFaults(world);
+  planJunk(world);
   if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();

@@ -354,6 +354,8 @@ export class World {
 
   logged(process: Process, line: string): void {
     if (line.includes('"shard.taken"')) this.ledger.saw('shard taken over');
+    if (line.includes('"reader.junk"')) this.ledger.saw('junk purged');
+    if (line.includes('"fence.room-made"')) this.ledger.saw('room made for a fence');
     if (line.includes('"fan-out.quarantined"') && line.includes('"crashed"'))
       this.ledger.losses.putAside((JSON.parse(line) as { seq: number }).seq);
     if (line.includes('"endpoint.fault"')) this.broke({ law: 'no defects', detail: line });
