@@ -1,6 +1,6 @@
 # A whole mesh in one container: `cotal up --foreground` starts broker, manager and delivery daemon,
 # starts again what ends, and ends with the daemon's exit code when that does not help.
-ARG NODE_IMAGE=node:20-bookworm-slim
+ARG NODE_IMAGE=node:26-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src

@@ -10,17 +10,20 @@ saveWorkspaceProtocol: true
 linkWorkspacePackages: true
 strictPeerDependencies: false
 autoInstallPeers: true
-engineStrict: false # the dev broker package asks for node >= 22 and runs on 20
+engineStrict: true
 
 # no dependency needs a build script today; a new one must be listed here on purpose, or the install fails
 strictDepBuilds: true
-onlyBuiltDependencies: []
+allowBuilds:
+  esbuild: false # works without its install script; tsup brings it
+  pnpm: false # bin/pnpm.mjs finds the program without it
 
 # dependency-cruiser parses with the TypeScript JS API, which TypeScript 7 no longer has; without this it reads 0 files and says all is well
 packageExtensions:
-  dependency-cruiser@17:
+  dependency-cruiser@18:
     dependencies:
       typescript: 6.0.3
 
-# works without its install script; tsup brings it
-ignoredBuiltDependencies: [esbuild]
+# pnpm takes no release of the last day unless it is named here; an entry is spent a day later
+minimumReleaseAgeExclude:
+  - knip@6.63.0

@@ -66,7 +66,7 @@ const common: Options = {
   entry: ['src/main.ts'],
   format: ['esm'],
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   outDir: 'bundle',
   clean: true,
   dts: false,

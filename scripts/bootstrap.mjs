@@ -17,9 +17,9 @@ const die = (s) => {
   process.exit(1);
 };
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19))
-  die(`Node ${process.versions.node} is too old: needs >= 20.19`);
+const major = Number.parseInt(process.versions.node, 10);
+if (major < Number(/\d+/.exec(pkg.engines.node)))
+  die(`Node ${process.versions.node} is too old: needs ${pkg.engines.node}`);
 
 const inputs = [
   'package.json',
@@ -49,7 +49,7 @@ const versionOf = (cmd, args = []) => {
 if (!process.argv.includes('--force') && existsSync(stamp) && readFileSync(stamp, 'utf8') === want)
   say('dependencies are up to date');
 else {
-  const local = path.join(root, 'node_modules', 'pnpm', 'bin', 'pnpm.cjs');
+  const local = path.join(root, 'node_modules', 'pnpm', 'bin', 'pnpm.mjs');
   const [cmd, args, from] =
     existsSync(local) && versionOf(process.execPath, [local]) === version
       ? [process.execPath, [local], 'node_modules']

@@ -16,8 +16,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
-      - run: npm install --global npm@11 # the first that needs no token
+          node-version: 26
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends chromium
       - run: npm run bootstrap
       - run: node scripts/packing/name-repository.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"

@@ -24,7 +24,7 @@ const CHANNELS = ['c0', 'c1', 'c2', 'c3'];
 const READ_WAIT_MS = 10_000;
 
 async function readAll(member, took, confirm) {
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const { items, reason } = await member.receive({ waitMs: READ_WAIT_MS });
     if (items.length === 0) throw new Error(`nothing came: ${reason ?? 'no mail'}`);
     isLast = took(items.length);

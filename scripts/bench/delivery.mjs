@@ -172,7 +172,7 @@ try {
   };
   const storeFor = async (channel, count, copiesEach, text = LONG) => {
     const before = await stored();
-    for (let sent = 0; sent < count; ) {
+    for (let sent = 0; sent < count;) {
       const some = Math.min(POSTS_AT_ONCE, count - sent);
       await post(channel, some, { text });
       sent += some;

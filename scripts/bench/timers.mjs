@@ -255,7 +255,7 @@ async function firing(broker, writer) {
   await sleep(Math.max(0, dueMs + 3_000 - Date.now()));
   const lags = [];
   const { api } = broker.tools;
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const m = await api.nextOf(names.streams.timers, `${names.prefix}.ept.*.*.*.*.fire`, from);
     if (m.kind !== 'done') throw new Error(JSON.stringify(m));
     if (m.value === undefined) break;

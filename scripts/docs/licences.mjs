@@ -7,7 +7,7 @@ import { root } from './blocks.mjs';
 const ACCEPTED = ['0BSD', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause', 'ISC', 'MIT', 'Unlicense'];
 
 export function readLicences() {
-  const pnpm = path.join(root, 'node_modules/pnpm/bin/pnpm.cjs');
+  const pnpm = path.join(root, 'node_modules/pnpm/bin/pnpm.mjs');
   const args = [pnpm, 'licenses', 'list', '--prod', '--json'];
   const listed = JSON.parse(execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' }));
   return Object.entries(listed)

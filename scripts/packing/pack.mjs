@@ -9,7 +9,7 @@ import { formatMessage } from 'publint/utils';
 import { folders, root } from './folders.mjs';
 
 const run = promisify(execFile);
-const PNPM = path.join(root, 'node_modules', 'pnpm', 'bin', 'pnpm.cjs');
+const PNPM = path.join(root, 'node_modules', 'pnpm', 'bin', 'pnpm.mjs');
 /** There is no CommonJS build, and who resolves as Node 10 did has to be told the path. */
 const IGNORED_RESOLUTIONS = ['node10', 'node16-cjs'];
 

@@ -74,7 +74,7 @@ test('every entry point loads, and a strict compiler that trusts no declaration 
     `${all.join('\n')}\nconsole.log([${used}].length);\n`,
   );
   const checks = ['--strict', '--skipLibCheck', 'false', '--module', 'nodenext', '--types', 'node'];
-  const target = ['--target', 'es2023', '--lib', 'es2023'];
+  const target = ['--target', 'es2025', '--lib', 'es2025'];
   await run('node_modules/typescript/bin/tsc', ...checks, ...target, 'all.mts');
   expect(await run('all.mjs')).toBe(`${entries.length}\n`);
 });
@@ -86,7 +86,7 @@ test('the tests of a package run where nothing was built and no broker can be ha
   cpSync(ROOT, clone, { recursive: true, verbatimSymlinks: true, filter });
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(clone, 'node_modules'));
   await run(path.join(clone, 'scripts/new-package.mjs'), 'tally-board', 'Adds up what it sees');
-  const pnpm = path.join(ROOT, 'node_modules/pnpm/bin/pnpm.cjs');
+  const pnpm = path.join(ROOT, 'node_modules/pnpm/bin/pnpm.mjs');
   const both = ['--filter', '@plane3/timers', '--filter', '@plane3/tally-board'];
   const program = runProgram(pnpm, [...both, 'test'], { cwd: clone });
   expect(await program.exit(), program.stdout + program.stderr).toMatchObject({ code: 0 });

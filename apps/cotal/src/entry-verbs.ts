@@ -87,7 +87,7 @@ export async function deadLetters(mesh: MeshContext, meant: LettersMeant): Promi
 export async function deadLetterShow(mesh: MeshContext, id: number): Promise<void> {
   const parts: Buffer[] = [];
   let letter: DeadLetterFacts | undefined;
-  for (let from = 0; letter === undefined || from < letter.bytes; ) {
+  for (let from = 0; letter === undefined || from < letter.bytes;) {
     const { letters } = await ask(mesh, 'dead-letters', { id, from });
     letter = letters[0];
     const part = Buffer.from(letter?.body ?? '', 'base64');

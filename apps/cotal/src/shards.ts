@@ -45,7 +45,7 @@ export async function everyPage<C extends DeliveryCommand>(
   ask: (args: DeliveryCalls[C]['args']) => Promise<Data<C>>,
 ): Promise<readonly Data<C>[]> {
   const pages: Data<C>[] = [];
-  for (let more = args; ; ) {
+  for (let more = args; ;) {
     const page = await ask(more);
     pages.push(page);
     const { next } = page as { readonly next?: number | string };

@@ -42,7 +42,7 @@ export async function timersList(mesh: MeshContext): Promise<void> {
     const api = new JetStreamApi(link);
     const filter = `${mesh.names.prefix}.ept.*.*.*.*.armed`;
     const armed: ArmedTimer[] = [];
-    for (let from = 1; armed.length < LIST_MAX; ) {
+    for (let from = 1; armed.length < LIST_MAX;) {
       const m = proved(await api.nextOf(mesh.names.streams.timers, filter, from));
       if (m === undefined) break;
       from = m.seq + 1;

@@ -245,7 +245,7 @@ export class DeadLetterBook {
     const { api, names } = this.#p;
     const place = { stream: this.#stream, subject: `${names.prefix}.dead.${d.member}` };
     const isLeft = isMeantBy(d);
-    for (let seq = 1, count = 0; ; ) {
+    for (let seq = 1, count = 0; ;) {
       const next = await provedNextOf(api, place.stream, place.subject, seq);
       if (next.kind === 'refused' && next.reason === 'not-found') return done(count); // no stream
       if (next.kind !== 'done') return next;

@@ -121,7 +121,7 @@ export class Explainer {
     member: LifecycleKey,
     isIt: (letter: DeadLetterFacts) => boolean,
   ): Promise<Outcome<DeadLetterFacts | undefined>> {
-    for (let after: number | undefined = 0; after !== undefined; ) {
+    for (let after: number | undefined = 0; after !== undefined;) {
       const page: Awaited<ReturnType<DeadLetterBook['list']>> = await this.#p.letters.list(
         { members: [member] },
         after,

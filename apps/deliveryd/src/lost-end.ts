@@ -71,7 +71,7 @@ async function placesOfShards(
   let end: LostEnd | undefined;
   let soundSeq = Number.POSITIVE_INFINITY;
   // Until each agrees, as its daemon has to: that only falls, and twice only where times are out of order.
-  for (let before = -1; before !== soundSeq; ) {
+  for (let before = -1; before !== soundSeq;) {
     before = soundSeq;
     for (const cursor of cursors) {
       const place = placeOf(cursor, info);

@@ -13,7 +13,7 @@ export async function whenAllowed(
   amount: number,
 ): Promise<HandlerResult<never> | undefined> {
   const caller = lifecycleKey(c.caller);
-  for (let nowMs = performance.now(); !allowance.take(caller, amount, nowMs); ) {
+  for (let nowMs = performance.now(); !allowance.take(caller, amount, nowMs);) {
     await c.stepAside(sleep(allowance.renewedInMs(nowMs), undefined, { ref: false }));
     if (c.signal.aborted) return no('resource-exhausted', 'too much was asked in these seconds');
     nowMs = performance.now();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   CHANGES_MAX,
@@ -18,12 +18,12 @@ import {
 const value = fc.constantFrom<ClassValue>('live', 'durable', null);
 const aPost = (seq: number) => ({ seq, storedAtMs: seq * 10 });
 
-test('a post meets the value that was in force behind it, however often the key changed since', () => {
+test('a post meets the value that was in force behind it, however often the key changed since', async () => {
   const steps = fc.array(
     fc.record({ posts: fc.integer({ min: 0, max: 5 }), to: value, whileDown: fc.boolean() }),
     { maxLength: CHANGES_MAX },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(value, steps, (first, todo) => {
       let row: ClassRow = { incarnation: 'a1', now: first, changes: [] };
       let seq = 0;
@@ -83,9 +83,9 @@ test('nothing else is taken for a row', () => {
     expect(decodeClassRow(new TextEncoder().encode(text))).toBeUndefined();
 });
 
-test('no post that was durable is live, however many changes came behind it', () => {
+test('no post that was durable is live, however many changes came behind it', async () => {
   const steps = fc.array(fc.tuple(value, fc.boolean()), { maxLength: 30, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (todo) => {
       let row: ClassRow = { incarnation: 'a1', now: 'durable', changes: [] };
       for (const [i, [to, whileDown]] of todo.entries())
@@ -96,7 +96,7 @@ test('no post that was durable is live, however many changes came behind it', ()
   );
 });
 
-test('a post that waits gets at least the copies of its class, through any changes, starts and repairs', () => {
+test('a post that waits gets at least the copies of its class, through any changes, starts and repairs', async () => {
   const how = fc.constantFrom('followed', 'followed', 'start', 'repair', 'decided');
   const hasTime = fc.boolean();
   const steps = fc.array(fc.record({ to: value, how, hasTime }), { maxLength: 25, size: 'max' });
@@ -126,7 +126,7 @@ test('a post that waits gets at least the copies of its class, through any chang
       }
     }
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 test('no repair takes a post back to before the first word on its channel', () => {
@@ -152,7 +152,7 @@ test('a place that a start has only seen is named by no later change: it may be 
   }
 });
 
-test('a range is live only if every post that can lie in it is', () => {
+test('a range is live only if every post that can lie in it is', async () => {
   const END = 8;
   const place = fc.integer({ min: 1, max: END });
   const until = fc.oneof(
@@ -177,5 +177,5 @@ test('a range is live only if every post that can lie in it is', () => {
     const isLive = classes.every((c) => c === 'live');
     expect(isLiveThroughout(own, defaults, { from, to, sinceMs })).toBe(isLive);
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });

@@ -251,7 +251,7 @@ test('what it has dropped and the first has not confirmed is no "no mail", and c
   const idle = await world.member(bob);
   await member.join('team');
   for (let n = 0; n <= 130; n++) await poster.post('team', String(n));
-  for (let confirmed = 0; confirmed < 130; ) {
+  for (let confirmed = 0; confirmed < 130;) {
     const { items } = await member.receive({ waitMs: 20_000 });
     const rest = items.filter((i) => i.text !== '0');
     await Promise.all(rest.map((i) => i.confirm()));

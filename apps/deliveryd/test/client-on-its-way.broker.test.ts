@@ -249,7 +249,7 @@ async function atLimit() {
   const { relay, member, tell } = await scene('direct');
   await member.join('talk');
   for (let n = 0; n < 10; n++) await Promise.all(Array.from({ length: 100 }, () => tell('held')));
-  for (let held = 0; held < 1_000; )
+  for (let held = 0; held < 1_000;)
     held += (await member.receive({ waitMs: SOON_MS })).items.length;
   const ended = new AbortController();
   const first = member.receive({ waitMs: 600_000, signal: ended.signal });

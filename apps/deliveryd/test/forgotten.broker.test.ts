@@ -102,7 +102,7 @@ test('also where the row that was last has been written past the old end', async
   await world.settled(lost);
   await daemon.stop();
   await cutPower();
-  for (let revision = 0; revision <= lost; ) revision = await change();
+  for (let revision = 0; revision <= lost;) revision = await change();
   await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
 });
 

@@ -44,7 +44,7 @@ test('all members of a channel are told, however many they are', async () => {
   await writeRows('delivery-vault', bucket, others);
   const all = async (): Promise<string[]> => {
     const found: string[] = [];
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const args = { channel: 'hall', ...(after === undefined ? {} : { after }) };
       const page: { members: readonly { member: string }[]; next?: string } = await world.ask(
         'members',

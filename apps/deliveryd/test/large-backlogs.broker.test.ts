@@ -26,7 +26,7 @@ test('a thousand that join at once all become members, and what waits for them i
   await expect.poll(entries, { timeout: 60_000 }).toBe(MEMBERS * POSTS);
 
   const told: number[] = [];
-  for (let after: number | string | undefined = 0; after !== undefined; ) {
+  for (let after: number | string | undefined = 0; after !== undefined;) {
     const page: { members: readonly { pending: number }[]; next?: number | string } =
       await world.ask('pending', { after }, PATIENT_MS);
     told.push(...page.members.map((m) => m.pending));

@@ -126,7 +126,7 @@ test('no size makes a post a dead letter of each member: what could not be hande
   for (let less = 0; less < 300; less += 20) await poster.post('team', 'x'.repeat(largest - less));
   await poster.post('team', 'last');
   const at = await world.foreign(m1);
-  for (let text = ''; text !== 'last'; )
+  for (let text = ''; text !== 'last';)
     for (const frame of await at.take(1)) {
       await frame.ack();
       ({ text } = frame);

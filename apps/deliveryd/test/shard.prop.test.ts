@@ -2,7 +2,7 @@ import { DELIVERY_COMMANDS } from '@plane3/endpoint';
 import type { CopyStore, ScannedCopy } from '@plane3/fan-out';
 import { done, type Lifecycle, lifecycleKey, principalId, spaceNames } from '@plane3/protocol';
 import { MEMBER_COMMANDS, OPERATOR_COMMANDS } from '@plane3/space';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limitsOfShard } from '../src/fan-out-part.ts';
 import { makeShard, railOf, SHARDS_MAX } from '../src/shard.ts';
@@ -24,8 +24,8 @@ const request = fc.record({
   ),
 });
 
-test('each request on the class rail is answered by one shard, whatever it says', () => {
-  fc.assert(
+test('each request on the class rail is answered by one shard, whatever it says', async () => {
+  await fc.assert(
     fc.property(request, fc.integer({ min: 2, max: 64 }), (r, count) => {
       const rails = Array.from({ length: count }, (_, i) => railOf(makeShard(i, count, names)));
       expect(new Set(rails.map((rail) => rail.queue)).size).toBe(count);
@@ -34,8 +34,8 @@ test('each request on the class rail is answered by one shard, whatever it says'
   );
 });
 
-test('whatever is about one member is carried out by its shard alone, on any rail', () => {
-  fc.assert(
+test('whatever is about one member is carried out by its shard alone, on any rail', async () => {
+  await fc.assert(
     fc.property(lifecycle, lifecycle, fc.integer({ min: 2, max: 8 }), (who, operator, count) => {
       const member = lifecycleKey(who);
       const shards = Array.from({ length: count }, (_, i) => makeShard(i, count, names));
@@ -55,8 +55,8 @@ test('whatever is about one member is carried out by its shard alone, on any rai
   );
 });
 
-test('every lifecycle of a principal is served by the one shard that answers it', () => {
-  fc.assert(
+test('every lifecycle of a principal is served by the one shard that answers it', async () => {
+  await fc.assert(
     fc.property(lifecycle, lifecycle, fc.integer({ min: 1, max: 64 }), (a, b, count) => {
       const shards = Array.from({ length: count }, (_, i) => makeShard(i, count, names));
       const serving = shards.filter((s) => s.serves(lifecycleKey(a)));

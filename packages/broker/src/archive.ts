@@ -45,7 +45,7 @@ const BLOCK = 512;
 
 function fromTar(gz: Buffer, want: (name: string) => boolean): Buffer | undefined {
   const tar = zlib.gunzipSync(gz, { maxOutputLength: UNPACKED_BYTES_MAX });
-  for (let at = 0; at + BLOCK <= tar.length && tar[at] !== 0; ) {
+  for (let at = 0; at + BLOCK <= tar.length && tar[at] !== 0;) {
     const nameEnd = tar.indexOf(0, at);
     const name = tar.toString('utf8', at, Math.min(nameEnd, at + 100));
     const size = Number.parseInt(tar.toString('ascii', at + 124, at + 136), 8);

@@ -24,7 +24,7 @@ export async function reloadBroker(record: BrokerRecord): Promise<void> {
   );
   await signalProved(record, 'SIGHUP');
   let why = `it did not say so within ${RELOAD_MAX_MS} ms`;
-  for (const endMs = performance.now() + RELOAD_MAX_MS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + RELOAD_MAX_MS; performance.now() < endMs;) {
     const said = await text(createReadStream(logFile, { start })).catch(() => '');
     const lines = logLinesOf(`\n${said}`).map((line) => line.text);
     if (lines.some((line) => line.startsWith(RELOADED))) return;

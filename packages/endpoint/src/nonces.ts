@@ -50,7 +50,7 @@ export class NonceCache {
 
   #lastClaimedMs(digest: number, newest: number): number {
     const forgottenThrough = Math.max(0, this.#claims - this.#max);
-    for (let claim = newest; claim > forgottenThrough; ) {
+    for (let claim = newest; claim > forgottenThrough;) {
       const place = claim % this.#max;
       if (this.#digests[place] === digest) return this.#claimedMs[place] as number;
       claim = this.#older[place] as number;

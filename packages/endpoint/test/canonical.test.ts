@@ -1,5 +1,5 @@
 import { artifactDigest, canonicalBytes } from '@plane3/endpoint';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 const canonical = (x: unknown): string => new TextDecoder().decode(canonicalBytes(x));
@@ -67,8 +67,8 @@ describe('canonical JSON by the vectors of RFC 8785', () => {
         expect(() => canonicalBytes(document), JSON.stringify(document)).toThrow();
   });
 
-  test('the order of keys changes no digest, and what is canonical stays as it is', () => {
-    fc.assert(
+  test('the order of keys changes no digest, and what is canonical stays as it is', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue(), { maxKeys: 6 }), (o) => {
         const turned = Object.fromEntries(Object.entries(o).reverse());
         expect(artifactDigest(turned)).toBe(artifactDigest(o));

@@ -1,5 +1,5 @@
 import { NonceCache } from '@plane3/endpoint';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const AGE_MAX_MS = 10;
@@ -7,8 +7,8 @@ const claims = fc.array(fc.record({ key: fc.nat(12).map(String), laterMs: fc.nat
   minLength: 100,
 });
 
-test('a nonce is refused just while it is young and among the last that were taken', () => {
-  fc.assert(
+test('a nonce is refused just while it is young and among the last that were taken', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 16 }), claims, (max, all) => {
       const cache = new NonceCache(max, AGE_MAX_MS);
       const taken: { key: string; atMs: number }[] = [];

@@ -3,7 +3,7 @@ import { Caller, type EndpointServer, type ServeOptions, serve } from '@plane3/e
 import type { Link } from '@plane3/link';
 import { type Lifecycle, lifecycleKey, replySubject } from '@plane3/protocol';
 import { eventually, liveObjects, type NatsProc, startNats, startRelay } from '@plane3/testkit';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { openTestLink } from './broker.ts';
 import { ALICE, BOB, EPOCH, INSTANCE, nonce, PREFIX, request, subjectOf } from './requests.ts';
@@ -233,7 +233,7 @@ describe('a served endpoint', () => {
         )
         .map((over) => ({ ...request('health', {}), ...over })),
     );
-    const bodies = fc.sample(body, 2_000);
+    const bodies = await fc.sample(body, { numRuns: 2_000 });
     for (const b of bodies) raw.send(subjectOf('health'), b);
     await expect.poll(() => server.stats().counts.received).toBe(bodies.length);
     expect(await (await calling(BOB)).call('health', {})).toMatchObject({ ok: true });

@@ -5,7 +5,7 @@ import {
   NonceCache,
   type Request,
 } from '@plane3/endpoint';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NOW_MS, nonce, request, SETTINGS, subjectOf } from './requests.ts';
 
@@ -45,7 +45,7 @@ const nearly = (which: fc.Arbitrary<string>) =>
         fc.oneof(fc.jsonValue(), fc.constantFrom(1, {}, 'delivery', true)),
         { maxKeys: 2 },
       )
-      .map((over) => bytes(JSON.stringify({ ...good(c), ...over } as Request))),
+      .map((over) => bytes(JSON.stringify({ ...good(c), ...over }))),
   );
 const body = fc.oneof(
   nearly(command),
@@ -89,10 +89,10 @@ const arrivals: fc.Arbitrary<Arrival> = fc.oneof(
   { weight: 1, arbitrary: strange },
 );
 
-test('a thousand generated requests: the judge never throws and only whole ones become calls', () => {
+test('a thousand generated requests: the judge never throws and only whole ones become calls', async () => {
   const nonces = new NonceCache(256);
   const seen: Record<string, number> = {};
-  fc.assert(
+  await fc.assert(
     fc.property(arrivals, (a) => {
       const v = judgeRequest(SETTINGS, nonces, a);
       seen[v.kind] = (seen[v.kind] ?? 0) + 1;
@@ -108,8 +108,8 @@ test('a thousand generated requests: the judge never throws and only whole ones 
   for (const kind of ['call', 'refusal', 'ignore']) expect(seen[kind] ?? 0).toBeGreaterThan(10);
 });
 
-test('the verdict on a request depends on nothing but the request and its nonce', () => {
-  fc.assert(
+test('the verdict on a request depends on nothing but the request and its nonce', async () => {
+  await fc.assert(
     fc.property(arrivals, (a) => {
       const first = judgeRequest(SETTINGS, new NonceCache(), a);
       const second = judgeRequest(SETTINGS, new NonceCache(), a);

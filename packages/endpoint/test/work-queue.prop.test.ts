@@ -1,5 +1,5 @@
 import { type StepAside, WorkQueue } from '@plane3/endpoint';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const LIMITS = { runningMax: 3, waitingMax: 4, perCallerMax: 3, asideMax: 2 };
@@ -22,7 +22,7 @@ test('the queue never exceeds its bounds, starts in order, and loses no place wh
     { maxLength: 40 },
   );
   await fc.assert(
-    fc.asyncProperty(acts, async (list) => {
+    fc.property(acts, async (list) => {
       const queue = new WorkQueue(LIMITS);
       const running: Job[] = [];
       const aside: (Job & { comeBack: () => void })[] = [];

@@ -110,8 +110,4 @@ export interface FanOutStatus {
 }
 
 export type StartRefusal =
-  | 'fence-lost'
-  | 'store-recreated'
-  | 'end-lost'
-  | 'stopped'
-  | 'already-started';
+  'fence-lost' | 'store-recreated' | 'end-lost' | 'stopped' | 'already-started';

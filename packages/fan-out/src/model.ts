@@ -86,13 +86,7 @@ export interface PostInWork extends InWork {
  * - `stopped`: for good, `reason` says why. Only a new start leaves it.
  */
 export type Phase =
-  | 'idle'
-  | 'recovering'
-  | 'running'
-  | 'draining'
-  | 'backing-off'
-  | 'stopping'
-  | 'stopped';
+  'idle' | 'recovering' | 'running' | 'draining' | 'backing-off' | 'stopping' | 'stopped';
 
 export type Trouble =
   | 'requested'
@@ -257,12 +251,7 @@ export interface StartOptions {
 }
 
 export type StoreRefusal =
-  | 'fence-lost'
-  | 'store-full'
-  | 'too-large'
-  | 'permission-denied'
-  | 'missing'
-  | 'rejected';
+  'fence-lost' | 'store-full' | 'too-large' | 'permission-denied' | 'missing' | 'rejected';
 
 export type Answer =
   | { readonly kind: 'stored'; readonly storeSeq: number; readonly duplicate: boolean }

@@ -205,7 +205,7 @@ export class Mesh {
 
   async dead(): Promise<{ seq: string | undefined; reason: string | undefined; bytes: number }[]> {
     const found = [];
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const o = await this.tools.api.nextOf(NAMES.streams.dead, '>', from);
       if (o.kind !== 'done') throw new Error(JSON.stringify(o));
       if (o.value === undefined) return found;

@@ -1,5 +1,5 @@
 import { HEADER } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Answer } from '../src/model.ts';
 import { CopyRuns } from '../src/nats/copy-runs.ts';
@@ -122,7 +122,7 @@ const copyOf = (i: number): CopyToStore => ({
 
 test('whatever comes between, is refused, lost or late: what is told to be stored lies there, once', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 8 }),
       fates,
       fc.uniqueArray(fc.nat(30), { maxLength: 6 }), // there since before a restart
@@ -214,7 +214,7 @@ test.each([0, 2, 4])(
       });
     await Promise.resolve();
     const faults: unknown[] = [];
-    for (let isLeft = true; isLeft; )
+    for (let isLeft = true; isLeft;)
       try {
         isLeft = stream.takeOne();
       } catch (e) {

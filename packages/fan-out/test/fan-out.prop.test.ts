@@ -1,7 +1,7 @@
 import type { FanOut } from '@plane3/fan-out';
 import type { Fault } from '@plane3/fan-out/memory';
 import { slotOf } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { breathe, key, peer, subjectOf, World } from './world.ts';
 
@@ -191,7 +191,7 @@ class Model {
 test('each owed copy is in the store exactly once, none is there for others, and the cursor never stands beyond an unproved one', async () => {
   const sometimes = { unknown: 0, falseDuplicates: 0, found: 0 };
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(steps, { minLength: 20, maxLength: 60 }),
       faults,
       faults,

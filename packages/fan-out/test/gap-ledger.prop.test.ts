@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { type Gap, GapLedger } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
 import { refused } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MERGE_WITHIN_MS, memberKey, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
 import type { Answer } from '../src/model.ts';
@@ -97,7 +97,7 @@ const note = (ledger: GapLedger, channel: string, at: number, member?: string) =
   );
 
 test('a loss that was noted is listed until the member has acknowledged it', async () => {
-  const property = fc.asyncProperty(stepsMax(14), async (steps) => {
+  const property = fc.property(stepsMax(14), async (steps) => {
     const run = new Run();
     await run.play(steps);
     expect(run.silent()).toEqual([]);
@@ -106,7 +106,7 @@ test('a loss that was noted is listed until the member has acknowledged it', asy
 });
 
 test('so it is when a former daemon has stored the same loss late, under a number of its own', async () => {
-  const property = fc.asyncProperty(stepsMax(3), loss, stepsMax(6), async (before, late, after) => {
+  const property = fc.property(stepsMax(3), loss, stepsMax(6), async (before, late, after) => {
     const run = new Run();
     await run.play(before);
     const former = run.ledger;
@@ -120,7 +120,7 @@ test('so it is when a former daemon has stored the same loss late, under a numbe
 
 test('an acknowledgement that is answered holds, whatever became of the tries before it', async () => {
   const isLate = fc.boolean();
-  const property = fc.asyncProperty(
+  const property = fc.property(
     stepsMax(8),
     seq,
     faults,
@@ -143,7 +143,7 @@ test('an acknowledgement that is answered holds, whatever became of the tries be
 });
 
 test('losses in rows that cannot be written are not told again for being acknowledged', async () => {
-  const property = fc.asyncProperty(stepsMax(6), loss, async (steps, last) => {
+  const property = fc.property(stepsMax(6), loss, async (steps, last) => {
     const run = new Run();
     await run.play(steps);
     const { store } = run;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   acknowledge,
@@ -38,8 +38,8 @@ function rowOf(all: readonly ({ passMs: number; width: number } & Omit<Loss, 'to
 }
 
 describe('the row of lost posts', () => {
-  test('every lost post lies in a notice of its kind, and a row stays within its bound', () => {
-    fc.assert(
+  test('every lost post lies in a notice of its kind, and a row stays within its bound', async () => {
+    await fc.assert(
       fc.property(losses, (all) => {
         const row = rowOf(all);
         expect(row.notices.length).toBeLessThanOrEqual(NOTICES_PER_ROW_MAX);
@@ -59,10 +59,10 @@ describe('the row of lost posts', () => {
     );
   });
 
-  test('a member in however many channels has no more notices, and none of its losses is hidden', () => {
+  test('a member in however many channels has no more notices, and none of its losses is hidden', async () => {
     const channel = fc.stringMatching(/^[a-z]{1,8}$/);
     const many = fc.array(fc.record({ ...aLoss, channel }), { minLength: 40, maxLength: 80 });
-    fc.assert(
+    await fc.assert(
       fc.property(many, (all) => {
         const row = rowOf(all.map((l) => ({ ...l, member })));
         expect(row.notices.length).toBeLessThanOrEqual(NOTICES_PER_ROW_MAX);
@@ -80,8 +80,8 @@ describe('the row of lost posts', () => {
     );
   });
 
-  test('numbers are unique and ascend, so that a later notice is never taken for an earlier one', () => {
-    fc.assert(
+  test('numbers are unique and ascend, so that a later notice is never taken for an earlier one', async () => {
+    await fc.assert(
       fc.property(losses, (all) => {
         const numbers = rowOf(all).notices.map((n) => n.number);
         expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b));
@@ -89,8 +89,8 @@ describe('the row of lost posts', () => {
     );
   });
 
-  test('a row survives its own encoding, and nothing else is taken for a row', () => {
-    fc.assert(
+  test('a row survives its own encoding, and nothing else is taken for a row', async () => {
+    await fc.assert(
       fc.property(losses, (all) => {
         expect(decodeGapRow(encodeGapRow(rowOf(all)))).toEqual(rowOf(all));
       }),
@@ -99,9 +99,9 @@ describe('the row of lost posts', () => {
       expect(decodeGapRow(new TextEncoder().encode(text))).toBeUndefined();
   });
 
-  test('an acknowledgement covers exactly what it names, whatever was acknowledged before', () => {
+  test('an acknowledgement covers exactly what it names, whatever was acknowledged before', async () => {
     const sets = fc.array(fc.array(fc.nat({ max: 40 }), { maxLength: 10 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(losses, sets, (all, acks) => {
         const { notices } = rowOf(all);
         const meant = new Set<number>();
@@ -117,8 +117,8 @@ describe('the row of lost posts', () => {
     );
   });
 
-  test('rows that were written apart become one that hides nothing of either', () => {
-    fc.assert(
+  test('rows that were written apart become one that hides nothing of either', async () => {
+    await fc.assert(
       fc.property(losses, losses, (first, second) => {
         const mine = rowOf([...first, ...second]);
         const stored = rowOf(first);

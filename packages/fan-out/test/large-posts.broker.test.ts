@@ -70,7 +70,7 @@ test('posts above the size of a usual pull come all the same, to a run and to a 
   run.close();
 
   const read: number[] = [];
-  for (let fromSeq: number | undefined = 1; fromSeq !== undefined; ) {
+  for (let fromSeq: number | undefined = 1; fromSeq !== undefined;) {
     const page = await posts.read({ channel: 'team', fromSeq, toSeq: sizes.length, postsMax: 256 });
     if (page.kind !== 'done') throw new Error(JSON.stringify(page));
     read.push(...page.value.posts.map((post) => post.body.length));

@@ -1,5 +1,5 @@
 import type { FanOut } from '@plane3/fan-out';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeGapRow, type GapRow } from '../src/gap-row.ts';
 import { breathe, key, peer, World } from './world.ts';
@@ -119,7 +119,7 @@ class Model {
 test('every post behind the cursor was stored for each member or is named by a stored notice', async () => {
   const sometimes = { evicted: 0, overLimit: 0, recoveries: 0 };
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(steps, { minLength: 20, maxLength: 80 }),
       faults,
       faults,

@@ -45,7 +45,7 @@ async function read(sender: string, stream: string, postsMax: number) {
   }
   const got: number[] = [];
   const range = { channel, toSeq: toSeq ?? last, postsMax };
-  for (let fromSeq: number | undefined = first + 1; fromSeq && fromSeq <= range.toSeq; ) {
+  for (let fromSeq: number | undefined = first + 1; fromSeq && fromSeq <= range.toSeq;) {
     const page = await source.read({ ...range, fromSeq });
     if (page.kind !== 'done') return { stream, owed, got: page };
     expect(page.value.evictedThrough).toBe(0);

@@ -104,7 +104,7 @@ export const slot = (seq: number, name: string, generation: number): string =>
 export async function storedCursors(mesh: Mesh): Promise<number[]> {
   const seqs: number[] = [];
   const subject = inboxCursorSubject(NAMES.prefix, 0);
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const o = await mesh.tools.api.nextOf(NAMES.streams.inbox, subject, from);
     if (o.kind !== 'done') throw new Error(JSON.stringify(o));
     if (o.value === undefined) return seqs;

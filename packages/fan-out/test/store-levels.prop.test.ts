@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Admission, READ_EVERY_MS, StoreLevels } from '../src/store-levels.ts';
 
@@ -126,16 +126,16 @@ function play(
   return m;
 }
 
-test('no post or mention is refused that there is room for', () => {
+test('no post or mention is refused that there is room for', async () => {
   const law = (hadRoom: boolean) => expect(hadRoom).toBe(false);
-  fc.assert(
+  await fc.assert(
     fc.property(story, (s) => void play(s, law)),
     RUNS,
   );
 });
 
-test('a member that has room and goes away is not refused for good', () => {
-  fc.assert(
+test('a member that has room and goes away is not refused for good', async () => {
+  await fc.assert(
     fc.property(story, (s) => {
       const m = play(s, () => {});
       const isTakenLater = () => {
@@ -149,9 +149,9 @@ test('a member that has room and goes away is not refused for good', () => {
   );
 });
 
-test('however light a recovery took its entries for, a member grows by an eighth before they are read', () => {
+test('however light a recovery took its entries for, a member grows by an eighth before they are read', async () => {
   const sizes = fc.array(size, { maxLength: 2 * ENTRIES_MAX, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, sizes, (stored, posts) => {
       const m = new Member(stored, 0);
       const bytesMax = Math.max(BYTES_MAX, m.bytes + BYTES_MAX / 8) + HEAVY_BYTES;
@@ -165,9 +165,9 @@ test('however light a recovery took its entries for, a member grows by an eighth
   );
 });
 
-test('counts alone hold the limit, and refuse nothing for entries that left untold', () => {
+test('counts alone hold the limit, and refuse nothing for entries that left untold', async () => {
   const posts = fc.array(size, { maxLength: 40, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { maxLength: 4 }), fc.nat(4), posts, (first, untold, later) => {
       const m = new Member([], 0);
       m.isNeverRead = true;

@@ -1,5 +1,5 @@
 import { shardOf } from '@plane3/lease';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 test('the shard of a key never changes', () => {
@@ -8,8 +8,8 @@ test('the shard of a key never changes', () => {
   expect(shardOf('ä', 1_024)).toBe(550);
 });
 
-test('every key has one shard, and with one shard it is that', () => {
-  fc.assert(
+test('every key has one shard, and with one shard it is that', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.integer({ min: 1, max: 1_024 }), (key, n) => {
       const shard = shardOf(key, n);
       expect(Number.isInteger(shard) && shard >= 0 && shard < n).toBe(true);

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Simulation, type Tally } from './simulation.ts';
 
 const RUNS = 120;
 
-function runs(o: { rivals: number; clockJumps: boolean }): Tally {
+async function runs(o: { rivals: number; clockJumps: boolean }): Promise<Tally> {
   const tally: Tally = {};
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const sim = new Simulation({ seed, ...o, faultyMs: 20_000, calmMs: 15_000 });
       sim.run();
@@ -34,21 +34,21 @@ const HARD = [
   'released',
 ];
 
-test('two rivals: at most one is trusted, no row is stolen, and one serves in the end', () => {
-  const tally = runs({ rivals: 2, clockJumps: false });
+test('two rivals: at most one is trusted, no row is stolen, and one serves in the end', async () => {
+  const tally = await runs({ rivals: 2, clockJumps: false });
   for (const what of HARD) expect(tally[what] ?? 0, what).toBeGreaterThan(0);
   expect(tally['two-trusted']).toBeUndefined();
 });
 
-test('three rivals: at most one is trusted, no row is stolen, and one serves in the end', () => {
-  const tally = runs({ rivals: 3, clockJumps: false });
+test('three rivals: at most one is trusted, no row is stolen, and one serves in the end', async () => {
+  const tally = await runs({ rivals: 3, clockJumps: false });
   for (const what of [...HARD, 'refused-held-and-not-answering'])
     expect(tally[what] ?? 0, what).toBeGreaterThan(0);
   expect(tally['two-trusted']).toBeUndefined();
 });
 
-test('a leaping broker clock: no stale write is stored after one of a newer term', () => {
-  const tally = runs({ rivals: 3, clockJumps: true });
+test('a leaping broker clock: no stale write is stored after one of a newer term', async () => {
+  const tally = await runs({ rivals: 3, clockJumps: true });
   for (const what of [
     'clock-jumped',
     'two-trusted',

@@ -14,8 +14,7 @@ import type { ApiMessage } from './stored-message.ts';
 
 /** The broker's error is kept apart, for calls in which one of its codes is an answer. */
 export type Answer<T> =
-  | Outcome<T, ApiRefusal>
-  | { readonly kind: 'error'; readonly error: ApiError };
+  Outcome<T, ApiRefusal> | { readonly kind: 'error'; readonly error: ApiError };
 
 /**
  * Always this very object. It may be untrue, and the call carried out: a broker that led a stream until its write

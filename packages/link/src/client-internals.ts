@@ -1,23 +1,24 @@
 import { X509Certificate } from 'node:crypto';
-import { createConnection, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate, TLSSocket } from 'node:tls';
+// Not from `nats-core`: in a host with several copies of that, these are the ones that connections use.
 import {
   ConnectionError,
   type ConnectionOptions,
-  type Deferred,
-  type Msg,
-  type NatsConnection,
-  type Server,
-} from '@nats-io/nats-core';
-import {
+  connect,
+  getTransportFactory,
   Kind,
+  type Msg,
   MsgHdrsImpl,
+  type NatsConnection,
   Parser,
   type ParserEvent,
   ProtocolHandler,
+  type Server,
+  type ServerInfo,
   Servers,
-} from '@nats-io/nats-core/internal';
-import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
+  type Transport,
+} from '@nats-io/transport-node';
 import { BROKER_HEADERS } from '@plane3/protocol';
 import { FrameReader } from './frame-reader.ts';
 import { readHeaderLines } from './header-lines.ts';
@@ -41,38 +42,32 @@ interface Internals {
   };
 }
 
-/**
- * The client's `close` does nothing to a dial that was accepted and never greeted: its socket would
- * stay, one more with each dial, and keep a process alive that has nothing else to do.
- */
-const { close } = NodeTransport.prototype;
-NodeTransport.prototype.close = function closeAlways(this: NodeTransport, error?: Error) {
-  if (!this.connected) this.discard();
-  return close.call(this, error);
-};
+type Address = Parameters<Transport['connect']>[0];
+/** What is used here of the client's class of that name. */
+interface NodeTransport extends Transport {
+  readonly options: ConnectionOptions;
+  readonly connected: boolean;
+  /** The socket of a dial or a handshake that is under way. */
+  readonly pending: Socket;
+  socket: Socket;
+  /** The greeting that is parsed once TLS stands, and all that has been read. */
+  infoLine: Uint8Array;
+  yields: Uint8Array[];
+  dial(to: Address): Promise<Socket>;
+  peekInfo(): Promise<ServerInfo>;
+  startTLS(): Promise<Socket>;
+  tlsFirst(to: Address): Promise<Socket>;
+}
 
-/**
- * The client takes each dial that the broker refuses for another loss, and waits once more for the
- * reconnect that is under way: 3 KB a dial, for as long as a revoked credential is tried.
- */
-const { disconnected } = ProtocolHandler.prototype;
-ProtocolHandler.prototype.disconnected = function disconnectedOnce(this: ProtocolHandler, error) {
-  const isReconnecting = this.connectedOnce && this.connectPromise !== null;
-  return isReconnecting ? Promise.resolve() : disconnected.call(this, error);
-};
+/** That class is not exported. A connect names its maker, also one whose options are refused before any dial. */
+function transportPrototype(): NodeTransport {
+  connect({ servers: ['not-with-a-port.invalid'], port: 1 }).catch(() => {});
+  return Object.getPrototypeOf(getTransportFactory()?.factory?.());
+}
+const transports = transportPrototype();
 
 const handlerOf = (nc: NatsConnection): ProtocolHandler =>
   (nc as unknown as { protocol: ProtocolHandler }).protocol;
-
-/** A redial that is closed behind the greeting would end only by its time limit. */
-const handler = ProtocolHandler.prototype as unknown as { prepare(): Deferred<void> };
-const { prepare } = handler;
-handler.prepare = function prepareForClose(this: ProtocolHandler) {
-  const pong = prepare.call(this);
-  if (this.connectedOnce)
-    void this.transport.closed().then(() => pong.reject(new ConnectionError('the dial has ended')));
-  return pong;
-};
 
 /** The client times the pause between two dials by the wall clock: set back an hour, it would dial an hour later. */
 const { selectServer } = Servers.prototype;
@@ -95,12 +90,11 @@ const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
 const GREETING_BYTES_MAX = 64 << 10;
 
 /**
- * The client believes such a greeting. With a `tls_available` that is truthy and not `true` it sends its
- * credential in clear. It dials its addresses, does without headers on its word, and parses what stands
- * behind it as if that had come within TLS. So it gets one line of our making.
+ * The client reads such a greeting without end, and believes it: it does without headers on its word.
+ * So it gets one line of our making.
  */
-const { peekInfo } = NodeTransport.prototype;
-NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
+const { peekInfo } = transports;
+transports.peekInfo = function peekWarily(this: NodeTransport) {
   if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
   const { socket } = this;
   socket.on('data', () => {
@@ -110,15 +104,15 @@ NodeTransport.prototype.peekInfo = function peekWarily(this: NodeTransport) {
     socket.destroy();
   });
   return peekInfo.call(this).then((said) => {
-    // Nobody listens while the client reads the authority's file: a reset would end the process.
-    socket.on('error', () => {});
+    socket.on('error', () => {}); // nobody else listens until TLS begins: a reset would end the process
     const areTexts = [said.nonce ?? '', said.version].every((x) => typeof x === 'string');
     if (socket.destroyed || !areTexts || !/^\d+\.\d+\.\d+/.test(said.version))
       throw new ConnectionError('the greeting is not that of a broker');
     // Without either the client refuses by itself.
     const isOffered = Boolean(said.tls_required || said.tls_available);
     const info = { ...said, tls_required: isOffered, headers: true, connect_urls: [] };
-    this.yields = [Buffer.from(`INFO ${JSON.stringify(info)}\r\n`)];
+    this.infoLine = Buffer.from(`INFO ${JSON.stringify(info)}\r\n`);
+    this.yields = [this.infoLine];
     return info;
   });
 };
@@ -137,9 +131,8 @@ export function dialOnWhenRefused(nc: NatsConnection): void {
   handlerOf(nc).options.ignoreAuthErrorAbort = true;
 }
 
-/** Over an open socket the client names no host for an address, and node:tls then checks for `localhost`. */
-const { connect } = NodeTransport.prototype;
-NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to, options) {
+const { connect: connectTransport } = transports;
+transports.connect = function connectNamed(this: NodeTransport, to, options) {
   // It checks an address that a broker has named for that broker's name. The certificate may be for the address.
   const orAddress = (name: string, cert: PeerCertificate) =>
     checkServerIdentity(name, cert) && checkServerIdentity(to.hostname, cert);
@@ -149,43 +142,27 @@ NodeTransport.prototype.connect = function connectNamed(this: NodeTransport, to,
     ...(isGuessed && { checkServerIdentity: orAddress }),
     ...options.tls,
   };
-  const connecting = connect.call(this, to, options.tls ? { ...options, tls } : options);
+  const connecting = connectTransport.call(this, to, options.tls ? { ...options, tls } : options);
   connecting.catch((e: unknown) => dialWatchers.get(options)?.(e));
   return connecting;
 };
 
-/**
- * The TCP socket of each dial, also under TLS. The client has none to discard until the handshake is
- * through: that of TCP, which takes minutes where packets are dropped, or with TLS first that one,
- * which may never end.
- */
+/** The TCP socket of each dial, also under TLS: only that one can be reset. */
 const sockets = new WeakMap<object, Socket>();
-NodeTransport.prototype.dial = function dialKept(this: NodeTransport, { hostname, port }) {
-  return new Promise((ok, fail) => {
-    const socket = createConnection(port, hostname, () => ok(socket));
-    sockets.set(this, socket.setNoDelay(true).on('error', fail));
-  });
+const { dial } = transports;
+transports.dial = function dialKept(this: NodeTransport, to) {
+  const dialling = dial.call(this, to);
+  sockets.set(this, this.pending);
+  return dialling;
 };
-NodeTransport.prototype.tlsFirst = async function tlsOverKept(this: NodeTransport, to) {
+transports.tlsFirst = async function tlsOverKept(this: NodeTransport, to) {
   this.socket = await this.dial(to);
   return this.startTLS();
 };
-const { discard, loadClientCerts } = NodeTransport.prototype;
-NodeTransport.prototype.loadClientCerts = async function loadUnlessOver(this: NodeTransport) {
-  const tls = await loadClientCerts.call(this);
-  if (this.done || this.socket.destroyed) throw new ConnectionError('the dial has ended');
-  return tls;
-};
-NodeTransport.prototype.discard = function discardKept(this: NodeTransport) {
-  if (this.socket === undefined)
-    sockets.get(this)?.destroy(new ConnectionError('the dial was given up'));
-  discard.call(this);
-};
 
 /**
- * The client gives a connection up only once all that it has written is with the kernel. Where packets
- * are dropped under load, that is when TCP gives up, a quarter of an hour later. And the kernel goes on
- * sending what it has, behind what the next connection says. A reset ends both.
+ * Of a connection that the client gives up the kernel goes on sending what it has, behind what the next
+ * connection says. A reset ends that.
  */
 ProtocolHandler.prototype.disconnect = function disconnectByReset(this: ProtocolHandler) {
   this.dispatchStatus({ type: 'staleConnection' });

@@ -14,14 +14,9 @@ const KIND = { kty: 'OKP', crv: 'Ed25519' };
 
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('base64url');
 
-/**
- * Node 20 takes 1 ms to read DER and a tenth of that for a JWK, whose public half it does not look at.
- * Later ones read DER as fast, and Node 26 refuses a JWK without that half.
- */
+/** Not as a JWK: that must hold the public half too. */
 export const privateKeyOf = (seed: Uint8Array): KeyObject =>
-  process.version.startsWith('v20.')
-    ? createPrivateKey({ key: { ...KIND, d: textOf(seed), x: '' }, format: 'jwk' })
-    : createPrivateKey({ key: Buffer.concat([PRIVATE_HEAD, seed]), format: 'der', type: 'pkcs8' });
+  createPrivateKey({ key: Buffer.concat([PRIVATE_HEAD, seed]), format: 'der', type: 'pkcs8' });
 
 const publicKeyOf = (key: Uint8Array): KeyObject =>
   createPublicKey({ key: { ...KIND, x: textOf(key) }, format: 'jwk' });

@@ -58,7 +58,7 @@ async function oneByOne<R extends string>(
 ): Promise<Outcome<BatchRead, R>> {
   const messages: StoredMessage[] = [];
   let nextSeq = fromSeq;
-  for (let bytes = 0; bytes < bytesMax && messages.length < Math.min(batchMax, QUESTIONS_MAX); ) {
+  for (let bytes = 0; bytes < bytesMax && messages.length < Math.min(batchMax, QUESTIONS_MAX);) {
     const next = await nextOf(nextSeq);
     if (next.kind !== 'done') return next;
     if (next.value === undefined) return done({ messages, complete: true });

@@ -37,12 +37,7 @@ const SWEEP_EVERY_MS = 100;
  * others leave it open.
  */
 export type ReplyFailure =
-  | 'timeout'
-  | 'disconnected'
-  | 'closed'
-  | 'inbox-denied'
-  | 'not-sent'
-  | 'denied';
+  'timeout' | 'disconnected' | 'closed' | 'inbox-denied' | 'not-sent' | 'denied';
 
 /** Whoever waits for answers. `token` is what it gave with the request: no closure per request. */
 export interface ReplySink<Token> {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '@plane3/testkit';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { apiCall } from './support/links.ts';
 import { deleteConsumers, put, remove, type ViewWorld, viewWorld } from './support/view-world.ts';
@@ -164,7 +164,7 @@ async function walk(steps: readonly Step[]): Promise<void> {
 test('whatever happens it ends equal, and is never current behind an old change', async () => {
   const steps = fc.array(step, { minLength: 12, maxLength: 14 });
   // Four walks at once, each with a broker of its own: they mostly wait.
-  const walks = fc.asyncProperty(fc.tuple(steps, steps, steps, steps), async (four) => {
+  const walks = fc.property(fc.tuple(steps, steps, steps, steps), async (four) => {
     await Promise.all(four.map(walk));
   });
   await fc.assert(walks, { numRuns: 1, endOnFailure: true });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameReader } from '../src/frame-reader.ts';
 
@@ -30,10 +30,10 @@ const message = fc.record({
   data: madeOf('a', '\r\n', 'MSG b 1 0\r\n\r\n'),
 });
 
-test('however the bytes are cut and whatever a subject holds, a message comes to its own subscription or to none', () => {
+test('however the bytes are cut and whatever a subject holds, a message comes to its own subscription or to none', async () => {
   const frames = fc.array(fc.oneof(message, fc.constantFrom('PING\r\n', "-ERR 'a b'\r\n")));
   const cuts = fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 60, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, cuts, (all, at) => {
       const written = all.map((f) => {
         if (typeof f === 'string') return f;

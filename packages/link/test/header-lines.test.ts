@@ -1,6 +1,6 @@
 import { headers } from '@nats-io/nats-core';
 import { MsgHdrsImpl } from '@nats-io/nats-core/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import '../src/client-internals.ts';
 import { readHeaderLines } from '../src/header-lines.ts';
@@ -8,11 +8,11 @@ import { readHeaderLines } from '../src/header-lines.ts';
 const blockOf = (lines: readonly string[], status = 'NATS/1.0'): Buffer =>
   Buffer.from([status, ...lines, '', ''].join('\r\n'));
 
-test('what the client writes is read as it was', () => {
+test('what the client writes is read as it was', async () => {
   const name = fc.constantFrom('A', 'a', 'Nats-Msg-Id', '__proto__', '~');
   const value = fc.string({ unit: fc.constantFrom('x', ' ', ':', 'ü', '\u2028'), maxLength: 30 });
   const pairs = fc.array(fc.tuple(name, value), { minLength: 1, maxLength: 128, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, fc.boolean(), (all, isStatus) => {
       const written = (isStatus ? headers(409, 'Consumer Deleted') : headers()) as MsgHdrsImpl;
       for (const [k, v] of all) written.append(k, v);
@@ -37,9 +37,9 @@ test.each(['no colon', ': no name', 'a b: c', 'ü: c', 'a: b\nc: d', 'a: b\rc'])
   },
 );
 
-test('whatever a sender has written, what the broker adds behind it is read', () => {
+test('whatever a sender has written, what the broker adds behind it is read', async () => {
   const piece = fc.constantFrom('\r\n', '\r', '\n', 'a:', ' ', '\xff', '1', '\r\n'.repeat(200));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { size: 'large' }), (pieces) => {
       const block = Buffer.from(`NATS/1.0${pieces.join('')}\r\nNats-Stream: S\r\n\r\n`, 'latin1');
       expect(MsgHdrsImpl.decode(block).last('Nats-Stream')).toBe('S');

@@ -1,5 +1,5 @@
 import { done, unknown } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { leaderBatch, QUESTIONS_MAX } from '../src/leader-batch.ts';
 import { fromApi, type StoredMessage } from '../src/stored-message.ts';
@@ -37,9 +37,9 @@ async function read(leader: number[], replica: number[], asked: Asked, unanswere
   return { batch, outcome, questions };
 }
 
-test('whatever a replica has or lacks, a batch is the beginning of what the leader has', () =>
-  fc.assert(
-    fc.asyncProperty(seqs, seqs, asking, async (leader, replica, asked) => {
+test('whatever a replica has or lacks, a batch is the beginning of what the leader has', async () =>
+  await fc.assert(
+    fc.property(seqs, seqs, asking, async (leader, replica, asked) => {
       const { batch, outcome, questions } = await read(leader, replica, asked);
       if (outcome.kind !== 'done') throw new Error(outcome.kind);
       const { messages } = outcome.value;
@@ -55,9 +55,9 @@ test('whatever a replica has or lacks, a batch is the beginning of what the lead
     }),
   ));
 
-test('a replica that agrees costs one question a message, and its end stands', () =>
-  fc.assert(
-    fc.asyncProperty(seqs, asking, async (both, asked) => {
+test('a replica that agrees costs one question a message, and its end stands', async () =>
+  await fc.assert(
+    fc.property(seqs, asking, async (both, asked) => {
       const { batch, outcome, questions } = await read(both, both, asked);
       expect(outcome).toMatchObject({ value: { complete: batch.complete } });
       expect(questions.all).toBe(batch.messages.length);

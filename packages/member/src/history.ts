@@ -248,7 +248,7 @@ export class HistoryReader {
     let more = false;
     const isShort = (): boolean => found < count && seq < upTo;
     let foreign = false;
-    for (let most = 1; isShort(); ) {
+    for (let most = 1; isShort();) {
       const batch = Math.min(most, count - found);
       const beganMs = performance.now();
       const bound = batch > 1 ? { bytesMax: PULL_BYTES } : {};

@@ -248,7 +248,7 @@ export class Looks {
     // Those that the host has answered for take no room.
     let batch = room + Math.min(this.#direct.repeats, this.#p.acks.due.length);
     // Nor do stuck ones, which the broker repeats before all that is new.
-    for (const untilMs = performance.now() + NO_NEWS_MAX_MS; ; ) {
+    for (const untilMs = performance.now() + NO_NEWS_MAX_MS; ;) {
       const before = this.#p.stuckCame();
       const asked = await this.#direct.now(batch);
       batch = this.#p.stuckCame() - before;

@@ -5,11 +5,7 @@ import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@pl
 
 /** `not-served`: messages wait, and none is for this pull: earlier ones stand, or the consumer has given out all that it may. */
 export type PullRefusal =
-  | 'binding-lost'
-  | 'permission-denied'
-  | 'offline'
-  | 'too-large'
-  | 'not-served';
+  'binding-lost' | 'permission-denied' | 'offline' | 'too-large' | 'not-served';
 
 /** The broker answers every pull; beyond its expiry, or its next heartbeat, and this, counted from its last message, nobody can say. */
 const PULL_GRACE_MS = 2_000;

@@ -277,7 +277,7 @@ export class Receiver {
     const untilMs = performance.now() + CATCH_UP_MAX_MS;
     const isWorthIt = (): boolean =>
       mailbox.ahead > 0 && attachment.mode !== 'none' && performance.now() < untilMs;
-    for (let vain = 0; isWorthIt(); ) {
+    for (let vain = 0; isWorthIt();) {
       const { ahead } = mailbox;
       const look = this.#looks.forPosts(Math.min(ahead, WINDOW));
       if ((await within(untilMs - performance.now(), look))?.answered !== true) return;

@@ -8,7 +8,7 @@ import {
   refuseSeen,
   type Seen,
 } from '@plane3/member';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LIVE_LATE_MS } from '../src/post-key.ts';
 
@@ -99,8 +99,8 @@ function play(list: readonly Act[]): Run {
 }
 
 describe('one post, one surfacing', () => {
-  test('a copy is acknowledged only after the host confirmed that very post', () => {
-    fc.assert(
+  test('a copy is acknowledged only after the host confirmed that very post', async () => {
+    await fc.assert(
       fc.property(acts, (list) => {
         const run = play(list);
         for (const [token, key] of run.acked) {
@@ -111,8 +111,8 @@ describe('one post, one surfacing', () => {
     );
   });
 
-  test('a post surfaces once, and once more only for a copy that was handed over again', () => {
-    fc.assert(
+  test('a post surfaces once, and once more only for a copy that was handed over again', async () => {
+    await fc.assert(
       fc.property(acts, (list) => {
         const first = new Set<string>();
         for (const s of play(list).surfacings) {
@@ -215,12 +215,12 @@ describe('one post, one surfacing', () => {
 });
 
 describe('posts without an id', () => {
-  test('are neither merged nor doubled, in any order of their live and durable copies', () => {
+  test('are neither merged nor doubled, in any order of their live and durable copies', async () => {
     const copies = fc.array(
       fc.record({ path: fc.constantFrom('live', 'durable'), content: fc.constantFrom('a', 'b') }),
       { maxLength: 24 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(copies, (list) => {
         const keys = new PostKeys();
         const dedup = new Dedup();
@@ -247,9 +247,9 @@ describe('posts without an id', () => {
     );
   });
 
-  test('that follow each other get a key each, whichever copies of earlier ones never came', () => {
+  test('that follow each other get a key each, whichever copies of earlier ones never came', async () => {
     const posts = fc.array(fc.constantFrom('both', 'overtaken', 'live', 'durable', 'history'));
-    fc.assert(
+    await fc.assert(
       fc.property(posts, (list) => {
         const keys = new PostKeys();
         const had = new Set<string>();

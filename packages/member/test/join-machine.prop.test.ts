@@ -10,7 +10,7 @@ import {
   retryAfterMs,
   stepJoin,
 } from '@plane3/member';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 const reason = { code: 'unavailable', text: 'nobody serves the endpoint' };
@@ -248,7 +248,7 @@ function answers(s: JoinState, pick: number): JoinEvent | undefined {
   return list?.[pick % list.length];
 }
 
-test('whatever happens: one request at a time, no membership before the live subscription, no claim beyond what holds', () => {
+test('whatever happens: one request at a time, no membership before the live subscription, no claim beyond what holds', async () => {
   const weighted = <T>(...of: readonly (readonly [number, T])[]) =>
     fc.oneof(...of.map(([weight, x]) => ({ weight, arbitrary: fc.constant(x) })));
   const what = weighted(
@@ -262,7 +262,7 @@ test('whatever happens: one request at a time, no membership before the live sub
   const pick = weighted([4, 0], [1, 1], [1, 2]);
   const moves = fc.array(fc.record({ what, pick }), { maxLength: 60, size: 'max' });
   let durable = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(moves, (list) => {
       const s = initialJoin('team');
       let frontier: number | undefined;

@@ -1,5 +1,5 @@
 import { done, unknown } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Backlog } from '../src/backlog.ts';
 import type { DirectCopy, DurableCopy, LiveCopy } from '../src/copies.ts';
@@ -12,12 +12,12 @@ import { Retries } from '../src/retries.ts';
 import { continuationOf, cut, digestOf, parseContinuation } from '../src/slices.ts';
 
 describe('slices', () => {
-  test('are no larger than asked, end between characters, and together are the whole', () => {
-    fc.assert(
+  test('are no larger than asked, end between characters, and together are the whole', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 4, max: 40 }), (text, max) => {
         const json = Buffer.from(JSON.stringify(text));
         let whole = '';
-        for (let at: number | undefined = 0; at !== undefined; ) {
+        for (let at: number | undefined = 0; at !== undefined;) {
           const piece = cut(json, at, max);
           expect(piece).toMatchObject({ at, of: json.length });
           expect(Buffer.byteLength(piece.json)).toBeLessThanOrEqual(max);
@@ -47,8 +47,8 @@ describe('a read', () => {
   };
   const sizes = fc.array(fc.integer({ min: 1, max: 120 }), { maxLength: 12 });
 
-  test('is bounded, begins with a direct message, and leaves room to the others', () => {
-    fc.assert(
+  test('is bounded, begins with a direct message, and leaves room to the others', async () => {
+    await fc.assert(
       fc.property(sizes, sizes, fc.integer({ min: 1, max: 20 }), (direct, owed, entries) => {
         const box = new Mailbox();
         direct.forEach((bytes, n) => void put(box, 'direct', n, bytes));
@@ -136,9 +136,9 @@ describe('a read', () => {
     expect(ids.map((id) => id?.at(-1)).join('')).toBe('012345');
   });
 
-  test('keeps that order whenever a handler puts back what it has not begun', () => {
+  test('keeps that order whenever a handler puts back what it has not begun', async () => {
     const step = fc.constantFrom('post', 'take', 'put back', 'known as live');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 12, maxLength: 30 }), (steps) => {
         let isLive = false;
         const box = new Mailbox({ isLive: () => isLive, comesAgain: () => false });
@@ -460,6 +460,6 @@ describe('losses', () => {
         expect(told.some((n) => n.from <= seq && seq <= n.to)).toBe(true);
       expect(open).toEqual([]);
     };
-    await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 20 }), play), { numRuns: 1_000 });
+    await fc.assert(fc.property(fc.array(step, { maxLength: 20 }), play), { numRuns: 1_000 });
   });
 });

@@ -9,7 +9,7 @@ import {
 } from '@plane3/observer-check';
 import { MemorySecrets } from '@plane3/observer-check/memory';
 import { checkObserver, jwtDecoder } from '@plane3/observer-check/nats';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { evictorCreds, newAccount, observerCreds } from './credentials.ts';
 
@@ -62,7 +62,7 @@ const damaged = (c: CredentialClaims, damages: readonly Damage[]): fc.Arbitrary<
     );
 const found = (read: SecretRead): Found => ({ read, where: 'x' });
 
-test('no combination of damaged inputs is accepted', () => {
+test('no combination of damaged inputs is accepted', async () => {
   const anyEvictor = fc.oneof(
     damaged(EVICTOR, evictorDamages),
     fc.constant<SecretRead>(of(EVICTOR)),
@@ -70,7 +70,7 @@ test('no combination of damaged inputs is accepted', () => {
   );
   const badObserver = fc.tuple(damaged(OBSERVER, observerDamages), anyEvictor);
   const badEvictor = fc.tuple(fc.constant(of(OBSERVER)), damaged(EVICTOR, evictorDamages));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(badObserver, badEvictor), ([observer, evictor]) => {
       expect(check(found(observer), found(evictor), q).ok).toBe(false);
     }),
@@ -97,7 +97,7 @@ test('no damaged byte of a credentials file is accepted as an observer of ours',
   const to = text.indexOf('\n', from);
   const payloadTo = text.lastIndexOf('.', to);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: from, max: payloadTo - 1 }),
       fc.constantFrom('A', 'z', '0', '-', '.', '\n'),
       async (i, c) => {
@@ -112,7 +112,7 @@ test('no damaged byte of a credentials file is accepted as an observer of ours',
 
 test('whatever bytes a store holds, the answer is a refusal and never a throw', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), fc.boolean(), async (bytes, asEvictor) => {
+    fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), async (bytes, asEvictor) => {
       const system = newAccount();
       const secrets = new MemorySecrets({
         [asEvictor ? 'connection-evictor' : 'membership-observer']: bytes,

@@ -5,7 +5,7 @@ import {
   principalLiveness,
 } from '@plane3/observer-check';
 import { done, refused, unknown } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 const X = { owner: 'local', actor: 'x' };
@@ -47,7 +47,7 @@ describe('whoever is connected all the time is never called gone', () => {
       { maxLength: 40 },
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 60 }),
         fc.nat(59),
         fc.integer({ min: 2, max: 9 }),

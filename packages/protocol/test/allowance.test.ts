@@ -1,5 +1,5 @@
 import { Allowance } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const AMOUNT_PER_S = 10;
@@ -8,8 +8,8 @@ const asks = fc.array(
   { size: 'medium' },
 );
 
-test('a sender is refused exactly when it has itself had all of this second', () => {
-  fc.assert(
+test('a sender is refused exactly when it has itself had all of this second', async () => {
+  await fc.assert(
     fc.property(asks, (all) => {
       const allowance = new Allowance(AMOUNT_PER_S);
       const had = new Map<string, number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Lifecycle, Principal } from '../src/index.ts';
 
 /** Values that the wire contract allows, and texts that come near to them. */

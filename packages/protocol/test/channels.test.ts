@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   anyCovers,
@@ -55,8 +55,8 @@ const segment = fc.constantFrom('a', 'b', 'team', '*', '>', '', 'A');
 const dotted = fc.array(segment, { minLength: 1, maxLength: 5 }).map((s) => s.join('.'));
 
 describe('covering', () => {
-  it('agrees with the reference for every pair of pattern and channel', () => {
-    fc.assert(
+  it('agrees with the reference for every pair of pattern and channel', async () => {
+    await fc.assert(
       fc.property(dotted, dotted, (pattern, channel) => {
         expect(covers(pattern, channel)).toBe(reference(pattern, channel));
       }),
@@ -64,7 +64,7 @@ describe('covering', () => {
     );
   });
 
-  it('agrees with the reference where the pattern was made from the channel', () => {
+  it('agrees with the reference where the pattern was made from the channel', async () => {
     const pair = fc
       .array(fc.tuple(fc.constantFrom('a', 'b', 'team'), fc.boolean()), {
         minLength: 1,
@@ -79,7 +79,7 @@ describe('covering', () => {
         ].join('.'),
         covered: open ? cut < s.length : cut === s.length,
       }));
-    fc.assert(
+    await fc.assert(
       fc.property(pair, ({ pattern, channel, covered }) => {
         expect(covers(pattern, channel)).toBe(covered);
         expect(reference(pattern, channel)).toBe(covered);
@@ -87,9 +87,9 @@ describe('covering', () => {
     );
   });
 
-  it('a list covers what any of its patterns covers; the empty list covers nothing', () => {
+  it('a list covers what any of its patterns covers; the empty list covers nothing', async () => {
     expect(anyCovers([], 'team')).toBe(false);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(dotted, { maxLength: 4 }), dotted, (patterns, channel) => {
         expect(anyCovers(patterns, channel)).toBe(patterns.some((p) => reference(p, channel)));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type EntryRef,
@@ -22,19 +22,19 @@ const ref: fc.Arbitrary<EntryRef> = fc.record({
 const MEMBER = `local.bob.${'b'.repeat(26)}`;
 
 describe('the id of an entry', () => {
-  it('is incarnation, sequence, member and generation, and is read back whole', () => {
+  it('is incarnation, sequence, member and generation, and is read back whole', async () => {
     expect(
       entryId({ member: MEMBER, incarnation: 'k1', seq: 7, generation: MENTION_GENERATION }),
     ).toBe(`k1.7.${MEMBER}.0`);
-    fc.assert(
+    await fc.assert(
       fc.property(ref, (e) => {
         expect(parseEntryId(entryId(e))).toEqual(e);
       }),
     );
   });
 
-  it('tells apart what differs in anything; the slot ignores the generation', () => {
-    fc.assert(
+  it('tells apart what differs in anything; the slot ignores the generation', async () => {
+    await fc.assert(
       fc.property(ref, ref, (a, b) => {
         const same = JSON.stringify(a) === JSON.stringify(b);
         expect(entryId(a) === entryId(b)).toBe(same);
@@ -81,11 +81,11 @@ describe('the time of a stream', () => {
     expect(streamIncarnation(text)).toBe(ns.toString(36));
   });
 
-  it('keeps each of zero to nine decimals, in every offset', () => {
+  it('keeps each of zero to nine decimals, in every offset', async () => {
     const time = fc.integer({ min: 0, max: 4_102_444_800 }); // seconds, until 2100
     const offsetMinutes = fc.integer({ min: -14 * 60, max: 14 * 60 });
     const decimals = fc.string({ unit: fc.constantFrom(...'0123456789'), maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(time, offsetMinutes, decimals, (seconds, offset, d) => {
         const local = new Date((seconds + offset * 60) * 1_000);
         fc.pre(local.getTime() >= 0);

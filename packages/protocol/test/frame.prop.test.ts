@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chatSubject, decodeFrame, encodeFrame, JSON_DEPTH_MAX, judgePost } from '../src/index.ts';
 import { channel, json, messageOf, PREFIX, principal } from './arbitraries.ts';
@@ -12,8 +12,8 @@ const whole = fc
   );
 
 describe('the hand-over frame (wire contract section 5)', () => {
-  it('is exactly version, channel and the very bytes of the sender', () => {
-    fc.assert(
+  it('is exactly version, channel and the very bytes of the sender', async () => {
+    await fc.assert(
       fc.property(whole, ({ channel: ch, text }) => {
         const frame = new TextDecoder().decode(encodeFrame(ch, bytes(text)));
         expect(frame).toBe(`{"version":1,"channel":"${ch}","msg":${text}}`);
@@ -21,8 +21,8 @@ describe('the hand-over frame (wire contract section 5)', () => {
     );
   });
 
-  it('gives back the whole message, unknown fields included', () => {
-    fc.assert(
+  it('gives back the whole message, unknown fields included', async () => {
+    await fc.assert(
       fc.property(whole, ({ channel: ch, text }) => {
         const frame = decodeFrame(encodeFrame(ch, bytes(text)));
         expect(frame).toMatchObject({ version: 1, channel: ch });
@@ -32,9 +32,9 @@ describe('the hand-over frame (wire contract section 5)', () => {
     );
   });
 
-  it('can be read for every body that is judged a post, and only for those', () => {
+  it('can be read for every body that is judged a post, and only for those', async () => {
     const odd = fc.constantFrom('', '\ufeff', ' ', '\n', '[', '}', ',1', '//');
-    fc.assert(
+    await fc.assert(
       fc.property(whole, odd, odd, (w, before, after) => {
         const body = bytes(`${before}${w.text}${after}`);
         const verdict = judgePost(PREFIX, chatSubject(PREFIX, w.from, w.channel), body, []);
@@ -74,8 +74,8 @@ describe('the hand-over frame (wire contract section 5)', () => {
       expect(decodeFrame(bytes(bad)), bad).toBeUndefined();
   });
 
-  it('never throws, whatever the body', () => {
-    fc.assert(
+  it('never throws, whatever the body', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.uint8Array(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   isActor,
@@ -67,8 +67,8 @@ describe('identity (wire contract section 1)', () => {
     expect(lifecycleDash(l)).toBe(`${A}-alice-${UID}`);
   });
 
-  it('reads back every principal and lifecycle that it wrote, and none that was damaged', () => {
-    fc.assert(
+  it('reads back every principal and lifecycle that it wrote, and none that was damaged', async () => {
+    await fc.assert(
       fc.property(principal, lifecycle, (p, l) => {
         expect(parsePrincipal(principalId(p))).toEqual(p);
         expect(parseLifecycle(lifecycleKey(l))).toEqual(l);
@@ -76,7 +76,7 @@ describe('identity (wire contract section 1)', () => {
         expect(parseLifecycle(principalId(l))).toBeUndefined();
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         lifecycle.chain((l) => damage(lifecycleKey(l))),
         (text) => {
@@ -96,9 +96,9 @@ describe('identity (wire contract section 1)', () => {
 });
 
 describe('the name of a space', () => {
-  it('becomes a routing token of the same length in UTF-16 that needs no quoting', () => {
+  it('becomes a routing token of the same length in UTF-16 that needs no quoting', async () => {
     expect(spaceToken('My Space.2')).toBe('My_Space_2');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', minLength: 1 }), (s) => {
         expect(spaceToken(s)).toMatch(/^[A-Za-z0-9_-]+$/);
         expect(spaceToken(spaceToken(s))).toBe(spaceToken(s));
@@ -106,17 +106,17 @@ describe('the name of a space', () => {
     );
   });
 
-  it('has a file key of its own, also beside one that differs only in letter case', () => {
+  it('has a file key of its own, also beside one that differs only in letter case', async () => {
     expect(spaceFileKey('main')).toBe('6d61696e');
     expect(spaceFileKey('Main')).toBe('4d61696e');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (s) => {
         expect(Buffer.from(spaceFileKey(s), 'hex').toString('utf8')).toBe(s);
       }),
     );
   });
 
-  it('is printable, without blanks at the ends, and short enough for a file name', () => {
+  it('is printable, without blanks at the ends, and short enough for a file name', async () => {
     for (const s of ['main', 'a', 'My space 2', 'größe', '部屋', '🚀 base', 'x'.repeat(64)])
       expect(isSpaceName(s), s).toBe(true);
     const bad = [
@@ -133,7 +133,7 @@ describe('the name of a space', () => {
     ];
     for (const s of [...bad, '部'.repeat(64)])
       expect(isSpaceName(s), JSON.stringify(s)).toBe(false);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 70 }), (s) => {
         if (isSpaceName(s))
           expect(`delivery.${spaceFileKey(s)}.log.stderr`.length).toBeLessThan(256);

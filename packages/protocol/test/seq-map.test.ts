@@ -1,7 +1,7 @@
 import { GCProfiler, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { SeqMap, SeqSet } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 /** Near ones, ones that differ only beyond 32 bits, and the numbers of direct copies. */
@@ -15,8 +15,8 @@ const act = fc.record({
   count: fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 200 })),
 });
 
-test('whatever is done to it, also in the middle of a loop, it answers as a Map does', () => {
-  fc.assert(
+test('whatever is done to it, also in the middle of a loop, it answers as a Map does', async () => {
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 120, size: 'max' }), (acts) => {
       const [mine, map] = [new SeqMap<number>(), new Map<number, number>()];
       let loops = [mine.keys(), map.keys()] as const;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   anycastSubject,
@@ -124,8 +124,8 @@ const KINDS: readonly Kind<unknown>[] = [
 ];
 
 describe.each(KINDS)('the subject of a $name', ({ values, write, parse }) => {
-  it('is read back as it was written, within the bound of a subject', () => {
-    fc.assert(
+  it('is read back as it was written, within the bound of a subject', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const subject = write(value);
         expect(parse(subject)).toEqual(value);
@@ -134,8 +134,8 @@ describe.each(KINDS)('the subject of a $name', ({ values, write, parse }) => {
     );
   });
 
-  it('is never read from a damaged one as something else than what stands there', () => {
-    fc.assert(
+  it('is never read from a damaged one as something else than what stands there', async () => {
+    await fc.assert(
       fc.property(
         values.chain((v) => arb.damage(write(v))),
         (subject) => {
@@ -146,17 +146,17 @@ describe.each(KINDS)('the subject of a $name', ({ values, write, parse }) => {
     );
   });
 
-  it('is never read from a subject of another kind', () => {
+  it('is never read from a subject of another kind', async () => {
     const others = KINDS.filter((k) => k.write !== write);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(...others.map((k) => k.values.map((v) => k.write(v)))), (subject) => {
         expect(parse(subject)).toBeUndefined();
       }),
     );
   });
 
-  it('is never read from another space', () => {
-    fc.assert(
+  it('is never read from another space', async () => {
+    await fc.assert(
       fc.property(
         values,
         fc.constantFrom('cotal.other', 'cotal.main2', 'cotal', 'main'),
@@ -168,8 +168,8 @@ describe.each(KINDS)('the subject of a $name', ({ values, write, parse }) => {
   });
 });
 
-it('whatever a parser accepts is exactly what would have been written', () => {
-  fc.assert(
+it('whatever a parser accepts is exactly what would have been written', async () => {
+  await fc.assert(
     fc.property(arb.nearlySubject, (subject) => {
       for (const { parse, write } of KINDS) {
         const value = parse(subject);
@@ -179,11 +179,11 @@ it('whatever a parser accepts is exactly what would have been written', () => {
   );
 });
 
-it('a confirmation is read with its numbers exactly as they stand in the subject', () => {
+it('a confirmation is read with its numbers exactly as they stand in the subject', async () => {
   const n = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
   const ns = fc.bigInt(0n, (1n << 64n) - 1n).map(String);
   const head = fc.constantFrom('$JS.ACK', '$JS.ACK._.Hash');
-  fc.assert(
+  await fc.assert(
     fc.property(
       head,
       arb.id,
@@ -201,7 +201,7 @@ it('a confirmation is read with its numbers exactly as they stand in the subject
       },
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(arb.nearlySubject, (subject) => {
       const a = parseAck(subject);
       if (a !== undefined) expect(subject).toContain(`.${a.deliveries}.${a.seq}.`);

@@ -113,7 +113,7 @@ export class Cleaner {
 
   async #clean(): Promise<void> {
     this.#cleaning = true;
-    for (let isCutShort = false; this.#waiting.length > 0 && !this.#term.ended; ) {
+    for (let isCutShort = false; this.#waiting.length > 0 && !this.#term.ended;) {
       if (!this.isBehind && !isCutShort) await this.#collect();
       const { purges, aloneMax } = this.#plan();
       const purged = purges.map((p) => ({ purge: p, copies: this.#takeOut(p) }));

@@ -328,10 +328,7 @@ export type Event =
 export type RecallCause = 'not-allowed' | 'expired';
 
 export type CountedHere =
-  | 'ack-of-another-copy'
-  | 'ack-of-a-vanished-copy'
-  | 'refused-by-member'
-  | 'watchdog-repair';
+  'ack-of-another-copy' | 'ack-of-a-vanished-copy' | 'refused-by-member' | 'watchdog-repair';
 
 export type Decision =
   | { readonly kind: 'read'; readonly readId: number; readonly fromSeq: number }

@@ -222,7 +222,7 @@ export class Strays {
     const found = new Set<number>();
     let isJunk = false;
     const look = async (after: number): Promise<Outcome<void, StoreRefusal>> => {
-      for (let seq = after; !isJunk; ) {
+      for (let seq = after; !isJunk;) {
         const from = seq + 1;
         const next = await untilAnswered(term, deadlineMs, async () =>
           orWithoutStream(await term.ports.handOver.nextCopy(member, from), undefined),

@@ -27,7 +27,7 @@ test('an attached member gets its backlog directly and in order, and its tokens 
   const { w, bob } = await world();
   const posts = Array.from({ length: 200 }, () => w.post(bob).entryId);
   expect(await attach(w, bob)).toMatchObject({ kind: 'done', value: { window: 64 } });
-  for (let done = 0; done < 200; ) {
+  for (let done = 0; done < 200;) {
     const mine = tokens(w, bob).slice(done);
     expect(mine.length).toBeLessThanOrEqual(64);
     done += mine.length;

@@ -296,7 +296,7 @@ export class Space {
 
   async #ids(stream: string, subject: string): Promise<string[]> {
     const ids: string[] = [];
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const m = must(await this.api.nextOf(stream, subject, from));
       if (m === undefined) return ids;
       ids.push(m.header(HEADER.entry) ?? '');

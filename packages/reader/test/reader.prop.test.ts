@@ -1,5 +1,5 @@
 import { judgeRelease, limitsOf, type StoredEntry, settingsOf } from '@plane3/reader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { INCARNATION, World } from './world.ts';
 
@@ -403,7 +403,7 @@ class Auditor {
 
 test('whatever happens: released only when allowed, gone only when confirmed, a dead letter or owed no more, bounded, and in the end all of it arrives', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(act, { minLength: 30, maxLength: 90, size: 'max' }),
       fc.integer({ min: 1, max: 3 }),
       fc.constantFrom(ROOM_FOR_ALL, 1, 50),
@@ -444,25 +444,21 @@ test("a daemon killed at any point raises an entry's hand-over count by at most 
     fc.constant<Act>({ do: 'kill' }),
   );
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }),
-      async (acts) => {
-        const a = new Auditor();
-        await a.w.boot();
-        for (const x of acts) {
-          const before = new Map<string, number>();
-          for (const h of a.w.handOver.history) before.set(h.entryId, h.handOver);
-          await a.run(x);
-          for (const h of a.w.handOver.history)
-            expect(h.handOver).toBeLessThanOrEqual((before.get(h.entryId) ?? 0) + 1);
-        }
-        // Nothing was taken back here, so nothing was handed over twice at all.
-        const counts = new Map<string, number>();
+    fc.property(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), async (acts) => {
+      const a = new Auditor();
+      await a.w.boot();
+      for (const x of acts) {
+        const before = new Map<string, number>();
+        for (const h of a.w.handOver.history) before.set(h.entryId, h.handOver);
+        await a.run(x);
         for (const h of a.w.handOver.history)
-          counts.set(h.entryId, (counts.get(h.entryId) ?? 0) + 1);
-        expect([...counts.values()].filter((n) => n > 1)).toEqual([]);
-      },
-    ),
+          expect(h.handOver).toBeLessThanOrEqual((before.get(h.entryId) ?? 0) + 1);
+      }
+      // Nothing was taken back here, so nothing was handed over twice at all.
+      const counts = new Map<string, number>();
+      for (const h of a.w.handOver.history) counts.set(h.entryId, (counts.get(h.entryId) ?? 0) + 1);
+      expect([...counts.values()].filter((n) => n > 1)).toEqual([]);
+    }),
     { numRuns: 100 },
   );
 }, 60_000);

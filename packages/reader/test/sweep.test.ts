@@ -1,7 +1,7 @@
 // The sweep runs in one piece, and everybody waits for it: beside 1,000 members with a whole window each
 // it took 16 ms, and every tenth one a tenth of a second (ADR 118).
 import { type Event, initial, limitsOf, settingsOf, step } from '@plane3/reader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { World } from './world.ts';
 
@@ -69,13 +69,13 @@ test('copies are not gone through while none can be old, also once an old one ha
   expect(walks).not.toHaveBeenCalled();
 });
 
-test('whatever makes a copy older or younger, a tick recalls exactly those that are old', () => {
+test('whatever makes a copy older or younger, a tick recalls exactly those that are old', async () => {
   const happening = fc.record({
     kind: fc.constantFrom('adopt', 'working', 'given-back', 'aged', 'expired'),
     which: fc.nat(2),
     ms: fc.nat(LIMITS.copyAgeMs / 2),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(happening, { maxLength: 40, size: 'max' }), (all) => {
       const { s, adopt } = attached();
       const out = () => [...s.held.values()].filter((h) => h.state === 'handed-over');

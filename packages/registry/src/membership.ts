@@ -112,10 +112,6 @@ export type RightAnswer = 'allow' | 'refuse' | 'unknown-lifecycle' | 'cannot-tel
 
 export type StoreRefusal = 'missing' | 'permission-denied' | 'malformed' | 'rejected';
 export type WriteRefusal =
-  | 'conflict'
-  | 'store-full'
-  | 'too-large'
-  | 'permission-denied'
-  | 'rejected';
+  'conflict' | 'store-full' | 'too-large' | 'permission-denied' | 'rejected';
 /** Why catch-up or boundary did not do it; the registry tries again whatever the reason. */
 export type PortRefusal = string;

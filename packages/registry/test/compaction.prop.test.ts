@@ -1,5 +1,5 @@
 import { joinCursorOf, type MembershipRow, mayBeForgotten } from '@plane3/registry';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 const WINDOW = { windowPosts: 6, windowAgeMs: 50, compactMarginMs: 0 };
@@ -18,11 +18,11 @@ const closedAt = (leaveCursor: number): MembershipRow => ({
   past: [],
 });
 
-it('a row that may be forgotten is one without which no claim reaches back behind its leave', () => {
+it('a row that may be forgotten is one without which no claim reaches back behind its leave', async () => {
   let forgotten = 0;
   let kept = 0;
   const gaps = (maxLength: number) => fc.array(fc.nat(8), { maxLength });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps(4), gaps(9), gaps(2), fc.nat(60), (before, between, after, restMs) => {
       const storedAtMs: number[] = [];
       let nowMs = 0;

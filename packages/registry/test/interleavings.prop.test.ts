@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { World } from './world.ts';
 import type { Mode } from './world-parts.ts';
@@ -127,7 +127,10 @@ function run(w: World, c: Command): void {
 const ROUNDS_MAX = 10;
 
 /** Runs them until each of the `hardCases` has occurred. */
-function explore(weights: Partial<Record<Op, number>>, hardCases: readonly string[]): void {
+async function explore(
+  weights: Partial<Record<Op, number>>,
+  hardCases: readonly string[],
+): Promise<void> {
   const missed = new Set(hardCases);
   const commands = fc.array(commandOf(weights), { minLength: 50, maxLength: 400, size: 'max' });
   const property = fc.property(commands, (all) => {
@@ -142,13 +145,13 @@ function explore(weights: Partial<Record<Op, number>>, hardCases: readonly strin
   const { seed } = fc.readConfigureGlobal();
   for (let round = 0; round < ROUNDS_MAX && missed.size > 0; round++) {
     const ofRound = seed === undefined ? {} : { seed: seed + round };
-    fc.assert(property, { numRuns, endOnFailure: false, ...ofRound });
+    await fc.assert(property, { numRuns, endOnFailure: false, ...ofRound });
   }
   expect([...missed]).toEqual([]);
 }
 
-it('in every interleaving the stored copies are those that the stream sequences dictate', () => {
-  explore({}, [
+it('in every interleaving the stored copies are those that the stream sequences dictate', async () => {
+  await explore({}, [
     ...['crash', 'rival', 'conflict', 'landed late', 'confirm', 'disposed'],
     ...['join done', 'leave done', 'retire done', 'caught up', 'write late'],
     'join unavailable unknown',
@@ -168,8 +171,8 @@ it('what was confirmed is not copied again by a process that finds the join of a
   w.settle();
 });
 
-it('with rows forgotten under way no generation comes twice and no claim reaches behind a leave', () => {
-  explore(FORGETFUL, [
+it('with rows forgotten under way no generation comes twice and no claim reaches behind a leave', async () => {
+  await explore(FORGETFUL, [
     ...['compacted', 'compacted before a join', 'conflict', 'crash', 'landed late'],
     ...['claim behind a kept leave', 'claim behind a forgotten leave'],
   ]);

@@ -7,7 +7,7 @@ import {
   nextGeneration,
   parseMembershipKey,
 } from '@plane3/registry';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 const MEMBER = `local.alice.${'a'.repeat(26)}`;
@@ -48,8 +48,8 @@ const row: fc.Arbitrary<MembershipRow> = fc
   }));
 
 describe('a membership row', () => {
-  it('comes back from its bytes as it was', () => {
-    fc.assert(
+  it('comes back from its bytes as it was', async () => {
+    await fc.assert(
       fc.property(row, (r) => {
         expect(decodeRow(KEY, encodeRow(r))).toEqual(r);
       }),

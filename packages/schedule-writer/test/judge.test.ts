@@ -1,5 +1,5 @@
 import { judge, REQUEST_BYTES_MAX } from '@plane3/schedule-writer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { body, IID, PREFIX, request, subject } from './support/facts.ts';
 
@@ -72,13 +72,13 @@ describe('a request is judged from itself alone', () => {
     expect(reasonOf({ body: body('t2') })).toBe('timer-id');
   });
 
-  it('never throws and never lets a schedule header through', () => {
+  it('never throws and never lets a schedule header through', async () => {
     const facts = fc.record({
       subject: fc.oneof(fc.string(), fc.constant(subject('t1'))),
       headerNames: fc.array(fc.oneof(fc.string(), fc.constant('Nats-Schedule-Target'))),
       body: fc.oneof(fc.uint8Array(), fc.constant(body('t1')), fc.json().map(bytes)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(facts, (f) => {
         const j = judge(PREFIX, f);
         if (j.kind === 'refuse') return;

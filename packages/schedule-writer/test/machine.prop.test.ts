@@ -6,7 +6,7 @@ import {
   type SupervisorState,
   step,
 } from '@plane3/schedule-writer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 const S = SUPERVISOR_SETTINGS;
@@ -47,7 +47,7 @@ describe('the supervisor', () => {
     expect(backOffMs(1e9, 0.999, S)).toBeLessThanOrEqual(S.backOffMsMax);
   });
 
-  it('whatever happens: one thing open at a time, every open closed, nothing after a stop', () => {
+  it('whatever happens: one thing open at a time, every open closed, nothing after a stop', async () => {
     const event = fc.oneof(
       fc.constant<SupervisorEvent>({ kind: 'start' }),
       fc.constant<SupervisorEvent>({ kind: 'waited' }),
@@ -55,7 +55,7 @@ describe('the supervisor', () => {
       fc.nat(200_000).map((nowMs): SupervisorEvent => ({ kind: 'opened', nowMs })),
       fc.nat(200_000).map(fail),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         let state = initial();
         let open = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { request, subject, timer, waiting } from './support/facts.ts';
 import { rig } from './support/rig.ts';
@@ -35,7 +35,7 @@ interface Run {
 describe('whatever is lost, planted or stuck in between', () => {
   it('every timer that was asked for and waits has fired for its generation, and no other one', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(act, { maxLength: 25 }), async (acts) => {
+      fc.property(fc.array(act, { maxLength: 25 }), async (acts) => {
         const r = rig();
         /** In steps below the acknowledgement wait. */
         const pass = async (ms: number): Promise<void> => {

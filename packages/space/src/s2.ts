@@ -52,7 +52,7 @@ function unpackBlock(from: Buffer): Buffer {
   };
   const to = Buffer.alloc(size);
   let back = 0;
-  for (let filled = 0; filled < size; ) {
+  for (let filled = 0; filled < size;) {
     const tag = take(1);
     const [kind, small] = [tag & 3, tag >> 2];
     let length = small + 1;

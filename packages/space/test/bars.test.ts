@@ -5,7 +5,7 @@ import {
   patternsOverlap,
   spaceNames,
 } from '@plane3/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { areBarsOver, BAR_S, BARS_BYTES_MAX, type Mappings, withBars } from '../src/bars.ts';
 import { newUid } from '../src/mint.ts';
@@ -24,8 +24,8 @@ const retired = (held: Mappings, lifecycle: Lifecycle, atS: number): Mappings =>
 
 const rights = fc.subarray(['a', 'b', 'a.b', 'a.*', 'a.>', '*.b', '>'], { maxLength: 3 });
 
-test('after any changes no bar is in the way of a right, all else that was ever had has one, and others keep theirs', () => {
-  fc.assert(
+test('after any changes no bar is in the way of a right, all else that was ever had has one, and others keep theirs', async () => {
+  await fc.assert(
     fc.property(fc.array(rights, { minLength: 2 }), ([first = [], ...later]) => {
       let [had, mappings] = [first, retired({}, bob, NOW_S)];
       const ever = new Set(first);

@@ -9,7 +9,7 @@ import {
   permissionLists,
   renderGrants,
 } from '@plane3/space';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ARGUMENTS } from './support/probe.ts';
 
@@ -129,7 +129,7 @@ describe('patterns', () => {
 
   test('contains and overlap agree with what each pattern covers', async () => {
     const { covers } = await import('@plane3/protocol');
-    fc.assert(
+    await fc.assert(
       fc.property(pattern, pattern, channel, (p, q, c) => {
         const name = c.join('.');
         if (patternContains(p, q) && covers(q, name)) expect(covers(p, name)).toBe(true);

@@ -47,7 +47,7 @@ export function pauseProcess(child: ChildProcess): void {
   const stands = (): boolean =>
     readdirSync(tasks).every((t) => / [TtZX] /.test(stateOf(`${tasks}/${t}/stat`)));
   if (!existsSync(tasks)) return;
-  for (const end = Date.now() + STOP_MAX_MS; Date.now() < end; ) if (stands()) return;
+  for (const end = Date.now() + STOP_MAX_MS; Date.now() < end;) if (stands()) return;
 }
 
 /** `pid (name) state …`; the name may hold anything, so what follows it counts. */

@@ -19,7 +19,7 @@ function broken(files: Readonly<Record<string, string>>): string[] {
       mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
       writeFileSync(path.join(dir, name), text);
     }
-    const bin = path.join(ROOT, 'node_modules/dependency-cruiser/bin/dependency-cruise.mjs');
+    const bin = path.join(ROOT, 'node_modules/dependency-cruiser/bin/dependency-cruiser.mjs');
     const args = [bin, '-c', '.dependency-cruiser.cjs', '-T', 'json', 'packages'];
     const r = spawnSync(process.execPath, args, { cwd: dir, encoding: 'utf8' });
     const report = JSON.parse(r.stdout) as {

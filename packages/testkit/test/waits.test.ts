@@ -7,7 +7,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** The time that vitest.config.ts gives each wait. */
 const PATIENCE_MS = 30_000;
 
-/** Waits that a slow machine breaks, in the text of a test. */
+/** Waits that a slow machine breaks, and one that is missing, in the text of a test. */
 function hasty(text: string): string[] {
   const found = [...text.matchAll(/vi\.waitFor\(/g)].map(([call]) => `${call}) waits for 1 s`);
   for (const [call, ms = ''] of text.matchAll(/\.poll\([^;]*?\btimeout: ([\d_]+)/g))
@@ -15,6 +15,8 @@ function hasty(text: string): string[] {
   // The client's own default is 1 s.
   for (const [call] of text.matchAll(/\bnc\.request\((?:[^()]|\([^()]*\))*\)/g))
     if (!/timeout/.test(call)) found.push(call.replace(/\s+/g, ' '));
+  for (const [call] of text.matchAll(/(?<!await )\bfc\.assert\(/g))
+    found.push(`${call}) is not waited for: the test ends before its property fails`);
   return found;
 }
 
@@ -39,7 +41,8 @@ it('finds what is planted', () => {
     'await vi.waitFor(() => expect(x).toBe(1));',
     'await expect\n  .poll(() => f(x), { timeout: 5_000 })\n  .toBe(1);',
     "await link.nc.request(name(1), '');",
+    'fc.assert(property);',
   ];
-  expect(planted.map((text) => hasty(text).length)).toEqual([1, 1, 1]);
+  expect(planted.map((text) => hasty(text).length)).toEqual([1, 1, 1, 1]);
   expect(hasty("nc.request('a', '', { timeout: 9 }); expect.poll(f).toBe(1);")).toEqual([]);
 });

@@ -41,7 +41,7 @@ const system = {
 async function firedOrder(api: JetStreamApi): Promise<string[]> {
   const ids: string[] = [];
   const filter = `${names.prefix}.ept.*.*.*.*.fire`;
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const m = await api.nextOf(names.streams.timers, filter, from);
     if (m.kind !== 'done' || m.value === undefined) return ids;
     ids.push(m.value.subject.split('.').at(-2) ?? '');

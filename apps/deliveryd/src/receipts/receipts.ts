@@ -215,7 +215,7 @@ export class Receipts {
     let seen = 0;
     for (let i = 0; i < runs.length; i += 2) {
       const to = runs[i + 1] ?? 0;
-      for (let from = runs[i] ?? 0; from <= to && seen < LOOK_MAX; ) {
+      for (let from = runs[i] ?? 0; from <= to && seen < LOOK_MAX;) {
         if (performance.now() > untilMs) return found;
         const most = Math.min(PAGE.entries, to - from + 1);
         const page = await this.#p.entries.readShared(from, { ...PAGE, entries: most });

@@ -32,7 +32,7 @@ export function runBroker(args: readonly string[]): void {
       },
       close: () => void socket.end(),
     });
-    socket.on('data', (piece) => broker.receive(connection, piece));
+    socket.on('data', (piece: Buffer) => broker.receive(connection, piece));
     socket.on('error', () => socket.destroy());
     socket.on('close', () => connection.end());
   });

@@ -27,7 +27,7 @@ export async function sendDirectly(
   const from = { id: principalId(lifecycle), name: lifecycle.actor };
   const envelope = { ts: 1, space: names.space, from, to: principalId(o.to.lifecycle) };
   const cutShare = chance.often(0.4) && world.has('power cuts behind direct messages') ? 0.15 : 0;
-  for (let n = 1; ; ) {
+  for (let n = 1; ;) {
     await sleep(chance.next() * PAUSE_MS_MAX);
     if (o.isOver()) return;
     for (let left = chance.often(0.1) ? 5 : 1; left > 0; left--, n++) {

@@ -4,8 +4,7 @@ import { type CommandTable, contractArtifacts, DELIVERY_COMMANDS } from '../cont
 import { artifactDigest, canonicalBytes, type Digest, digestHex } from '../digest.ts';
 
 export type ContractRefusal =
-  | ApiRefusal
-  | Extract<Awaited<ReturnType<Publisher['publish']>>, { kind: 'refused' }>['reason'];
+  ApiRefusal | Extract<Awaited<ReturnType<Publisher['publish']>>, { kind: 'refused' }>['reason'];
 
 interface Document {
   readonly hex: string;

@@ -177,7 +177,7 @@ export class NatsCopyStore implements CopyStore {
     this.useAbilities(info.value.config);
     const subject = `${this.prefix}.dinbox.${member}`;
     let last = storeFloor;
-    for (let complete = false; !complete && last < storeSeq; ) {
+    for (let complete = false; !complete && last < storeSeq;) {
       const o = await this.pageOf(subject, last + 1);
       if (o.kind !== 'done') return toRead(o);
       for (const m of o.value.messages) {

@@ -45,7 +45,7 @@ export async function newestCursor(
   if (o.kind !== 'done' || o.value === undefined) return o;
   const last = o.value;
   let newest = last;
-  for (let seq = parse(last)?.follows ?? last.seq; seq + 1 < last.seq; ) {
+  for (let seq = parse(last)?.follows ?? last.seq; seq + 1 < last.seq;) {
     const next = await provedNextOf(api, stream, subject, seq + 1);
     if (next.kind !== 'done') return next;
     if (next.value === undefined) break;

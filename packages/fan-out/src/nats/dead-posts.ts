@@ -135,7 +135,7 @@ export class NatsDeadPosts implements DeadPosts {
     const end = this.kept.at(0)?.seq ?? 0;
     const all = new Fifo<Kept>();
     let bytes = 0;
-    for (let last = 0, complete = false; !complete && last < end; ) {
+    for (let last = 0, complete = false; !complete && last < end;) {
       const from = { stream: this.stream, subject: this.subject, seq: last + 1 };
       const o = await readPage(this.api, from, PAGE);
       if (o.kind !== 'done') return; // the next burial asks again

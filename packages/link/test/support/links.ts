@@ -3,8 +3,6 @@ import { type NatsProc, startNats, startRelay } from '@plane3/testkit';
 import { later } from './cleanup.ts';
 import { type Mesh, startMesh } from './operator.ts';
 
-export type { LinkEvent };
-
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
-import { type EntryKind, type LifecycleKey, parseEntryId, parsePrincipal } from '@plane3/protocol';
-import type { EntryStore, StorePage } from '../ports.ts';
+import {
+  type EntryKind,
+  type LifecycleKey,
+  type Outcome,
+  parseEntryId,
+  parsePrincipal,
+} from '@plane3/protocol';
+import type { EntryStore, SharedPage, StorePage } from '../ports.ts';
 
 /** A case of a contract: what every adapter promises. `make` gives a fresh, empty rig. */
 export interface ContractCase<Rig> {
@@ -114,7 +120,7 @@ export const entryStoreContract: readonly ContractCase<StoreRig>[] = [
       const seen = new Map<LifecycleKey, number[]>([...stored.keys()].map((m) => [m, []]));
       let from = 1;
       for (let page = 0; page < 100; page++) {
-        const o = await store.readShared(from, PAGE);
+        const o: Outcome<SharedPage, string> = await store.readShared(from, PAGE);
         assert.ok(o.kind === 'done', JSON.stringify(o));
         for (const [member, { entries, foreign }] of o.value.members) {
           assert.equal(foreign, 0);

@@ -19,8 +19,4 @@ export interface HandWire {
 }
 
 export type HandWireRefusal =
-  | 'full'
-  | 'too-large'
-  | 'fence-lost'
-  | 'permission-denied'
-  | 'rejected';
+  'full' | 'too-large' | 'fence-lost' | 'permission-denied' | 'rejected';

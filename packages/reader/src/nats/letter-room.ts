@@ -103,7 +103,7 @@ export class LetterRoom {
   ): Promise<Outcome<boolean, StoreRefusal>> {
     const { prefix, streams } = this.#names;
     const subject = `${prefix}.dead.${member}`;
-    for (let seq = 1; ; ) {
+    for (let seq = 1; ;) {
       const page = await readPage(this.#api, { stream: streams.dead, subject, seq }, PAGE);
       if (page.kind !== 'done') return inOurWords(page);
       const { messages, nextSeq, complete } = page.value;

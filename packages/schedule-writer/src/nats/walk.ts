@@ -90,7 +90,7 @@ export async function walk(
       left -= pulled.value;
       await new Promise((ok) => setTimeout(ok, performance.now() - beganMs));
     }
-    for (let readSeq = seq, endSeq = Math.min(end.seq, upToSeq); readSeq < endSeq; ) {
+    for (let readSeq = seq, endSeq = Math.min(end.seq, upToSeq); readSeq < endSeq;) {
       const next = await api.nextOf(stream, order.filter, readSeq + 1);
       if (next.kind !== 'done') return translated(next);
       if (next.value === undefined || next.value.seq > endSeq) break;

@@ -173,7 +173,7 @@ export async function startSpace(grants?: Grants): Promise<TestSpace> {
     },
     fires: async () => {
       const found: StoredFire[] = [];
-      for (let seq = 1; ; ) {
+      for (let seq = 1; ;) {
         const answer = await api('s', `STREAM.MSG.GET.${names.streams.timers}`, {
           seq,
           next_by_subj: `${P}.ept.*.*.*.*.fire`,

@@ -262,7 +262,7 @@ async function endStraysOf(api: JetStreamApi, stream: string): Promise<Outcome<v
     kept.set(inbox, of);
     return of > FOLLOWERS_MAX;
   };
-  for (let offset = 0, seen = 0; seen < CONSUMERS_MAX; ) {
+  for (let offset = 0, seen = 0; seen < CONSUMERS_MAX;) {
     const page = await api.consumerPage(stream, offset);
     if (page.kind !== 'done') return page;
     const { consumers, unreadable, listed, isLast } = page.value;
