@@ -18,6 +18,6 @@ export function sharedText(text: string): string {
   return own;
 }
 
-/** A body that is cut from what the socket has read keeps all of that, up to 64 KiB. */
+/** A body that is cut from what the socket has read keeps all of that, up to 64 KiB. So does a small `Buffer`, of its pool. */
 export const ownBytes = (bytes: Uint8Array): Uint8Array =>
-  2 * bytes.length >= bytes.buffer.byteLength ? bytes : Buffer.from(bytes);
+  2 * bytes.length >= bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
