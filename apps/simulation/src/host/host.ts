@@ -161,7 +161,6 @@ export function simulateHost(): void {
   Object.assign(require('node:timers/promises'), { setTimeout: sleep });
   Math.random = () => now().chance.next();
   performance.now = () => now().agenda.nowMs;
-  Object.defineProperty(process, 'pid', { get: () => now().agenda.current.pid });
   Object.defineProperties(globalThis.crypto, {
     randomUUID: { value: randomUUID },
     getRandomValues: { value: getRandomValues },
@@ -190,4 +189,6 @@ export function simulateHost(): void {
     readlink: async (path: string) => link(path),
   });
   syncBuiltinESMExports();
+  // Behind that, which reads every export of `node:process` while there is no machine yet.
+  Object.defineProperty(process, 'pid', { get: () => now().agenda.current.pid });
 }
