@@ -95,6 +95,7 @@ const GREETING_BYTES_MAX = 64 << 10;
  */
 const { peekInfo } = transports;
 transports.peekInfo = function peekWarily(this: NodeTransport) {
+  if (this.options.tls === null) return peekInfo.call(this).then(unlessTlsDemanded);
   if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
   const { socket } = this;
   socket.on('data', () => {
@@ -116,6 +117,12 @@ transports.peekInfo = function peekWarily(this: NodeTransport) {
     return info;
   });
 };
+
+/** The client refuses too, with an error that only its text tells from that of a broker that is away. */
+function unlessTlsDemanded(said: ServerInfo): ServerInfo {
+  if (!said.tls_required) return said;
+  throw Object.assign(new ConnectionError('the broker demands TLS'), { code: 'ERR_TLS_DEMANDED' });
+}
 
 const dialWatchers = new WeakMap<ConnectionOptions, (why: unknown) => void>();
 /** The client tells nobody why a dial of a reconnect has failed. */

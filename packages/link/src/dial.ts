@@ -286,8 +286,7 @@ function asPlane3Error(
   // without a greeting. In clear that is a broker going away if it was quick about it; one that
   // waits for TLS first gives up after two seconds.
   const mismatch = e instanceof ConnectionError || e instanceof InvalidArgumentError;
-  if (mismatch && (transport.kind === 'tls' || cause !== undefined))
-    return failed('transport-refused', text);
+  if (mismatch && transport.kind === 'tls') return failed('transport-refused', text);
   if (mismatch && tookMs > SILENCE_MS)
     return failed('transport-refused', 'closed without a greeting, as if it expected TLS first');
   return failed('broker-unreachable', text);

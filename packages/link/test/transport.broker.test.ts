@@ -11,7 +11,10 @@ const serverTls = (extra = '') =>
   `tls: { cert_file: "${certificates.certFile}", key_file: "${certificates.keyFile}", ${extra} }`;
 
 /** Greets in clear like a broker and keeps what is said to it. */
-async function standIn(info: Record<string, unknown>): Promise<{ port: number; heard: string[] }> {
+async function standIn(
+  info: Record<string, unknown>,
+  port = 0,
+): Promise<{ port: number; heard: string[] }> {
   const heard: string[] = [];
   const server: Server = createServer((socket) => {
     socket.on('error', () => {});
@@ -20,7 +23,7 @@ async function standIn(info: Record<string, unknown>): Promise<{ port: number; h
     const limits = { max_payload: 1e6, nonce: 'abc' };
     socket.write(`INFO ${JSON.stringify({ ...about, ...limits, ...info })}\r\n`);
   });
-  await new Promise<void>((ok) => server.listen(0, '127.0.0.1', ok));
+  await new Promise<void>((ok) => server.listen(port, '127.0.0.1', ok));
   later(server, (s) => s.close());
   return { port: (server.address() as { port: number }).port, heard };
 }
@@ -213,6 +216,23 @@ test('a listener in clear behind a reconnect gets nothing either', async () => {
   await eventually(() => dials >= 3);
   expect(heard).toEqual([]);
   expect(l.connected).toBe(false);
+});
+
+test('a listener that demands TLS behind a reconnect in clear is told from one that is away', async () => {
+  const m = await mesh();
+  const { creds } = await m.mint();
+  const relay = await relayTo(m.nats.port);
+  const l = await link(`localhost:${relay.port}`, { credentials: () => creds });
+  const events: unknown[] = [];
+  l.onEvent((event) => events.push(event));
+  await relay.stop();
+  const fake = await standIn({ tls_required: true }, relay.port);
+  await expect
+    .poll(() => events, { timeout: 20_000 })
+    .toContainEqual(
+      expect.objectContaining({ kind: 'transport-refused', detail: 'ERR_TLS_DEMANDED' }),
+    );
+  expect(fake.heard).toEqual([]);
 });
 
 test('a wrong authority and a wrong host name are refused by their check', async () => {
