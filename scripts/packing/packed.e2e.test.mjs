@@ -1,7 +1,15 @@
 // What a release publishes, as somebody gets it who has nothing else of this repository: an empty
 // project installs the packages, compiles against their types and runs the examples.
 import { execFile } from 'node:child_process';
-import { copyFileSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -84,13 +92,20 @@ test('the tests of a package run where nothing was built and no broker can be ha
   const isLeft = /^(node_modules|\.git|site)$|\/(dist|bundle)$/;
   const filter = (source) => !isLeft.test(path.relative(ROOT, source));
   cpSync(ROOT, clone, { recursive: true, verbatimSymlinks: true, filter });
-  symlinkSync(path.join(ROOT, 'node_modules'), path.join(clone, 'node_modules'));
+  // pnpm keeps the state of its tasks in this folder, and refuses one that is a link.
+  mkdirSync(path.join(clone, 'node_modules'));
+  for (const name of readdirSync(path.join(ROOT, 'node_modules')))
+    if (['.bin', '.pnpm'].includes(name) || !name.startsWith('.'))
+      symlinkSync(path.join(ROOT, 'node_modules', name), path.join(clone, 'node_modules', name));
   await run(path.join(clone, 'scripts/new-package.mjs'), 'tally-board', 'Adds up what it sees');
   const pnpm = path.join(ROOT, 'node_modules/pnpm/bin/pnpm.mjs');
   const both = ['--filter', '@plane3/timers', '--filter', '@plane3/tally-board'];
-  const program = runProgram(pnpm, [...both, 'test'], { cwd: clone });
+  // Or pnpm installs first, through those links into the checkout.
+  const asItIs = '--config.verify-deps-before-run=false';
+  const program = runProgram(pnpm, [asItIs, ...both, 'test'], { cwd: clone });
   expect(await program.exit(), program.stdout + program.stderr).toMatchObject({ code: 0 });
   expect(program.stdout.match(/\d+ passed, 0 failed/g)).toHaveLength(2);
+  expect(readFileSync(path.join(ROOT, 'node_modules/.bin/vitest'), 'utf8')).not.toContain(clone);
 });
 
 const shell = blocks().filter((b) => b.language === 'sh' && b.notRun === undefined);
