@@ -15,7 +15,7 @@ function compileWhole(file: string): void {
   writeBytecode(file, script);
 }
 
-/** The verbs become one CommonJS file: Node 20 takes no bytecode for a module (ADR 85). */
+/** The verbs become one CommonJS file: `vm.Script` takes bytecode for no module (ADR 85). */
 const verbs = (inputs: Set<string>): Plugin => ({
   name: 'verbs',
   setup(build) {
