@@ -223,15 +223,12 @@ test('a listener that demands TLS behind a reconnect in clear is told from one t
   const { creds } = await m.mint();
   const relay = await relayTo(m.nats.port);
   const l = await link(`localhost:${relay.port}`, { credentials: () => creds });
-  const events: unknown[] = [];
-  l.onEvent((event) => events.push(event));
+  const refusals: unknown[] = [];
+  l.onEvent((event) => event.kind === 'transport-refused' && refusals.push(event));
   await relay.stop();
   const fake = await standIn({ tls_required: true }, relay.port);
-  await expect
-    .poll(() => events, { timeout: 20_000 })
-    .toContainEqual(
-      expect.objectContaining({ kind: 'transport-refused', detail: 'ERR_TLS_DEMANDED' }),
-    );
+  await eventually(() => refusals.length > 0);
+  expect(refusals[0]).toMatchObject({ detail: 'ERR_TLS_DEMANDED' });
   expect(fake.heard).toEqual([]);
 });
 
