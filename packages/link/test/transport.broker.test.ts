@@ -14,9 +14,11 @@ const serverTls = (extra = '') =>
 async function standIn(
   info: Record<string, unknown>,
   port = 0,
-): Promise<{ port: number; heard: string[] }> {
+): Promise<{ port: number; heard: string[]; dials(): number }> {
   const heard: string[] = [];
+  let dials = 0;
   const server: Server = createServer((socket) => {
+    dials++;
     socket.on('error', () => {});
     socket.on('data', (d) => heard.push(d.toString('latin1')));
     const about = { server_id: 'x', version: '2.14.0', proto: 1, headers: true };
@@ -25,7 +27,7 @@ async function standIn(
   });
   await new Promise<void>((ok) => server.listen(port, '127.0.0.1', ok));
   later(server, (s) => s.close());
-  return { port: (server.address() as { port: number }).port, heard };
+  return { port: (server.address() as { port: number }).port, heard, dials: () => dials };
 }
 
 const attempt = (
@@ -201,20 +203,9 @@ test('a listener in clear behind a reconnect gets nothing either', async () => {
     credentials: () => creds,
   });
   await relay.stop();
-  const heard: string[] = [];
-  let dials = 0;
-  const server = createServer((socket) => {
-    dials++;
-    socket.on('error', () => {});
-    socket.on('data', (d) => heard.push(d.toString('latin1')));
-    socket.write(
-      'INFO {"server_id":"x","version":"2.14.0","proto":1,"nonce":"abc","max_payload":1000}\r\n',
-    );
-  });
-  later(server, (s) => s.close());
-  await new Promise<void>((ok) => server.listen(relay.port, '127.0.0.1', ok));
-  await eventually(() => dials >= 3);
-  expect(heard).toEqual([]);
+  const fake = await standIn({}, relay.port);
+  await eventually(() => fake.dials() >= 3);
+  expect(fake.heard).toEqual([]);
   expect(l.connected).toBe(false);
 });
 
