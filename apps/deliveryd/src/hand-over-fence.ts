@@ -43,7 +43,7 @@ export function fenceThatMakesRoom(
     async write(mark, expectedSeq) {
       const o = await fence.write(mark, expectedSeq);
       if (o.kind !== 'refused' || o.reason !== 'store-full') return o;
-      if (await makeRoomForFence(stream, isTrusted))
+      if (await makeRoomForFence(stream, p.shard.count, isTrusted))
         p.log.warn({ event: 'fence.room-made', component: 'fence' }, 'purged the hand-over stream');
       return fence.write(mark, expectedSeq); // another shard may have made it
     },

@@ -53,7 +53,8 @@ const STORE_FULL: ReadonlySet<number> = new Set([
  * Passing states of the broker: a cluster without a leader (10008, 10009, 10073), JetStream not
  * up yet (10039, 10076), all brokers of a stream or consumer away (10118, 10119),
  * the same message id under way (10158), another expectation about the same
- * subject under way (10164). Nothing was decided, so they are `unknown`.
+ * subject under way (10164), a stream that is sent more than it can queue (10167).
+ * Nothing was decided, so they are `unknown`.
  */
 const TRANSIENT: ReadonlySet<number> = new Set([
   C.noLeader,
@@ -65,6 +66,7 @@ const TRANSIENT: ReadonlySet<number> = new Set([
   10119,
   C.idUnderWay,
   C.anotherExpectation,
+  10167,
 ]);
 
 export interface ApiError {

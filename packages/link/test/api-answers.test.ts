@@ -18,7 +18,8 @@ test.each([
 test.each([
   [10118, 'stream is offline'],
   [10119, 'consumer is offline'],
-])('%d, %s, refuses nothing: its brokers may come back', (err_code, description) => {
+  [10167, 'too many requests'],
+])('%d, %s, refuses nothing: that may pass', (err_code, description) => {
   expect(outcomeOfError({ code: 500, err_code, description }).kind).toBe('unknown');
 });
 

@@ -1,11 +1,11 @@
-import type { HeaderList, StreamInfo } from '@plane3/link';
+import type { HeaderList, Link, Msg, StreamInfo } from '@plane3/link';
 import { done, HEADER, handOverFenceSubject, refused } from '@plane3/protocol';
 import type { NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { makeRoomForFence, type NatsHandOverOptions } from '../src/nats/index.ts';
 import { must, Space, startBroker } from './broker.ts';
 
-// What an agent can have the broker store in the hand-over stream (ADR 140, 142).
+// What an agent can have the broker store in the hand-over stream (ADR 140, 142, 144).
 
 const NOBODY = `dlv.local.nobody.${'n'.repeat(26)}`;
 const SMALL = { count: 40, bytes: 1 };
@@ -63,6 +63,53 @@ describe.each(['a start', 'a return of the connection'])('at %s', (when) => {
   });
 });
 
+/** Junk comes faster than it is read: each message that a list reads has another stored, and says that more waits. */
+function outrun({ nc }: Link, subject: string): void {
+  const subscribe = nc.subscribe.bind(nc);
+  vi.spyOn(nc, 'subscribe').mockImplementation((inbox, o) => {
+    if (!inbox.includes('.tap_')) return subscribe(inbox, o);
+    const retell = (m: Msg): Msg => {
+      if (m.reply?.startsWith('$JS.ACK.') !== true) return m;
+      nc.publish(subject);
+      return Object.defineProperty(m, 'reply', { value: m.reply.replace(/\d+$/, '9') });
+    };
+    nc.publish(subject);
+    return subscribe(inbox, { callback: (err, m) => o?.callback?.(err, retell(m)) });
+  });
+}
+
+test.each([
+  ['has room for a blank', 0],
+  ['has room only behind the purge', 1],
+])('junk that goes on does not outlast a list, where the stream %s', async (_, refusals) => {
+  const r = await rig();
+  must(await r.open());
+  await r.put(NOBODY, SMALL);
+  const blanks = vi.spyOn(r.handOver, 'beyondEnd');
+  if (refusals > 0) blanks.mockResolvedValueOnce(refused('rejected', 'no room'));
+  outrun(r.s.link, `${r.s.names.prefix}.${NOBODY}`);
+  expect(await r.handOver.list()).toEqual(done([]));
+});
+
+test('the list behind a purge has the copies that were stored before it began', async () => {
+  let copySeq = 0;
+  const r = await rig({
+    // Called between the look at the end and the purge.
+    holdsFence: async () => {
+      const headers: HeaderList = [
+        [HEADER.entry, 'e'],
+        [HEADER.handOver, '1'],
+      ];
+      await r.put(NOBODY, SMALL);
+      const subject = `${r.s.names.prefix}.${NOBODY}`;
+      copySeq = must(await r.s.publisher.publish(subject, new Uint8Array(1), headers)).seq;
+      return done(undefined);
+    },
+  });
+  await r.put(NOBODY, SMALL);
+  expect(must(await r.open())).toMatchObject([{ copySeq }]);
+});
+
 test('a daemon that may have a successor purges nothing behind its own fence', async () => {
   const r = await rig({ holdsFence: async () => refused('fence-lost', 'another fence') });
   must(await r.open());
@@ -117,6 +164,19 @@ test.each([
   const r = await rig();
   await r.s.newFence();
   await r.put(tail, LARGE);
-  expect(await makeRoomForFence(r.s, () => isTrusted)).toBe(isTrusted);
+  expect(await makeRoomForFence(r.s, 1, () => isTrusted)).toBe(isTrusted);
   expect([await r.left(tail), await r.left('dlv._fence.0')]).toEqual(left);
+});
+
+test.each([
+  ['another shard has', [1]],
+  ['two others have', [2, 1]],
+])('room for a fence spares what %s just raised', async (_, shards) => {
+  const r = await rig();
+  await r.s.newFence();
+  await r.put('inst.a', LARGE);
+  for (const shard of shards) await r.put(`dlv._fence.${shard}`, { count: 1, bytes: 1 });
+  expect(await makeRoomForFence(r.s, 3, () => true)).toBe(true);
+  expect(await r.left('inst.a')).toBe(0);
+  for (const shard of shards) expect(await r.left(`dlv._fence.${shard}`)).toBe(1);
 });

@@ -232,24 +232,30 @@ export class NatsHandOver implements HandOver {
   async #list(): Promise<Outcome<Listed, StoreRefusal>> {
     const { names, junkMax: messages = JUNK_MAX.messages } = this.#o;
     const from = { tap: this.#tap, prefix: names.prefix, isClosed: () => this.#closed };
-    const listed = await listCopies(from, { ...JUNK_MAX, messages });
+    const listed = await listCopies(from, { junkMax: { ...JUNK_MAX, messages } });
     if (listed !== FULL_OF_JUNK) return listed;
     this.#o.onJunk?.(); // beforehand: the purge may take longer than its answer is waited for
-    const purged = await this.#purgeJunk();
-    return purged.kind === 'unknown' ? purged : listCopies(from);
+    const end = await this.#purgeJunk();
+    return end.kind === 'done' ? listCopies(from, { untilSeq: end.value }) : end;
   }
 
-  /** It may lie on any number of subjects. The copies that go with it are handed over anew. */
-  async #purgeJunk(): Promise<Outcome<number, string>> {
+  /**
+   * It may lie on any number of subjects. The copies that go with it are handed over anew.
+   * Answers the sequence of a blank, if one could be stored: all that lay there at the call lies below.
+   */
+  async #purgeJunk(): Promise<Outcome<number | undefined, StoreRefusal>> {
     const info = await this.#api.streamInfo(this.#stream);
-    if (info.kind !== 'done') return info;
-    await this.beyondEnd(); // a blank where there is room: without one a killed broker has more strays
+    if (info.kind !== 'done') return inOurWords(info);
+    let blank = await this.beyondEnd(); // first, where there is room: without one a killed broker has more strays
     // Proved behind the look at the end, so a successor's copies lie above that.
     const held = await this.#o.holdsFence?.();
     if (held?.kind === 'unknown') return held;
     if (this.#closed) return unknown('closed');
     const belowSeq = held?.kind === 'done' ? info.value.state.last_seq + 1 : this.#fence;
-    return purgeAmongCopies({ api: this.#api, names: this.#o.names }, belowSeq);
+    const purged = await purgeAmongCopies({ api: this.#api, names: this.#o.names }, belowSeq);
+    if (purged.kind === 'unknown') return purged;
+    if (blank.kind !== 'done') blank = await this.beyondEnd();
+    return done(blank.kind === 'done' ? blank.value : undefined);
   }
 
   async close(): Promise<void> {

@@ -15,10 +15,13 @@ export interface Listed {
   readonly bytes: number;
 }
 
-/** All copies in the hand-over stream; {@link FULL_OF_JUNK} once more than `junkMax` was read that is none. */
+/**
+ * All copies in the hand-over stream; {@link FULL_OF_JUNK} once more than `junkMax` was read that is none.
+ * What lies from `untilSeq` on may be left out.
+ */
 export async function listCopies(
   o: { readonly tap: Tap; readonly prefix: string; readonly isClosed: () => boolean },
-  junkMax?: typeof JUNK_MAX,
+  { junkMax, untilSeq }: { junkMax?: typeof JUNK_MAX; untilSeq?: number | undefined },
 ): Promise<Outcome<Listed, StoreRefusal>> {
   for (let tries = 1; ; tries++) {
     const copies: StoredCopy[] = [];
@@ -36,7 +39,7 @@ export async function listCopies(
       junk.messages++;
       junk.bytes += storedBytesOf(m);
       if (isTooMuch()) o.tap.close();
-    });
+    }, untilSeq);
     if (isTooMuch()) return FULL_OF_JUNK;
     if (opened.kind === 'done') return done({ copies, bytes });
     if (opened !== STRANDED || tries === LISTS_MAX || o.isClosed()) return opened;

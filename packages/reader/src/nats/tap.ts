@@ -47,8 +47,14 @@ export class Tap {
     return this.#times.of(copySeq);
   }
 
-  /** `onCopy` is called for every copy stored now, before this is answered, and not afterwards. */
-  async open(onCopy: (message: Msg, at: AckSubject) => void): Promise<Outcome<void, StoreRefusal>> {
+  /**
+   * `onCopy` is called for every copy stored now, before this is answered, and not afterwards.
+   * @param untilSeq nothing from there on is waited for: junk may be stored faster than it is read (ADR 144)
+   */
+  async open(
+    onCopy: (message: Msg, at: AckSubject) => void,
+    untilSeq = Number.POSITIVE_INFINITY,
+  ): Promise<Outcome<void, StoreRefusal>> {
     this.close();
     if (!this.#link.connected) return unknown('disconnected');
     const { prefix, streams } = this.#names;
@@ -56,10 +62,7 @@ export class Tap {
     const name = `tap_${crypto.randomUUID().replaceAll('-', '')}`;
     const inbox = `${this.#link.inboxPrefix}.${name}`;
     let loading = true;
-    let loaded: (o: Outcome<void, StoreRefusal>) => void = () => {};
-    const load = new Promise<Outcome<void, StoreRefusal>>((ok) => {
-      loaded = ok;
-    });
+    const { promise: load, resolve: loaded } = Promise.withResolvers<Outcome<void, StoreRefusal>>();
     let next = 1;
     let readSeq = 0;
     /** Where the stream ended, by its leader, before the consumer was made. */
@@ -101,7 +104,8 @@ export class Tap {
         if (at.consumerSeq !== next++) loaded(unknown('a gap in the first pass'));
         onCopy(m, at);
         readSeq = at.seq;
-        if (at.waiting === 0) void atRest(true);
+        if (readSeq >= untilSeq) loaded(done(undefined));
+        else if (at.waiting === 0) void atRest(true);
       },
     });
     const end = (): void => {
