@@ -91,23 +91,18 @@ test.each([
   expect(await r.handOver.list()).toEqual(done([]));
 });
 
-test('the list behind a purge has the copies that were stored before it began', async () => {
-  let copySeq = 0;
-  const r = await rig({
-    // Called between the look at the end and the purge.
-    holdsFence: async () => {
-      const headers: HeaderList = [
-        [HEADER.entry, 'e'],
-        [HEADER.handOver, '1'],
-      ];
-      await r.put(NOBODY, SMALL);
-      const subject = `${r.s.names.prefix}.${NOBODY}`;
-      copySeq = must(await r.s.publisher.publish(subject, new Uint8Array(1), headers)).seq;
-      return done(undefined);
-    },
-  });
+test('a copy behind junk that could not be purged is listed', async () => {
+  const r = await rig({ holdsFence: async () => refused('fence-lost', 'another fence') });
+  must(await r.open());
   await r.put(NOBODY, SMALL);
-  expect(must(await r.open())).toMatchObject([{ copySeq }]);
+  const subject = `${r.s.names.prefix}.${NOBODY}`;
+  const headers: HeaderList = [
+    [HEADER.entry, 'e'],
+    [HEADER.handOver, '1'],
+  ];
+  const { seq } = must(await r.s.publisher.publish(subject, new Uint8Array(1), headers));
+  outrun(r.s.link, subject);
+  expect(must(await r.handOver.list())).toMatchObject([{ copySeq: seq }]);
 });
 
 test('a daemon that may have a successor purges nothing behind its own fence', async () => {

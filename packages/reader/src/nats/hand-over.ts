@@ -213,7 +213,8 @@ export class NatsHandOver implements HandOver {
     const { names, shardCount = 1 } = this.#o;
     const purged = await purgeBeforeFences({ api: this.#api, names }, this.#fence, shardCount);
     if (purged.kind === 'done' && purged.value > 0) this.#o.onJunk?.();
-    return purged.kind === 'unknown' ? purged : this.list();
+    if (purged.kind === 'unknown') return purged;
+    return copies.length === 0 ? done(copies) : this.list();
   }
 
   /** Whether much lies where no list looks: before that one and still, for copies come and go meanwhile. */
@@ -251,7 +252,8 @@ export class NatsHandOver implements HandOver {
     const held = await this.#o.holdsFence?.();
     if (held?.kind === 'unknown') return held;
     if (this.#closed) return unknown('closed');
-    const belowSeq = held?.kind === 'done' ? info.value.state.last_seq + 1 : this.#fence;
+    const endSeq = blank.kind === 'done' ? blank.value : info.value.state.last_seq + 1;
+    const belowSeq = held?.kind === 'done' ? endSeq : this.#fence;
     const purged = await purgeAmongCopies({ api: this.#api, names: this.#o.names }, belowSeq);
     if (purged.kind === 'unknown') return purged;
     if (blank.kind !== 'done') blank = await this.beyondEnd();

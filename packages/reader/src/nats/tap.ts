@@ -100,7 +100,7 @@ export class Tap {
           return;
         }
         this.#times.note(at.seq, at.storedNs);
-        if (!loading) return;
+        if (!loading || readSeq >= untilSeq) return;
         if (at.consumerSeq !== next++) loaded(unknown('a gap in the first pass'));
         onCopy(m, at);
         readSeq = at.seq;
