@@ -137,10 +137,7 @@ export async function timersArm(mesh: MeshContext, inMs: number): Promise<void> 
   const space = await minted(mesh, 'endpoint-author', { endpoint, instanceId }, lifetimeMs);
   const timers = new EndpointTimers({ names, endpoint, instanceId, epoch: '1', space, records });
   try {
-    let fired: (generation: number) => void = () => {};
-    const firing = new Promise<number>((ok) => {
-      fired = ok;
-    });
+    const { promise: firing, resolve: fired } = Promise.withResolvers<number>();
     proved(await timers.onExpired((e) => fired(e.generation)));
     const specs = new Bucket(records, undefined, names.buckets.records);
     const spec = new TextEncoder().encode(JSON.stringify({ kind: 'trial' }));

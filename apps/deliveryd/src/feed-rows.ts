@@ -25,11 +25,8 @@ export function feedRows(
   prefix: string,
 ): ReadonlyMap<string, FeedRow> {
   const rows = new Map<string, { live: Set<string>; durable: Set<string> }>();
-  const rowOf = (principal: string): { live: Set<string>; durable: Set<string> } => {
-    const known = rows.get(principal) ?? { live: new Set<string>(), durable: new Set<string>() };
-    rows.set(principal, known);
-    return known;
-  };
+  const rowOf = (principal: string): { live: Set<string>; durable: Set<string> } =>
+    rows.getOrInsertComputed(principal, () => ({ live: new Set(), durable: new Set() }));
   for (const { member, channel } of memberships)
     rowOf(member.slice(0, member.lastIndexOf('.'))).durable.add(channel);
   const everySender = `${prefix}.chat.*.*.`;

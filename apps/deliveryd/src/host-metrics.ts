@@ -17,8 +17,7 @@ const ours = new WeakSet<object>();
  * take them out again.
  */
 export function registerMetrics(registry: Registry, source: Source): () => void {
-  const sources = sourcesOf.get(registry) ?? new Set();
-  sourcesOf.set(registry, sources);
+  const sources = sourcesOf.getOrInsertComputed(registry, () => new Set());
   for (const metric of CATALOGUE) {
     const there = registry.getSingleMetric(metric.name);
     if (there === undefined || !ours.has(there)) register(registry, metric, sources);

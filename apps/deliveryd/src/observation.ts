@@ -169,8 +169,6 @@ class ReadOnce implements SecretSource {
   }
 
   read(name: SecretName): ReturnType<SecretSource['read']> {
-    const known = this.#read.get(name) ?? this.#source.read(name);
-    this.#read.set(name, known);
-    return known;
+    return this.#read.getOrInsertComputed(name, () => this.#source.read(name));
   }
 }

@@ -289,8 +289,7 @@ export class ShardSet {
         continue;
       }
       const nowMs = performance.now();
-      const since = this.#freeSinceMs.get(index) ?? nowMs;
-      this.#freeSinceMs.set(index, since);
+      const since = this.#freeSinceMs.getOrInsert(index, nowMs);
       const patienceMs = this.#serve.includes(index) ? 0 : this.#p.settings.standbyMs;
       if (nowMs - since >= patienceMs && !this.#starting.has(index)) this.#takeOver(index);
     }

@@ -30,8 +30,12 @@ export class SteadyNoise {
   admit(kind: string): number | undefined {
     const nowMs = this.#nowMs();
     const key = this.#kinds.size < KINDS_MAX || this.#kinds.has(kind) ? kind : '';
-    const k = this.#kinds.get(key) ?? { ...FRESH, sinceMs: nowMs, lines: 0, unwritten: 0 };
-    this.#kinds.set(key, k);
+    const k = this.#kinds.getOrInsertComputed(key, () => ({
+      ...FRESH,
+      sinceMs: nowMs,
+      lines: 0,
+      unwritten: 0,
+    }));
     if (nowMs - k.sinceMs >= k.windowMs) {
       const goesOn = k.lines >= k.linesMax && nowMs - k.sinceMs < 2 * k.windowMs;
       Object.assign(k, goesOn ? { windowMs: Math.min(2 * k.windowMs, WINDOW_MAX_MS) } : FRESH);

@@ -286,9 +286,7 @@ export class GapLedger implements LossNotes {
   }
 
   #kept(key: string): Kept {
-    const kept = this.#rows.get(key) ?? keptAt(EMPTY_ROW, 0);
-    this.#rows.set(key, kept);
-    return kept;
+    return this.#rows.getOrInsertComputed(key, () => keptAt(EMPTY_ROW, 0));
   }
 
   #isStored(key: string): boolean {

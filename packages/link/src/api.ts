@@ -161,8 +161,10 @@ export class JetStreamApi implements LeaderReads, ReplySink<Call> {
       const o = await this.atSeq(name, Number(at));
       return o.kind === 'done' ? done(o.value && Date.parse(o.value.time)) : o;
     };
-    const reads = timeReads.get(this.#link) ?? new SharedReads(read, Number.POSITIVE_INFINITY);
-    timeReads.set(this.#link, reads);
+    const reads = timeReads.getOrInsertComputed(
+      this.#link,
+      () => new SharedReads(read, Number.POSITIVE_INFINITY),
+    );
     return reads.ask(`${stream} ${seq}`);
   }
 

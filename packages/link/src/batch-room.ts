@@ -50,7 +50,5 @@ const perLink = new WeakMap<Link, BatchRoom>();
 
 /** The one of a link, made at the first use. */
 export function batchRoomOf(link: Link): BatchRoom {
-  const room = perLink.get(link) ?? new BatchRoom();
-  perLink.set(link, room);
-  return room;
+  return perLink.getOrInsertComputed(link, () => new BatchRoom());
 }

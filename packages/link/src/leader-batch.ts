@@ -26,9 +26,10 @@ const perLink = new WeakMap<Link, OpenWindow>();
 /** The one window for a link's questions to the leader, made at the first use. */
 function questionsOf(link: Link): OpenWindow {
   const fitting = Math.floor(OPEN_BYTES_MAX / (link.maxPayload * BASE64_GROWTH));
-  const window = perLink.get(link) ?? new OpenWindow(Math.max(1, Math.min(fitting, OPEN_MAX)));
-  perLink.set(link, window);
-  return window;
+  return perLink.getOrInsertComputed(
+    link,
+    () => new OpenWindow(Math.max(1, Math.min(fitting, OPEN_MAX))),
+  );
 }
 
 /** The leader's first message at or above `fromSeq`; `undefined` if it has none. */

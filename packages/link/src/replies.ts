@@ -264,10 +264,5 @@ const perLink = new WeakMap<Link, Replies>();
 
 /** The one table of a link, made at the first use. */
 export function repliesOf(link: Link): Replies {
-  let replies = perLink.get(link);
-  if (replies === undefined) {
-    replies = new Replies(link);
-    perLink.set(link, replies);
-  }
-  return replies;
+  return perLink.getOrInsertComputed(link, () => new Replies(link));
 }

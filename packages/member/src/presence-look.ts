@@ -30,10 +30,7 @@ export async function lookAtPresence(
   const stream = bucketStream(bucket);
   const name = `look_${randomBytes(8).toString('hex')}`;
   const inbox = `${link.inboxPrefix}.${name}`;
-  let arrived: (m: Msg) => void = () => undefined;
-  const record = new Promise<Msg>((ok) => {
-    arrived = ok;
-  });
+  const { promise: record, resolve: arrived } = Promise.withResolvers<Msg>();
   const opened = await link.subscribe(inbox, (m) => arrived(m));
   if (opened.kind !== 'done') return opened;
   try {

@@ -20,9 +20,7 @@ export class SharedReads<K, T> {
 
   ask(key: K): Promise<T> {
     return new Promise((ok) => {
-      const waiting = this.#waiting.get(key);
-      if (waiting === undefined) this.#waiting.set(key, [ok]);
-      else waiting.push(ok);
+      this.#waiting.getOrInsert(key, []).push(ok);
       this.#startSoon();
     });
   }

@@ -72,7 +72,7 @@ function oldBytesOf(table: Pick<SeqMap<object>, 'set' | 'delete'>): number {
   return bytes / PASSING;
 }
 
-/** Through a `Map` it is over 30 on Node 20. */
+/** Through a `Map` it is about 65. */
 test('what passes through does not become old', () => {
   expect(oldBytesOf(new SeqMap())).toBeLessThan(10);
 });

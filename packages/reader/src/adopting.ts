@@ -39,12 +39,7 @@ export async function adoptAll(
   },
   copies: readonly StoredCopy[],
 ): Promise<Outcome<void, StoreRefusal>> {
-  const byMember = new Map<LifecycleKey, StoredCopy[]>();
-  for (const c of copies) {
-    const of = byMember.get(c.member);
-    if (of === undefined) byMember.set(c.member, [c]);
-    else of.push(c);
-  }
+  const byMember = Map.groupBy(copies, (c) => c.member);
   const floorOf = floorsUntilSilence(term);
   return eachUntilFailure(term, [...byMember], MEMBERS_AT_ONCE, async ([member, own]) =>
     adoptMember(term, parts, member, own, await floorOf(member)),

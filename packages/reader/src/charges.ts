@@ -196,9 +196,7 @@ export class Charges {
   }
 
   #put(member: LifecycleKey, charge: Charge): void {
-    const of = this.#rows.get(member);
-    if (of === undefined) this.#rows.set(member, new Map([[charge.entryId, charge]]));
-    else of.set(charge.entryId, charge);
+    this.#rows.getOrInsert(member, new Map()).set(charge.entryId, charge);
     this.#dirty.add(member);
   }
 }

@@ -92,9 +92,7 @@ export class Marker {
     const wanted = new Map<LifecycleKey, EntryFacts[]>();
     const before = this.#term.nowMs() - MARK_AFTER_MS;
     const add = (facts: EntryFacts): void => {
-      const all = wanted.get(facts.entry.member);
-      if (all === undefined) wanted.set(facts.entry.member, [facts]);
-      else all.push(facts);
+      wanted.getOrInsert(facts.entry.member, []).push(facts);
     };
     for (const facts of this.#leaver.confirmedSince(before)) add(facts);
     // What is on its way out now needs its mark until it is out.

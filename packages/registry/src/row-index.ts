@@ -73,22 +73,16 @@ export class RowIndex {
     const key = membershipKey(channel, member);
     this.#count(key, this.#rows.get(key)?.row, row);
     this.#rows.set(key, stored);
-    let inChannel = this.#channels.get(channel);
-    if (inChannel === undefined) {
-      inChannel = { owed: new Map(), rest: new Map() };
-      this.#channels.set(channel, inChannel);
-    }
+    const inChannel = this.#channels.getOrInsertComputed(channel, () => ({
+      owed: new Map(),
+      rest: new Map(),
+    }));
     const [into, outOf] = isOwedPosts(row)
       ? [inChannel.owed, inChannel.rest]
       : [inChannel.rest, inChannel.owed];
     outOf.delete(member);
     into.set(member, row);
-    let ofMember = this.#members.get(member);
-    if (ofMember === undefined) {
-      ofMember = new Map();
-      this.#members.set(member, ofMember);
-    }
-    ofMember.set(channel, stored);
+    this.#members.getOrInsertComputed(member, () => new Map()).set(channel, stored);
   }
 
   delete(key: string): void {

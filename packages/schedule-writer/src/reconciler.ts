@@ -302,8 +302,9 @@ export class Reconciler {
   ): Promise<Settled> {
     const { session, arming } = this.#d;
     const { instanceId } = timer;
-    const asked = positions.get(instanceId) ?? session.schedules.passedThrough(instanceId);
-    positions.set(instanceId, asked);
+    const asked = positions.getOrInsertComputed(instanceId, () =>
+      session.schedules.passedThrough(instanceId),
+    );
     const passed = await asked;
     if (passed.kind === 'refused' && passed.reason === 'no-leader')
       return { kind: 'retry', why: UNHEARD, blame: 'request' };

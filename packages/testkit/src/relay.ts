@@ -188,9 +188,7 @@ class TcpRelay implements Relay {
       const rest = bytes.subarray(skip);
       skip = Math.max(0, skip - bytes.length);
       if (rest.length === 0) continue;
-      const own = apart.get(pipe);
-      if (own === undefined) apart.set(pipe, [rest]);
-      else own.push(rest);
+      apart.getOrInsert(pipe, []).push(rest);
     }
     return new Map([...apart].map(([pipe, all]) => [pipe, Buffer.concat(all).toString('latin1')]));
   }

@@ -111,9 +111,7 @@ export class Account implements Home {
         continue;
       }
       const key = `${s.subject} ${s.queue}`;
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, [s]);
-      else group.push(s);
+      groups.getOrInsert(key, []).push(s);
     }
     for (const group of groups.values()) {
       const chosen = group[Math.floor(this.#random() * group.length)] as Subscription;

@@ -9,8 +9,7 @@ export class Batches {
     if (m.headers?.includes('Nats-Batch-Id') !== true) return undefined;
     const h = headersOf(m.headers);
     const id = h.get('Nats-Batch-Id') ?? '';
-    const messages = this.#open.get(id) ?? [];
-    this.#open.set(id, messages);
+    const messages = this.#open.getOrInsertComputed(id, () => []);
     messages.push(m);
     if (h.get('Nats-Batch-Commit') !== '1') return [];
     this.#open.delete(id);

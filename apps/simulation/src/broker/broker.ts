@@ -47,12 +47,10 @@ export class Broker {
 
   /** Made at the first use. */
   account(name: string): Account {
-    let account = this.#accounts.get(name);
-    if (account === undefined) {
-      account = new Account(name, this.#clock, this.#o.random, this.#o.watch);
-      this.#accounts.set(name, account);
-    }
-    return account;
+    return this.#accounts.getOrInsertComputed(
+      name,
+      () => new Account(name, this.#clock, this.#o.random, this.#o.watch),
+    );
   }
 
   get connections(): ReadonlySet<Connection> {

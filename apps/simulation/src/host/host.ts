@@ -176,8 +176,7 @@ export function simulateHost(): void {
   const known = new Map<string, Buffer>(); // what lies on the disk does not change in a run
   const read = (path: string, encoding?: BufferEncoding): Buffer | string => {
     if (isProc(path)) return now().procFile(path);
-    const bytes = known.get(path) ?? readFileSync(path);
-    known.set(path, bytes);
+    const bytes = known.getOrInsertComputed(path, () => readFileSync(path));
     const seen = machine?.torn?.(path, bytes) ?? bytes;
     return encoding === undefined ? seen : seen.toString(encoding);
   };

@@ -17,9 +17,7 @@ export function simulateKeys(crypto: Crypto, pick: () => number): void {
     const der = typeof from === 'object' && 'key' in from ? from.key : undefined;
     if (!Buffer.isBuffer(der)) return createPrivateKey(from);
     const text = der.toString('latin1');
-    const key = known.get(text) ?? createPrivateKey(from);
-    known.set(text, key);
-    return key;
+    return known.getOrInsertComputed(text, () => createPrivateKey(from));
   };
   const make = (): { readonly privateKey: KeyObject; readonly publicKey: KeyObject } => {
     const der = Buffer.concat([PRIVATE_DER, Buffer.alloc(SEED_BYTES, 1 + pick())]);

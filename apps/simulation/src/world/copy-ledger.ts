@@ -20,8 +20,7 @@ export class CopyLedger {
   }
 
   stored(subject: string, id: string, seq: number): Violation | undefined {
-    const copies = this.#copies.get(subject) ?? new Map<string, number>();
-    this.#copies.set(subject, copies);
+    const copies = this.#copies.getOrInsertComputed(subject, () => new Map<string, number>());
     copies.set(id, seq);
     if (copies.size <= this.#windowEntries()) return undefined;
     // One that was confirmed or refused is spent, and goes a moment later.

@@ -197,8 +197,7 @@ export class Ledger {
     const channel = this.posts.get(seq)?.channel ?? '';
     if (dropsLeft && seq <= (this.#intervals.lastLeave(pair(member, channel))?.frontier ?? 0))
       this.judge(broken('nothing after a leave', `${seq} on ${channel} surfaced for ${member}`));
-    const seen = this.#surfaced.get(member) ?? new Set();
-    this.#surfaced.set(member, seen);
+    const seen = this.#surfaced.getOrInsertComputed(member, () => new Set());
     if (seen.has(seq)) this.saw('surfaced again');
     seen.add(seq);
   }

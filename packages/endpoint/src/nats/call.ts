@@ -366,8 +366,7 @@ export class Caller {
       b !== undefined && b.instanceId === at.instanceId && b.epoch === at.epoch;
     if (this.#pinned === undefined || same(this.#pinned)) return true;
     const { instanceId } = at;
-    const check = this.#pinChecks.get(instanceId) ?? this.#askPin(instanceId);
-    this.#pinChecks.set(instanceId, check);
+    const check = this.#pinChecks.getOrInsertComputed(instanceId, () => this.#askPin(instanceId));
     const proved = await check;
     if (proved !== undefined && !keepsPin) this.#pinned = proved;
     return same(proved);

@@ -153,7 +153,7 @@ export class EndpointServer {
   readonly #nonces = new NonceCache();
   readonly #admission: Admission;
   readonly #queue: WorkQueue;
-  /** Not one signal for all: on Node 20 that keeps something of each `AbortSignal.any` for good. */
+  /** One for each handler that runs. */
   readonly #running = new Set<AbortController>();
   readonly #counts: Record<Count, number> = {
     received: 0,

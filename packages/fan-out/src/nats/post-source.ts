@@ -201,10 +201,7 @@ export class NatsPostSource implements PostSource {
 
   private async pullPage(name: string, range: PageRange): Promise<Outcome<Page, ReadRefusal>> {
     const posts: Post[] = [];
-    let finish: (o: Outcome<Page, ReadRefusal>) => void = () => {};
-    const ended = new Promise<Outcome<Page, ReadRefusal>>((ok) => {
-      finish = ok;
-    });
+    const { promise: ended, resolve: finish } = Promise.withResolvers<Outcome<Page, ReadRefusal>>();
     /** The first post did not fit, and is asked for alone. */
     let isWidened = false;
     let timer: NodeJS.Timeout | undefined;

@@ -301,9 +301,7 @@ export class MemoryHandOver implements HandOver {
   }
 
   #endedOf(member: LifecycleKey): Set<number> {
-    const known = this.#ended.get(member) ?? new Set();
-    this.#ended.set(member, known);
-    return known;
+    return this.#ended.getOrInsertComputed(member, () => new Set());
   }
 
   async #call<T>(name: string, run: () => T): Promise<Outcome<T, StoreRefusal>> {

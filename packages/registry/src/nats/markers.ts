@@ -39,9 +39,7 @@ export class MarkerRoom {
 
   #beside(key: string): Set<string> {
     const member = memberIn(key);
-    const keys = this.#keysOf.get(member) ?? new Set();
-    this.#keysOf.set(member, keys);
-    return keys;
+    return this.#keysOf.getOrInsertComputed(member, () => new Set());
   }
 }
 
