@@ -23,7 +23,3 @@ packageExtensions:
   dependency-cruiser@18:
     dependencies:
       typescript: 6.0.3
-
-# pnpm takes no release of the last day unless it is named here; an entry is spent a day later
-minimumReleaseAgeExclude:
-  - knip@6.63.0
