@@ -109,9 +109,9 @@ transports.peekInfo = function peekWarily(this: NodeTransport) {
     const areTexts = [said.nonce ?? '', said.version].every((x) => typeof x === 'string');
     if (socket.destroyed || !areTexts || !/^\d+\.\d+\.\d+/.test(said.version))
       throw new ConnectionError('the greeting is not that of a broker');
-    // Without either the client refuses by itself.
-    const isOffered = Boolean(said.tls_required || said.tls_available);
-    const info = { ...said, tls_required: isOffered, headers: true, connect_urls: [] };
+    if (!said.tls_required && !said.tls_available)
+      throw mismatch('the broker offers no TLS', 'ERR_TLS_NOT_OFFERED');
+    const info = { ...said, tls_required: true, headers: true, connect_urls: [] };
     this.infoLine = Buffer.from(`INFO ${JSON.stringify(info)}\r\n`);
     this.yields = [this.infoLine];
     return info;
@@ -119,9 +119,11 @@ transports.peekInfo = function peekWarily(this: NodeTransport) {
 };
 
 /** The client refuses too, with an error that only its text tells from that of a broker that is away. */
+const mismatch = (why: string, code: string) => Object.assign(new ConnectionError(why), { code });
+
 function unlessTlsDemanded(said: ServerInfo): ServerInfo {
   if (!said.tls_required) return said;
-  throw Object.assign(new ConnectionError('the broker demands TLS'), { code: 'ERR_TLS_DEMANDED' });
+  throw mismatch('the broker demands TLS', 'ERR_TLS_DEMANDED');
 }
 
 const dialWatchers = new WeakMap<ConnectionOptions, (why: unknown) => void>();

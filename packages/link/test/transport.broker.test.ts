@@ -194,7 +194,7 @@ test('an address that begins with tls:// is never spoken to in clear, whatever t
   expect(fake.heard.join('')).not.toMatch(/CONNECT|jwt|sig/);
 });
 
-test('a listener in clear behind a reconnect gets nothing either', async () => {
+test('a listener in clear behind a reconnect gets nothing either, and is told of', async () => {
   const m = await mesh({ extra: serverTls() });
   const { creds } = await m.mint();
   const relay = await relayTo(m.nats.port);
@@ -202,9 +202,12 @@ test('a listener in clear behind a reconnect gets nothing either', async () => {
     transport: { kind: 'tls', caFile: certificates.caFile },
     credentials: () => creds,
   });
+  const refusals: unknown[] = [];
+  l.onEvent((event) => event.kind === 'transport-refused' && refusals.push(event.detail));
   await relay.stop();
   const fake = await standIn({}, relay.port);
   await eventually(() => fake.dials() >= 3);
+  expect(refusals).toEqual(['ERR_TLS_NOT_OFFERED']);
   expect(fake.heard).toEqual([]);
   expect(l.connected).toBe(false);
 });
