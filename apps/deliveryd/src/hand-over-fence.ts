@@ -24,19 +24,21 @@ export async function holdsStoreFence(
 
 type FenceParts = Pick<EngineParts, 'names' | 'connections' | 'shard'>;
 
-const fenceOf = ({ names, connections, shard }: FenceParts): NatsFence =>
-  new NatsFence({
-    link: connections.space,
-    stream: names.streams.dlv,
-    subject: handOverFenceSubject(names.prefix, shard.index),
-  });
+/** Beyond the longest that the lease waits for a mark, so that the lease decides. */
+const MARK_MS_MAX = 20_000;
+
+const placeOf = ({ names, connections, shard }: FenceParts) => ({
+  link: connections.space,
+  stream: names.streams.dlv,
+  subject: handOverFenceSubject(names.prefix, shard.index),
+});
 
 /** For the lease. Else junk that has filled the account would keep every daemon from starting, and only a daemon purges it (ADR 142). */
 export function fenceThatMakesRoom(
   p: FenceParts & Pick<EngineParts, 'log'>,
   isTrusted: () => boolean,
 ): FencePort {
-  const fence = fenceOf(p);
+  const fence = new NatsFence({ ...placeOf(p), writeTimeoutMs: MARK_MS_MAX });
   const stream = { api: new JetStreamApi(p.connections.space), names: p.names };
   return {
     read: () => fence.read(),
@@ -76,7 +78,7 @@ export class HandOverFence {
     },
   ) {
     const { incarnation, epoch } = p;
-    this.#port = () => fenceOf(p);
+    this.#port = () => new NatsFence(placeOf(p));
     this.#mark = { incarnation, leaseRevision: Number(epoch), at: Date.now() };
     this.#mayWrite = o.mayWrite;
     this.#holds = o.holds;

@@ -15,7 +15,6 @@ import {
 import type { EntryFacts, EntryState, Unremoved } from '@plane3/reader';
 import { newUid } from '@plane3/space';
 import type { Admitted } from './admission.ts';
-import { IN_THE_WAY_MS_MAX } from './broker-watch.ts';
 import { startEngine } from './compose.ts';
 import type { Connections } from './connections.ts';
 import type { Engine } from './engine.ts';
@@ -30,10 +29,10 @@ import { whyNot } from './must.ts';
 import { Observation } from './observation.ts';
 import { type DeliveryReport, leaseReport, startingReport } from './report.ts';
 import { ScheduleLodger } from './schedule-lodger.ts';
-import { type Settings, sharesSpace } from './settings.ts';
+import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
-import { AGAIN_MS, withPatience } from './start-patience.ts';
+import { AGAIN_MS, termPatienceMs, withPatience } from './start-patience.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Totals } from './totals.ts';
@@ -394,7 +393,7 @@ export class ShardDaemon {
   async #restart(doubts: number): Promise<void> {
     if (!this.#served) return; // the start has failed, and gives the lease back
     const { connections, log, settings } = this.#p;
-    const unansweredMsMax = sharesSpace(settings) ? IN_THE_WAY_MS_MAX : settings.brokerGoneMs;
+    const unansweredMsMax = termPatienceMs(settings);
     let told = '';
     for (;;) {
       await connections.allStand();

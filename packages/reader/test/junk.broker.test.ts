@@ -1,5 +1,5 @@
-import type { HeaderList, Link, Msg, StreamInfo } from '@plane3/link';
-import { done, HEADER, handOverFenceSubject, refused } from '@plane3/protocol';
+import { type HeaderList, type Link, type Msg, Publisher, type StreamInfo } from '@plane3/link';
+import { done, HEADER, handOverFenceSubject, refused, unknown } from '@plane3/protocol';
 import type { NatsProc } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { makeRoomForFence, type NatsHandOverOptions } from '../src/nats/index.ts';
@@ -79,15 +79,30 @@ function outrun({ nc }: Link, subject: string): void {
 }
 
 test.each([
-  ['has room for a blank', 0],
-  ['has room only behind the purge', 1],
-])('junk that goes on does not outlast a list, where the stream %s', async (_, refusals) => {
+  ['has room for a blank', []],
+  ['has room only behind the purge', [refused('store-full', 'no room')]],
+  ['takes one write of six', Array(5).fill(unknown('too many requests'))],
+])('junk that goes on does not outlast a list, where the stream %s', async (_, failures) => {
   const r = await rig();
   must(await r.open());
   await r.put(NOBODY, SMALL);
-  const blanks = vi.spyOn(r.handOver, 'beyondEnd');
-  if (refusals > 0) blanks.mockResolvedValueOnce(refused('rejected', 'no room'));
+  using blanks = vi.spyOn(Publisher.prototype, 'publish');
+  for (const failure of failures) blanks.mockResolvedValueOnce(failure);
   outrun(r.s.link, `${r.s.names.prefix}.${NOBODY}`);
+  expect(await r.handOver.list()).toEqual(done([]));
+});
+
+test('a purge of junk is waited for longer than other questions', async () => {
+  const r = await rig({
+    // The last thing before the purge.
+    holdsFence: async () => {
+      nats.pause();
+      setTimeout(() => nats.resume(), 3_000);
+      return done(undefined);
+    },
+  });
+  must(await r.open());
+  await r.put(NOBODY, SMALL);
   expect(await r.handOver.list()).toEqual(done([]));
 });
 

@@ -23,6 +23,8 @@ export interface NatsFenceOptions {
   readonly stream: string;
   /** The stream's fence subject of the shard (wire contract section 4). */
   readonly subject: string;
+  /** For the answer to a mark; default 5 s. */
+  readonly writeTimeoutMs?: number;
 }
 
 export class NatsFence implements FencePort {
@@ -33,7 +35,10 @@ export class NatsFence implements FencePort {
   constructor(o: NatsFenceOptions) {
     this.#options = o;
     this.#api = new JetStreamApi(o.link);
-    this.#publisher = new Publisher(o.link);
+    this.#publisher = new Publisher(
+      o.link,
+      o.writeTimeoutMs === undefined ? {} : { timeoutMs: o.writeTimeoutMs },
+    );
   }
 
   async read(): Promise<Outcome<FenceSeen | undefined, FenceRefusal>> {

@@ -41,7 +41,8 @@ import { Barrier } from './barrier.ts';
 import { publishBlank } from './blanks.ts';
 import { EndGuard, type EndNews } from './end-guard.ts';
 import { FenceRaise } from './fence-raise.ts';
-import { JUNK_MAX, purgeAmongCopies, purgeBeforeFences } from './junk.ts';
+import { JUNK_MAX, purgeBeforeFences } from './junk.ts';
+import { purgeJunk } from './junk-purge.ts';
 import { keptAckOf } from './kept-acks.ts';
 import { LastingPurges } from './lasting-purges.ts';
 import { FULL_OF_JUNK, type Listed, listCopies } from './listing.ts';
@@ -236,28 +237,13 @@ export class NatsHandOver implements HandOver {
     const listed = await listCopies(from, { junkMax: { ...JUNK_MAX, messages } });
     if (listed !== FULL_OF_JUNK) return listed;
     this.#o.onJunk?.(); // beforehand: the purge may take longer than its answer is waited for
-    const end = await this.#purgeJunk();
+    const end = await purgeJunk({
+      ...this.#o,
+      ...from,
+      ttl: () => this.#ttl,
+      fenceSeq: () => this.#fence,
+    });
     return end.kind === 'done' ? listCopies(from, { untilSeq: end.value }) : end;
-  }
-
-  /**
-   * It may lie on any number of subjects. The copies that go with it are handed over anew.
-   * Answers the sequence of a blank, if one could be stored: all that lay there at the call lies below.
-   */
-  async #purgeJunk(): Promise<Outcome<number | undefined, StoreRefusal>> {
-    const info = await this.#api.streamInfo(this.#stream);
-    if (info.kind !== 'done') return inOurWords(info);
-    let blank = await this.beyondEnd(); // first, where there is room: without one a killed broker has more strays
-    // Proved behind the look at the end, so a successor's copies lie above that.
-    const held = await this.#o.holdsFence?.();
-    if (held?.kind === 'unknown') return held;
-    if (this.#closed) return unknown('closed');
-    const endSeq = blank.kind === 'done' ? blank.value : info.value.state.last_seq + 1;
-    const belowSeq = held?.kind === 'done' ? endSeq : this.#fence;
-    const purged = await purgeAmongCopies({ api: this.#api, names: this.#o.names }, belowSeq);
-    if (purged.kind === 'unknown') return purged;
-    if (blank.kind !== 'done') blank = await this.beyondEnd();
-    return done(blank.kind === 'done' ? blank.value : undefined);
   }
 
   async close(): Promise<void> {
