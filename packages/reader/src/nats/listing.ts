@@ -7,6 +7,9 @@ import { STRANDED, type Tap } from './tap.ts';
 /** Every third is drawn for a stuck broker, where one of three is. */
 const LISTS_MAX = 8;
 
+/** Beside a flood the broker gives out a few thousand messages a second: a list that is slow for its junk ends early. */
+const SLOW = { afterMs: 3_000, junkMessages: 1_000 };
+
 export const FULL_OF_JUNK = unknown('the hand-over stream is full of junk');
 
 export interface Listed {
@@ -27,8 +30,12 @@ export async function listCopies(
     const copies: StoredCopy[] = [];
     let bytes = 0;
     const junk = { messages: 0, bytes: 0 };
+    const slowAtMs = performance.now() + SLOW.afterMs;
+    const isSlow = () =>
+      junk.messages > Math.max(SLOW.junkMessages, copies.length) && performance.now() > slowAtMs;
     const isTooMuch = () =>
-      junkMax !== undefined && (junk.messages > junkMax.messages || junk.bytes > junkMax.bytes);
+      junkMax !== undefined &&
+      (junk.messages > junkMax.messages || junk.bytes > junkMax.bytes || isSlow());
     const opened = await o.tap.open((m, at) => {
       const copy = copyOfHeaders(o.prefix, m, at);
       if (copy !== undefined) {
