@@ -50,6 +50,7 @@ const WELL: Facts = {
   loudest: { principal: 'local.alice', count: 999 },
   mostSubscribed: { principal: 'local.alice', count: 999 },
   replays: [{ principal: 'local.follower', postsPerS: 99 }],
+  waitingPulls: [{ agent: 'busy', count: 99 }],
   seat: serves,
   leaseTtlMs: 30_000,
   daemonPid: 12,

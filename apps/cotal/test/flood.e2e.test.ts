@@ -89,6 +89,22 @@ test('doctor names an agent whose history feeds itself, and its eviction is the 
   expect(await found('replay')).toEqual([]);
 });
 
+test('doctor names an agent that has left many pulls waiting', async () => {
+  await mesh.ok('up');
+  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'oscar', '--read', 'team');
+  const link = await linkOf(creds);
+  await mesh.ok('down', '--keep-broker');
+  const { prefix, streams } = spaceNames('main');
+  const own = path.basename(creds, '.creds').replaceAll('.', '-');
+  const pull = Buffer.from('{"batch":1,"expires":600000000000}');
+  for (const durable of [`${streams.dm}.dm_${own}`, `${streams.dlv}.dlv_${own}`])
+    for (let n = 0; n < 60; n++)
+      link.publish(`$JS.API.CONSUMER.MSG.NEXT.${durable}`, pull, { reply: `${prefix}.dlv.a.b.c` });
+  await link.flush();
+  await link.close();
+  expect(await found('many-pulls')).toEqual([expect.stringContaining('oscar has 120 ')]);
+});
+
 test('a revocation warns of a connection that has stopped reading, and of no other', async () => {
   await mesh.ok('up');
   const connected = async (name: string) =>

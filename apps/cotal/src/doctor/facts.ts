@@ -83,6 +83,12 @@ export interface Replay {
   readonly postsPerS: number;
 }
 
+/** At the consumers of one agent. */
+export interface WaitingPulls {
+  readonly agent: string;
+  readonly count: number;
+}
+
 /** What was asked and not answered is `undefined`, which is no finding by itself. */
 export interface Facts {
   readonly nowMs: number;
@@ -105,6 +111,7 @@ export interface Facts {
   readonly loudest?: Suspect | undefined;
   readonly mostSubscribed?: Suspect | undefined;
   readonly replays: readonly Replay[] | undefined;
+  readonly waitingPulls?: readonly WaitingPulls[] | undefined;
   readonly seat: Seat | undefined;
   readonly leaseTtlMs: number;
   /** A daemon of this root, as its process record says, unless it serves other shards than the first. */

@@ -6,6 +6,7 @@ import { fullnessText, isFull, shareOf } from '../store-room.ts';
 import { certificateFindings, shownExpired } from './certificate-findings.ts';
 import type { BrokerFacts, Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts';
+import { floodFindings } from './flood-findings.ts';
 import { keyFindings } from './key-findings.ts';
 import { NO_MAJORITY, partFindings } from './part-findings.ts';
 import { shardFindings } from './shard-findings.ts';
@@ -16,12 +17,6 @@ const OVERDUE_SHARE = 0.1;
 const NEARLY_FULL_SHARE = 0.9;
 /** The broker ends a row within its tick; more than this over the time to live is no delay. */
 const EXPIRY_SLACK_MS = 5_000;
-/** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
-const FLOOD_MESSAGES_PER_S = 1_000;
-/** Each can multiply what the daemon sends to that agent, while all else of the daemon's waits (ADR 119). */
-const FLOOD_SUBSCRIPTIONS = 1_000;
-/** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
-const REPLAYED_POSTS_PER_S = 100;
 /** Whoever follows the mesh starts the next daemon, and lets nobody stop it without the broker. */
 const DRAINED = 'cotal drain';
 const SET_CLOCKS = 'have both machines keep their time by NTP';
@@ -49,7 +44,6 @@ export function findingsOf(f: Facts): Finding[] {
     ...certificateFindings(f),
     ...broker,
     ...floodFindings(f),
-    ...replayFindings(f),
     ...rooms,
     ...restore,
     ...streamFindings(hasNoRoom ? { ...f, durables: [] } : f),
@@ -82,36 +76,6 @@ function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
 /** Until it is finished `up` is refused, or gives up what is not back yet. */
 const followsFromRestore = ({ id, repair }: Finding): boolean =>
   id === 'store-lost' || repair?.startsWith('cotal up') === true;
-
-/** No repair: only a person knows whether that agent is meant to send so much. */
-function floodFindings({ loudest, mostSubscribed }: Facts): Finding[] {
-  const flood = (principal: string, does: string): Finding =>
-    fault(
-      'flood',
-      `${principal} ${does}, which may be the cause of the rest`,
-      null,
-      `stop no daemon meanwhile, the next one may not start; to keep that agent out: cotal evict ${principal} --revoke`,
-    );
-  const found: Finding[] = [];
-  if (loudest !== undefined && loudest.count >= FLOOD_MESSAGES_PER_S)
-    found.push(flood(loudest.principal, `sends ${Math.round(loudest.count)} messages a second`));
-  if (mostSubscribed !== undefined && mostSubscribed.count >= FLOOD_SUBSCRIPTIONS)
-    found.push(flood(mostSubscribed.principal, `has ${mostSubscribed.count} subscriptions`));
-  return found;
-}
-
-/** No repair either: it may follow a very busy channel that way. */
-const replayFindings = ({ replays = [] }: Facts): Finding[] =>
-  replays
-    .filter(({ postsPerS }) => postsPerS >= REPLAYED_POSTS_PER_S)
-    .map(({ principal, postsPerS }) =>
-      fault(
-        'replay',
-        `the history of ${principal} has given out more posts than there are, and goes on with ${Math.round(postsPerS)} a second: aimed at a channel that pushes out posts, at a connection it breaks it`,
-        null,
-        `it goes on while that agent is away; to end it: cotal evict ${principal} --revoke`,
-      ),
-    );
 
 function brokerFindings(f: Facts): Finding[] {
   const { broker, refused, unread, streams, certificate, clocksApart } = f;

@@ -50,6 +50,7 @@ import { endingCertificate } from './certificates.ts';
 import type { BrokerFacts, Facts, Suspect, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
 import { replaysOf } from './replays.ts';
+import { waitingPullsOf } from './waiting-pulls.ts';
 
 /** Agents whose durables are looked at, two questions each, and files whose keys are. */
 const AGENTS_MAX = 200;
@@ -94,6 +95,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : away?.unread),
       ...(isDown || getsAnswers(asked, answer?.data) ? {} : await suspects(links)),
       replays: asked.replays,
+      waitingPulls: asked.waitingPulls,
       seat: answer?.seat,
       leaseTtlMs: mesh.record.leaseTtlMs,
       daemonPid: process.kind === 'running' && isOfSeat(process, answer) ? process.pid : undefined,
@@ -240,6 +242,7 @@ type Asked = Partial<
     | 'issued'
     | 'revokedKeys'
     | 'replays'
+    | 'waitingPulls'
     | 'rooms'
   >
 > & {
@@ -323,13 +326,17 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
       ? []
       : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs, keys }];
   });
-  const replays = await replaysOf(mesh.names, links, living);
+  const [replays, waitingPulls] = await Promise.all([
+    replaysOf(mesh.names, links, living),
+    waitingPullsOf(mesh.names, links, living),
+  ]);
   return {
     unrecorded,
     wrongFiles,
     issued,
     revokedKeys: keptRevocations(revoked, Date.now()),
     replays,
+    waitingPulls,
     ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))),
   };
 }

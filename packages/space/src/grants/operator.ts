@@ -250,6 +250,8 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     streamInfo(streams.dm, 'sees up to where direct messages are owed to no later lifecycle'),
     purge(streams.dm, 'takes the direct messages to a retired principal away'),
     ...[streams.dlv, streams.dm].flatMap((s) => [
+      pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds who has many pulls waiting'),
+      pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
       consumerInfo(s, '*', 'looks before it deletes'),
       consumerDelete(s, '*', 'deletes the durable of a retired member'),
     ]),

@@ -1,0 +1,62 @@
+import { quoted } from '../hints.ts';
+import type { Facts } from './facts.ts';
+import { type Finding, fault, warning } from './finding.ts';
+
+/** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
+const FLOOD_MESSAGES_PER_S = 1_000;
+/** Each can multiply what the daemon sends to that agent, while all else of the daemon's waits (ADR 119). */
+const FLOOD_SUBSCRIPTIONS = 1_000;
+/** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
+const REPLAYED_POSTS_PER_S = 100;
+/** Of one agent. A client has one at each of its consumers, or a few. */
+const FLOOD_PULLS = 100;
+
+/** What single agents do to the broker. */
+export const floodFindings = (f: Facts): Finding[] => [
+  ...senderFindings(f),
+  ...replayFindings(f),
+  ...pullFindings(f),
+];
+
+/** No repair: only a person knows whether that agent is meant to send so much. */
+function senderFindings({ loudest, mostSubscribed }: Facts): Finding[] {
+  const flood = (principal: string, does: string): Finding =>
+    fault(
+      'flood',
+      `${principal} ${does}, which may be the cause of the rest`,
+      null,
+      `stop no daemon meanwhile, the next one may not start; to keep that agent out: cotal evict ${principal} --revoke`,
+    );
+  const found: Finding[] = [];
+  if (loudest !== undefined && loudest.count >= FLOOD_MESSAGES_PER_S)
+    found.push(flood(loudest.principal, `sends ${Math.round(loudest.count)} messages a second`));
+  if (mostSubscribed !== undefined && mostSubscribed.count >= FLOOD_SUBSCRIPTIONS)
+    found.push(flood(mostSubscribed.principal, `has ${mostSubscribed.count} subscriptions`));
+  return found;
+}
+
+/** No repair either: it may follow a very busy channel that way. */
+const replayFindings = ({ replays = [] }: Facts): Finding[] =>
+  replays
+    .filter(({ postsPerS }) => postsPerS >= REPLAYED_POSTS_PER_S)
+    .map(({ principal, postsPerS }) =>
+      fault(
+        'replay',
+        `the history of ${principal} has given out more posts than there are, and goes on with ${Math.round(postsPerS)} a second: aimed at a channel that pushes out posts, at a connection it breaks it`,
+        null,
+        `it goes on while that agent is away; to end it: cotal evict ${principal} --revoke`,
+      ),
+    );
+
+/** Nor here: the broker does not tell where their heartbeats go, or whether they have any. */
+const pullFindings = ({ waitingPulls = [] }: Facts): Finding[] =>
+  waitingPulls
+    .filter(({ count }) => count >= FLOOD_PULLS)
+    .map(({ agent, count }) =>
+      warning(
+        'many-pulls',
+        `${agent} has ${count} pulls waiting, whose heartbeats can flood the hand-over stream and hold up a start`,
+        null,
+        `they outlast an eviction; this ends them, also while no daemon serves: cotal agent retire ${quoted(agent)}`,
+      ),
+    );
