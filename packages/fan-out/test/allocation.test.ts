@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import { MemoryCopyStore } from '@plane3/fan-out/memory';
 import { expect, test } from 'vitest';
 import type { Answer } from '../src/model.ts';
@@ -20,14 +21,16 @@ class ThriftyStore extends MemoryCopyStore {
 }
 
 const COPIES = 1_000;
-const ROUNDS = 30;
-/** Until the code is compiled. */
-const WARM_UP = 10;
+/** Code that is not fully compiled takes more, and on Node 26 that lasts for some 120 rounds. */
+const ROUNDS = 200;
+
+/** Ever, so no collection lowers it. */
+const allocatedBytes = (): number => getHeapStatistics().total_allocated_bytes;
 
 /**
  * Bytes of heap that a copy takes on its way through fan-out, garbage included: collecting it is the
- * largest single part of what a copy costs. Counted between collections, so it is the same on a busy
- * machine. Whoever needs less lowers the number; whoever has to raise it says why.
+ * largest single part of what a copy costs. Of the best round: whatever else happens can only add.
+ * Whoever needs less lowers the number; whoever has to raise it says why.
  */
 test.each([
   { members: 10, bytesMax: 3_000 },
@@ -42,15 +45,13 @@ test.each([
   await fanOut.start({ fenceSeq: world.inbox.raiseFence(), incarnation: 'd' });
   const rounds: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    const before = process.memoryUsage().heapUsed;
+    const before = allocatedBytes();
     for (let i = 0; i < posts; i++) world.post({ from: 'alice', channel: 'team' });
     while (fanOut.status().counters.copies < (round + 1) * COPIES) {
       store.answerAll();
       await breathe();
     }
-    if (round >= WARM_UP) rounds.push((process.memoryUsage().heapUsed - before) / COPIES);
+    rounds.push((allocatedBytes() - before) / COPIES);
   }
-  const whole = rounds.filter((bytes) => bytes > 0).sort((a, b) => a - b);
-  // The lower quartile: compiling adds to some rounds, more of them on a busy machine; a collection takes from a few.
-  expect(whole[Math.floor(whole.length / 4)]).toBeLessThan(c.bytesMax);
+  expect(Math.min(...rounds)).toBeLessThan(c.bytesMax);
 });
