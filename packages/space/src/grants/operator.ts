@@ -136,9 +136,13 @@ export function provisionerLines(names: SpaceNames, userKey: string): GrantLine[
   ];
 }
 
-const endsStrays = (stream: string): GrantLine[] => [
-  pub(`$JS.API.CONSUMER.LIST.${stream}`, 'finds followers that outlive their makers'),
+const listsConsumers = (stream: string, why: string): GrantLine[] => [
+  pub(`$JS.API.CONSUMER.LIST.${stream}`, why),
   pub(`$JS.API.CONSUMER.NAMES.${stream}`, 'where one spoils that list'),
+];
+
+const endsStrays = (stream: string): GrantLine[] => [
+  ...listsConsumers(stream, 'finds followers that outlive their makers'),
   consumerInfo(stream, '*', 'finds that one'),
   consumerDelete(stream, '*', 'ends them'),
 ];
@@ -250,15 +254,13 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
     streamInfo(streams.dm, 'sees up to where direct messages are owed to no later lifecycle'),
     purge(streams.dm, 'takes the direct messages to a retired principal away'),
     ...[streams.dlv, streams.dm].flatMap((s) => [
-      pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds who has many pulls waiting'),
-      pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
+      ...listsConsumers(s, 'finds who has many pulls waiting'),
       consumerInfo(s, '*', 'looks before it deletes'),
       consumerDelete(s, '*', 'deletes the durable of a retired member'),
     ]),
     consumerDelete(streams.task, '*', 'ends the pulls that wait at the durable of a role'),
     consumerInfo(streams.chat, '*', 'looks before it deletes'),
-    pub(`$JS.API.CONSUMER.LIST.${streams.chat}`, 'finds a history that goes round in a circle'),
-    pub(`$JS.API.CONSUMER.NAMES.${streams.chat}`, 'where one spoils that list'),
+    ...listsConsumers(streams.chat, 'finds a history that goes round in a circle'),
     consumerDelete(streams.chat, '*', 'ends history reads when rights change'),
     ...[buckets.presence, buckets.channels].map(bucketStream).flatMap(endsStrays),
     ...[streams.timerRequests, streams.timers].flatMap((s) => [
@@ -283,8 +285,7 @@ export const durableMoverLines = (names: SpaceNames, userKey: string): GrantLine
   streamNames,
   ...streamsWithDurables(names).flatMap((s) => [
     streamInfo(s, 'sees which replica is silent'),
-    pub(`$JS.API.CONSUMER.LIST.${s}`, 'finds the durables which that one leads'),
-    pub(`$JS.API.CONSUMER.NAMES.${s}`, 'where one spoils that list'),
+    ...listsConsumers(s, 'finds the durables which that one leads'),
     consumerInfo(s, '*', 'finds the others then'),
     consumerStepDown(s, 'has another broker lead them'),
   ]),
