@@ -1,5 +1,6 @@
 // The leader of a stream acknowledges a message, fails to write it, and then says that there is none (ADR 107).
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { NatsPostSource } from '@plane3/fan-out/nats';
 import {
   Bucket,
@@ -40,9 +41,12 @@ let cluster: NatsCluster;
 let link: Link;
 let api: JetStreamApi;
 
+/** Stored once, though repeated: each follows a change of leader, and what is sent in one may stay unanswered. */
 async function put(stream: string, key: string, text: string): Promise<number> {
-  const subject = `${HEADS[stream]}.${key}`;
-  return must(await new Publisher(link).publish(subject, Buffer.from(text), undefined)).seq;
+  const [subject, id] = [`${HEADS[stream]}.${key}`, randomUUID()];
+  const publish = () =>
+    new Publisher(link).publish(subject, Buffer.from(text), [['Nats-Msg-Id', id]]);
+  return (await answered(publish, ELECTED)).seq;
 }
 
 const haveLead = (broker: string, kind: 'STREAM' | 'CONSUMER', name: string) =>
