@@ -89,14 +89,34 @@ const greetsBeforeTls = ({ tls }: ConnectionOptions): boolean =>
 /** A broker's is below a kilobyte, and some 30 bytes more for each address of its cluster. */
 const GREETING_BYTES_MAX = 64 << 10;
 
+/** The listener has closed before the end of its first line. */
+export class UngreetedError extends ConnectionError {}
+const foreignGreeting = () => new ConnectionError('the greeting is not that of a broker');
+
+/** The client takes any JSON for a greeting, and tells of a close by rejecting with nothing. */
+const { peekInfo } = transports;
+async function greetingOf(transport: NodeTransport): Promise<ServerInfo> {
+  const said: ServerInfo | null = await peekInfo
+    .call(transport)
+    .catch((e: unknown) => {
+      if (e === undefined) throw new UngreetedError('closed without a greeting');
+      const isOfSocket = e instanceof ConnectionError || Object.hasOwn(Object(e), 'code');
+      throw isOfSocket ? e : foreignGreeting();
+    })
+    // Nobody else listens until TLS begins: a reset would end the process.
+    .finally(() => transport.socket.on('error', () => {}));
+  const areTexts = [said?.nonce ?? '', said?.version].every((x) => typeof x === 'string');
+  if (!said || !areTexts || !/^\d+\.\d+\.\d+/.test(said.version)) throw foreignGreeting();
+  return said;
+}
+
 /**
- * The client reads such a greeting without end, and believes it: it does without headers on its word.
+ * The client reads a greeting before TLS without end, and believes it: it does without headers on its word.
  * So it gets one line of our making.
  */
-const { peekInfo } = transports;
 transports.peekInfo = function peekWarily(this: NodeTransport) {
-  if (this.options.tls === null) return peekInfo.call(this).then(unlessTlsDemanded);
-  if (!greetsBeforeTls(this.options)) return peekInfo.call(this);
+  if (this.options.tls === null) return greetingOf(this).then(unlessTlsDemanded);
+  if (!greetsBeforeTls(this.options)) return greetingOf(this);
   const { socket } = this;
   socket.on('data', () => {
     if (socket.bytesRead <= GREETING_BYTES_MAX) return;
@@ -104,11 +124,8 @@ transports.peekInfo = function peekWarily(this: NodeTransport) {
     socket.emit('error', new ConnectionError('the greeting does not end'));
     socket.destroy();
   });
-  return peekInfo.call(this).then((said) => {
-    socket.on('error', () => {}); // nobody else listens until TLS begins: a reset would end the process
-    const areTexts = [said.nonce ?? '', said.version].every((x) => typeof x === 'string');
-    if (socket.destroyed || !areTexts || !/^\d+\.\d+\.\d+/.test(said.version))
-      throw new ConnectionError('the greeting is not that of a broker');
+  return greetingOf(this).then((said) => {
+    if (socket.destroyed) throw foreignGreeting();
     if (!said.tls_required && !said.tls_available)
       throw mismatch('the broker offers no TLS', 'ERR_TLS_NOT_OFFERED');
     const info = { ...said, tls_required: true, headers: true, connect_urls: [] };

@@ -15,6 +15,7 @@ import {
   dialOnWhenRefused,
   isGreetedUnproved,
   onDialFailed,
+  UngreetedError,
 } from './client-internals.ts';
 import { type Credential, type CredentialSource, readCredential } from './credential.ts';
 import type { LinkOptions } from './link-types.ts';
@@ -282,13 +283,14 @@ function asPlane3Error(
     });
   if (code !== undefined)
     return failed(TLS_CODE.test(code) ? 'transport-refused' : 'broker-unreachable', code);
-  // What is left is the client's comparison of greeting and options, or a listener that closed
-  // without a greeting. In clear that is a broker going away if it was quick about it; one that
-  // waits for TLS first gives up after two seconds.
+  // A broker that goes away is quick about it; one that waits for TLS first gives up after two seconds.
+  if (e instanceof UngreetedError)
+    return tookMs > SILENCE_MS && !(transport.kind === 'tls' && transport.handshakeFirst)
+      ? failed('transport-refused', `${text}, as if it expected TLS first`)
+      : failed('broker-unreachable', text);
+  // What is left is a greeting that is none, or does not go with the options.
   const mismatch = e instanceof ConnectionError || e instanceof InvalidArgumentError;
   if (mismatch && transport.kind === 'tls') return failed('transport-refused', text);
-  if (mismatch && tookMs > SILENCE_MS)
-    return failed('transport-refused', 'closed without a greeting, as if it expected TLS first');
   return failed('broker-unreachable', text);
 }
 

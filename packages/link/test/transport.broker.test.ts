@@ -1,8 +1,9 @@
 import { appendFileSync, copyFileSync, readFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
 import { type Link, openLink, type Transport } from '@plane3/link';
 import { eventually, makeCertificates, startNats } from '@plane3/testkit';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { later } from './support/cleanup.ts';
 import { link, mesh, relayTo } from './support/links.ts';
 
@@ -271,6 +272,43 @@ test.each([
   const tls = { kind: 'tls', caFile: certificates.caFile } as const;
   const dialled = attempt(await forger(m.nats.port, lies), tls, () => creds);
   await expect(dialled.then((l) => l.close())).rejects.toMatchObject({ code: 'transport-refused' });
+});
+
+const ownAuthority = { kind: 'tls', caFile: certificates.caFile } as const;
+describe.each<Transport>([
+  { kind: 'plain' },
+  ownAuthority,
+  { ...ownAuthority, handshakeFirst: true },
+])('over $kind (TLS first: $handshakeFirst)', (transport) => {
+  async function dialled(onDial: (socket: Socket) => void): Promise<Link> {
+    const { certFile, keyFile } = certificates;
+    const guarded = (socket: Socket) => onDial(socket.on('error', () => {}));
+    const server =
+      transport.kind === 'tls' && transport.handshakeFirst
+        ? createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, guarded)
+        : createServer(guarded);
+    await new Promise<void>((ok) => server.listen(0, '127.0.0.1', ok));
+    later(server, (s) => s.close());
+    const { port } = server.address() as { port: number };
+    return openLink({ name: 't', servers: [`localhost:${port}`], transport });
+  }
+
+  // So does a proxy, such as Docker's, before its broker listens.
+  test('a listener that closes at once is a broker that is away', async () => {
+    await expect(dialled((socket) => socket.end())).rejects.toMatchObject({
+      code: 'broker-unreachable',
+      message: expect.stringContaining('closed without a greeting'),
+    });
+  });
+
+  test.each(['INFO null', 'INFO 7', 'INFO {}', 'INFO {', 'SSH-2.0-OpenSSH'])(
+    'one that says %s is no broker',
+    async (line) => {
+      await expect(dialled((socket) => socket.write(`${line}\r\n`))).rejects.toThrow(
+        'the greeting is not that of a broker',
+      );
+    },
+  );
 });
 
 test('a reset between greeting and TLS ends the dial, and not the process', async () => {
