@@ -1,4 +1,4 @@
-import type { FenceMark, FencePort } from '@plane3/lease';
+import { type FenceMark, type FencePort, MARK_WAIT_MS_MAX } from '@plane3/lease';
 import { NatsFence } from '@plane3/lease/nats';
 import { JetStreamApi } from '@plane3/link';
 import {
@@ -25,7 +25,7 @@ export async function holdsStoreFence(
 type FenceParts = Pick<EngineParts, 'names' | 'connections' | 'shard'>;
 
 /** Beyond the longest that the lease waits for a mark, so that the lease decides. */
-const MARK_MS_MAX = 20_000;
+const MARK_MS_MAX = MARK_WAIT_MS_MAX + 4_000;
 
 const placeOf = ({ names, connections, shard }: FenceParts) => ({
   link: connections.space,

@@ -7,14 +7,9 @@ import {
   stepFence,
 } from './fence.ts';
 import type { FencePort, Timers } from './ports.ts';
+import { MARK_WAITS_MAX } from './timing.ts';
 
 export type FenceEnd = Extract<FenceDecision, { kind: 'established' | 'refused' }>;
-
-/**
- * The wait for a write doubles behind each that was not answered, up to so many times the first. Under a flood a mark
- * waits long in the stream's queue, and is buried before a read could find it (ADR 144).
- */
-const WRITE_WAITS_MAX = 8;
 
 /** Runs the fence rule on one stream. The mark may not be used before a later renewal. */
 export async function establish(o: {
@@ -38,7 +33,7 @@ export async function establish(o: {
         const writing = o.port.write(decision.mark, decision.expectedSeq);
         event = { kind: 'written', answer: await bounded(o.timers, writing, writeMs) };
         if (event.answer.kind === 'unknown')
-          writeMs = Math.min(2 * writeMs, WRITE_WAITS_MAX * o.callMs);
+          writeMs = Math.min(2 * writeMs, MARK_WAITS_MAX * o.callMs);
         break;
       }
       case 'prove':

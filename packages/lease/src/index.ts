@@ -53,4 +53,4 @@ export type {
   LeaseSettings,
   LeaseStatus,
 } from './surface.ts';
-export { timingOf } from './timing.ts';
+export { MARK_WAIT_MS_MAX, timingOf } from './timing.ts';
