@@ -50,7 +50,10 @@ const WELL: Facts = {
   loudest: { principal: 'local.alice', count: 999 },
   mostSubscribed: { principal: 'local.alice', count: 999 },
   replays: [{ principal: 'local.follower', postsPerS: 99 }],
-  waitingPulls: [{ agent: 'busy', count: 99 }],
+  waitingPulls: [
+    { principal: 'local.busy', count: 99 },
+    { role: 'pool', agents: 300, count: 399 },
+  ],
   seat: serves,
   leaseTtlMs: 30_000,
   daemonPid: 12,

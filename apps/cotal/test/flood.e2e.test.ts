@@ -89,20 +89,33 @@ test('doctor names an agent whose history feeds itself, and its eviction is the 
   expect(await found('replay')).toEqual([]);
 });
 
-test('doctor names an agent that has left many pulls waiting', async () => {
+test('doctor says where many pulls wait, and its advice ends them while no daemon serves', async () => {
   await mesh.ok('up');
-  const { creds } = await mesh.ok<{ creds: string }>('agent', 'add', 'oscar', '--read', 'team');
+  const add = (name: string) =>
+    mesh.ok<{ creds: string }>('agent', 'add', name, '--read', 'team', '--role', 'build');
+  await add('walter');
+  const { creds } = await add('oscar');
   const link = await linkOf(creds);
   await mesh.ok('down', '--keep-broker');
   const { prefix, streams } = spaceNames('main');
   const own = path.basename(creds, '.creds').replaceAll('.', '-');
   const pull = Buffer.from('{"batch":1,"expires":600000000000}');
-  for (const durable of [`${streams.dm}.dm_${own}`, `${streams.dlv}.dlv_${own}`])
-    for (let n = 0; n < 60; n++)
+  for (const [durable, count] of [
+    [`${streams.dm}.dm_${own}`, 60],
+    [`${streams.dlv}.dlv_${own}`, 60],
+    [`${streams.task}.svc_build`, 200],
+  ] as const)
+    for (let n = 0; n < count; n++)
       link.publish(`$JS.API.CONSUMER.MSG.NEXT.${durable}`, pull, { reply: `${prefix}.dlv.a.b.c` });
   await link.flush();
   await link.close();
-  expect(await found('many-pulls')).toEqual([expect.stringContaining('oscar has 120 ')]);
+  expect(await found('many-pulls')).toEqual([
+    expect.stringContaining('local.oscar has 120 '),
+    expect.stringContaining('the role build has 200 '),
+  ]);
+  expect((await mesh.run('doctor')).stdout).toContain('cotal evict local.oscar --revoke');
+  await mesh.run('evict', 'local.oscar', '--revoke');
+  expect(await found('many-pulls')).toEqual([]);
 });
 
 test('a revocation warns of a connection that has stopped reading, and of no other', async () => {

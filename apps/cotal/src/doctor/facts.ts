@@ -83,11 +83,11 @@ export interface Replay {
   readonly postsPerS: number;
 }
 
-/** At the consumers of one agent. */
-export interface WaitingPulls {
-  readonly agent: string;
-  readonly count: number;
-}
+/** At the consumers of one agent, or at the durable that the `agents` of a role share. */
+export type WaitingPulls = { readonly count: number } & (
+  | { readonly principal: string }
+  | { readonly role: string; readonly agents: number }
+);
 
 /** What was asked and not answered is `undefined`, which is no finding by itself. */
 export interface Facts {

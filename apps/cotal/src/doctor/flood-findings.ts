@@ -1,4 +1,3 @@
-import { quoted } from '../hints.ts';
 import type { Facts } from './facts.ts';
 import { type Finding, fault, warning } from './finding.ts';
 
@@ -8,7 +7,7 @@ const FLOOD_MESSAGES_PER_S = 1_000;
 const FLOOD_SUBSCRIPTIONS = 1_000;
 /** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
 const REPLAYED_POSTS_PER_S = 100;
-/** Of one agent. A client has one at each of its consumers, or a few. */
+/** Of one agent; of a role, beyond one for each of its agents. A client has one at each of its consumers, or a few. */
 const FLOOD_PULLS = 100;
 
 /** What single agents do to the broker. */
@@ -50,13 +49,20 @@ const replayFindings = ({ replays = [] }: Facts): Finding[] =>
 
 /** Nor here: the broker does not tell where their heartbeats go, or whether they have any. */
 const pullFindings = ({ waitingPulls = [] }: Facts): Finding[] =>
-  waitingPulls
-    .filter(({ count }) => count >= FLOOD_PULLS)
-    .map(({ agent, count }) =>
-      warning(
-        'many-pulls',
-        `${agent} has ${count} pulls waiting, whose heartbeats can flood the hand-over stream and hold up a start`,
-        null,
-        `they outlast an eviction; this ends them, also while no daemon serves: cotal agent retire ${quoted(agent)}`,
-      ),
+  waitingPulls.flatMap((pulls) => {
+    const [who, honest, remedy] =
+      'role' in pulls
+        ? [
+            `the role ${pulls.role}`,
+            pulls.agents,
+            'whose they are is not known; cotal evict --revoke of any agent of that role ends them, and its open tasks come again',
+          ]
+        : [pulls.principal, 0, `to end them: cotal evict ${pulls.principal} --revoke`];
+    if (pulls.count - honest < FLOOD_PULLS) return [];
+    return warning(
+      'many-pulls',
+      `${who} has ${pulls.count} pulls waiting, whose heartbeats can flood the hand-over stream and hold up a start`,
+      null,
+      `${remedy}; that needs no daemon`,
     );
+  });

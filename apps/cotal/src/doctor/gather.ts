@@ -45,12 +45,11 @@ import { daemonAnswer, managerPart } from '../status.ts';
 import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
 import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
+import { askOfConsumers } from './agent-consumers.ts';
 import { damagedIn, unreadIn } from './broker-log.ts';
 import { endingCertificate } from './certificates.ts';
 import type { BrokerFacts, Facts, Suspect, WrongDurable } from './facts.ts';
 import { staleViews } from './part-findings.ts';
-import { replaysOf } from './replays.ts';
-import { waitingPullsOf } from './waiting-pulls.ts';
 
 /** Agents whose durables are looked at, two questions each, and files whose keys are. */
 const AGENTS_MAX = 200;
@@ -326,17 +325,12 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
       ? []
       : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs, keys }];
   });
-  const [replays, waitingPulls] = await Promise.all([
-    replaysOf(mesh.names, links, living),
-    waitingPullsOf(mesh.names, links, living),
-  ]);
   return {
     unrecorded,
     wrongFiles,
     issued,
     revokedKeys: keptRevocations(revoked, Date.now()),
-    replays,
-    waitingPulls,
+    ...(await askOfConsumers(mesh.names, links, living)),
     ...(await wrongDurables(mesh, links, living.slice(0, AGENTS_MAX))),
   };
 }

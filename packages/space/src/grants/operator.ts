@@ -258,6 +258,7 @@ export function deprovisionerLines(names: SpaceNames, userKey: string): GrantLin
       consumerInfo(s, '*', 'looks before it deletes'),
       consumerDelete(s, '*', 'deletes the durable of a retired member'),
     ]),
+    ...listsConsumers(streams.task, 'finds a role that has many pulls waiting'),
     consumerDelete(streams.task, '*', 'ends the pulls that wait at the durable of a role'),
     consumerInfo(streams.chat, '*', 'looks before it deletes'),
     ...listsConsumers(streams.chat, 'finds a history that goes round in a circle'),
