@@ -109,8 +109,9 @@ export class Read {
       asked = told;
       if (sparedMs === 0 && (this.#isLastRound || isEnded())) break;
       await this.#waitForMail(sparedMs);
-      if (mailbox.size > 0 && !looks.isDirect)
-        await looks.look(max, { attach: false, watches: true });
+      // A pull that stands takes one message: behind junk that would be one round trip for each.
+      const hasMore = mailbox.size > 0 ? !looks.isDirect : looks.hasUnread && !isEnded();
+      if (hasMore) await looks.look(max, { attach: false, watches: true });
     }
     return asked;
   }
