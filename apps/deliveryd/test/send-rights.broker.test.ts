@@ -27,6 +27,7 @@ test.each([
   ['space', `${NAMES.prefix}.ep.reply.`],
   ['space', `${NAMES.prefix}.hand.`],
   ['space', `${NAMES.prefix}.dlv.local.`],
+  ['space', `$JS.API.CONSUMER.CREATE.${NAMES.streams.chat}.`],
   ['vault', `${NAMES.prefix}.dinbox._cursor.`],
   ['vault', '$JS.API.DIRECT.GET.'],
   ['vault', '$JS.FC.'],

@@ -110,4 +110,9 @@ export interface FanOutStatus {
 }
 
 export type StartRefusal =
-  'fence-lost' | 'store-recreated' | 'end-lost' | 'stopped' | 'already-started';
+  | 'fence-lost'
+  | 'store-recreated'
+  | 'end-lost'
+  | 'permission-denied'
+  | 'stopped'
+  | 'already-started';

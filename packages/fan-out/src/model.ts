@@ -101,6 +101,7 @@ export type Trouble =
   | 'notes-refused'
   | 'source-broken'
   | 'source-missing'
+  | 'source-denied'
   | 'source-refused'
   | 'unreachable';
 

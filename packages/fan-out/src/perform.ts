@@ -19,7 +19,7 @@ import { MentionReserve, RESERVE_UNTIL_PART } from './mention-reserve.ts';
 import type { Copy, Decision, Event, FanOutCursor, PostInWork, Reason } from './model.ts';
 import type { Owed, Post, SoundPost, Verdict } from './plan.ts';
 import type { PostRun, ReadRefusal } from './ports.ts';
-import { type Found, readForRecovery } from './recovery-reads.ts';
+import { type Found, readForRecovery, sourceTrouble } from './recovery-reads.ts';
 import {
   type Admission,
   MENTION_PART,
@@ -401,8 +401,7 @@ const answerTo =
     if (!term.over) term.dispatch(event);
   };
 
-function openFailure(o: NotDone<ReadRefusal>): Reason {
-  const detail = causeOf(o);
-  if (o.kind === 'unknown') return { trouble: 'unreachable', detail };
-  return { trouble: o.reason === 'missing' ? 'source-missing' : 'source-refused', detail };
-}
+const openFailure = (o: NotDone<ReadRefusal>): Reason => ({
+  trouble: sourceTrouble(o),
+  detail: causeOf(o),
+});

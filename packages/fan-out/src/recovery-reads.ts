@@ -17,15 +17,16 @@ export interface Found {
   readonly fromStoreSeq: number;
 }
 
+/** What a call to the source that was not done means. */
+export function sourceTrouble(o: NotDone): Trouble {
+  if (o.kind === 'unknown') return 'unreachable';
+  if (o.reason === 'missing') return 'source-missing';
+  return o.reason === 'permission-denied' ? 'source-denied' : 'source-refused';
+}
+
 const failed = (what: string, outcome: NotDone): Event => {
-  const trouble: Trouble =
-    outcome.kind === 'unknown'
-      ? 'unreachable'
-      : what === 'source'
-        ? outcome.reason === 'missing'
-          ? 'source-missing'
-          : 'source-refused'
-        : 'store-refused';
+  const ofStore = outcome.kind === 'unknown' ? 'unreachable' : 'store-refused';
+  const trouble = what === 'source' ? sourceTrouble(outcome) : ofStore;
   const reason: Reason = { trouble, detail: `${what}: ${causeOf(outcome)}` };
   return { kind: 'failed', reason };
 };

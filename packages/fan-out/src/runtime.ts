@@ -99,7 +99,8 @@ export class FanOut {
       onRecreated: o.onRecreated ?? 'refuse',
     };
     this.dispatch({ kind: 'start', options });
-    const come = () => this.state.phase === 'running' || this.hasEnded(term);
+    const isDenied = () => this.state.reason?.trouble === 'source-denied';
+    const come = () => this.state.phase === 'running' || this.hasEnded(term) || isDenied();
     let troubles: number;
     do {
       troubles = this.state.counters.recoveries;
@@ -108,6 +109,11 @@ export class FanOut {
     } while (!come() && this.state.counters.recoveries === troubles);
     const { phase, reason, completed } = this.state;
     if (phase === 'running' && !term.over) return done({ completed });
+    // A right does not come by waiting, and whoever starts it is there to hear that.
+    if (isDenied() && !this.hasEnded(term)) {
+      await this.stop();
+      return refused('permission-denied', reason?.detail);
+    }
     if (!this.hasEnded(term)) return unknown(reason?.detail ?? phase);
     const why = reason?.trouble;
     return why === 'fence-lost' || why === 'store-recreated' || why === 'end-lost'

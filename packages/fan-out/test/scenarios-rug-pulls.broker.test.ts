@@ -189,7 +189,7 @@ describe('rights', () => {
     'no_auth_user: a\n';
 
   test.each([
-    ['to make its consumer', `$JS.API.CONSUMER.CREATE.${chat}.*`, 'source-refused'],
+    ['to make its consumer', `$JS.API.CONSUMER.CREATE.${chat}.*`, 'source-denied'],
     ['to pull from its consumer', `$JS.API.CONSUMER.MSG.NEXT.${chat}.*`, 'source-broken'],
     ['to write copies', `${NAMES.prefix}.dinbox.*.*.*`, 'store-refused'],
   ])('without the right %s it says so, and goes on when it has it', async (_, subject, trouble) => {
