@@ -51,8 +51,8 @@ const WELL: Facts = {
   mostSubscribed: { principal: 'local.alice', count: 999 },
   replays: [{ principal: 'local.follower', postsPerS: 99 }],
   waitingPulls: [
-    { principal: 'local.busy', count: 99 },
-    { role: 'pool', agents: 300, count: 399 },
+    { principal: 'local.busy', count: 19 },
+    { role: 'pool', agents: 100, count: 219 },
   ],
   seat: serves,
   leaseTtlMs: 30_000,

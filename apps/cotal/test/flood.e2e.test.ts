@@ -110,8 +110,8 @@ test('doctor says where many pulls wait, and its advice ends them while no daemo
   await link.flush();
   await link.close();
   expect(await found('many-pulls')).toEqual([
-    expect.stringContaining('local.oscar has 120 '),
-    expect.stringContaining('the role build has 200 '),
+    expect.stringContaining('120 pulls wait at the consumers of local.oscar,'),
+    expect.stringContaining('200 pulls wait at the durable of the role build,'),
   ]);
   expect((await mesh.run('doctor')).stdout).toContain('cotal evict local.oscar --revoke');
   await mesh.run('evict', 'local.oscar', '--revoke');

@@ -7,8 +7,10 @@ const FLOOD_MESSAGES_PER_S = 1_000;
 const FLOOD_SUBSCRIPTIONS = 1_000;
 /** Who follows a channel by its history gets more than there is, too, but as slowly as people post. */
 const REPLAYED_POSTS_PER_S = 100;
-/** Of one agent; of a role, beyond one for each of its agents. A client has one at each of its consumers, or a few. */
-const FLOOD_PULLS = 100;
+/** At one agent, or at a role beyond those of its workers. A client has a few; each can be a thousand messages a second. */
+const FLOOD_PULLS = 20;
+/** A client asks for more before its last pull is used up. */
+const PULLS_OF_A_WORKER = 2;
 
 /** What single agents do to the broker. */
 export const floodFindings = (f: Facts): Finding[] => [
@@ -47,22 +49,26 @@ const replayFindings = ({ replays = [] }: Facts): Finding[] =>
       ),
     );
 
-/** Nor here: the broker does not tell where their heartbeats go, or whether they have any. */
+/** Nor here: the broker does not tell whose they are, where their heartbeats go, or whether they have any. */
 const pullFindings = ({ waitingPulls = [] }: Facts): Finding[] =>
   waitingPulls.flatMap((pulls) => {
-    const [who, honest, remedy] =
+    const [where, honest, remedy] =
       'role' in pulls
         ? [
-            `the role ${pulls.role}`,
-            pulls.agents,
-            'whose they are is not known; cotal evict --revoke of any agent of that role ends them, and its open tasks come again',
+            `the durable of the role ${pulls.role}`,
+            pulls.agents * PULLS_OF_A_WORKER,
+            'any agent of that role, and its open tasks come again: cotal evict NAME --revoke',
           ]
-        : [pulls.principal, 0, `to end them: cotal evict ${pulls.principal} --revoke`];
+        : [
+            `the consumers of ${pulls.principal}`,
+            0,
+            `that agent: cotal evict ${pulls.principal} --revoke`,
+          ];
     if (pulls.count - honest < FLOOD_PULLS) return [];
     return warning(
       'many-pulls',
-      `${who} has ${pulls.count} pulls waiting, whose heartbeats can flood the hand-over stream and hold up a start`,
+      `${pulls.count} pulls wait at ${where}, whose heartbeats can flood the hand-over stream and hold up a start`,
       null,
-      `${remedy}; that needs no daemon`,
+      `another agent can have left them there; they end, also while no daemon serves, with the credentials of ${remedy}`,
     );
   });
