@@ -182,7 +182,11 @@ test('explain answers for every post: by the release rule where it is stored, by
 });
 
 test('a letter that is too large to go back keeps no other from being retried', async () => {
-  const [agent] = await refusing('m20', 'large', 'small');
+  // One after the other: letters are retried by their ids, and the large one has to come first.
+  const [agent, at] = await refusing('m20', 'large');
+  await poster.post('team', 'small');
+  for (const frame of await at.take(1)) await frame.term();
+  await expect.poll(() => idsOf(agent)).toHaveLength(2);
   await expect.poll(() => entriesOf(world, agent)).toBe(0);
   const publish = Publisher.prototype.publish;
   using _ = vi.spyOn(Publisher.prototype, 'publish').mockImplementation(function (
@@ -194,9 +198,10 @@ test('a letter that is too large to go back keeps no other from being retried', 
     const isLarge = subject.includes('.dinbox.') && Buffer.from(body).includes('large');
     return publish.call(this, subject, isLarge ? Buffer.alloc(2 << 20) : body, ...more);
   });
-  const { results } = await world.ask('dead-letter-retry', { ids: await idsOf(agent) });
+  const ids = await idsOf(agent);
+  const { results } = await world.ask('dead-letter-retry', { ids });
   expect(results.map((r) => r.result)).toEqual(['no-entry', 'retried']);
-  expect(await idsOf(agent)).toHaveLength(1);
+  expect(await idsOf(agent)).toEqual([ids[0]]);
 });
 
 test('a letter waits while another post has its id, as where the channel stream has gone back', async () => {

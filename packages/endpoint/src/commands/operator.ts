@@ -103,7 +103,7 @@ const deadLetter = object(
 
 /** Those behind `after`; as many as one answer holds. `member`: all of them are its, so its shard alone is asked. */
 const lettersMeant = object({ ids: many(whole(1)) }, { member: name, after: cursor });
-/** What became of each letter. `next`: there are more; go on behind it. */
+/** What became of each letter, by rising id. `next`: there are more; go on behind it. */
 const lettersDone = object(
   { results: many(object({ id: whole(1), result: name }, { detail: text(512) })) },
   { next: cursor },
