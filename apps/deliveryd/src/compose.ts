@@ -292,7 +292,7 @@ class DeliveryEngine implements Engine {
     this.#settler.stop();
     this.#witness.stop();
     this.#classes.stop();
-    const server = this.#server?.stop();
+    const server = this.#server?.stop({ refuses: !inDoubt && this.#p.lease.trusted() });
     // In doubt at once: the endpoint waits for what it has taken on, and none of that may go on.
     if (inDoubt) void this.#registry.stop();
     const reader = this.#reader.stop({ retract: !inDoubt });

@@ -419,6 +419,32 @@ describe('a served endpoint', () => {
     expect(await answer).toMatchObject({ ok: true });
   });
 
+  test.each([{}, { instanceId: INSTANCE }])(
+    'an orderly stop leaves no caller to its deadline, and gives no result behind a shut gate: %j',
+    async (rail) => {
+      let isOpen = true;
+      const server = await serving({
+        gate: () => isOpen,
+        commands: {
+          health: ({ signal }) =>
+            new Promise((ok) =>
+              signal.addEventListener('abort', () => ok({ ok: true, data: health })),
+            ),
+        },
+      });
+      const caller = await calling(ALICE, serverLink); // so the broker has a call before it hears of the stop
+      const call = () => caller.call('health', {}, { deadlineMs: 30_000, ...rail });
+      const running = call();
+      await eventually(() => server.stats().running === 1);
+      const onItsWay = call();
+      isOpen = false;
+      await server.stop({ refuses: true });
+      expect(await running).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+      expect(await onItsWay).toMatchObject({ code: 'unavailable', outcome: 'not-executed' });
+      expect(server.stats().counts.received).toBe(2);
+    },
+  );
+
   test('a handler past its deadline is aborted and answered for', async () => {
     let aborted = false;
     await serving({

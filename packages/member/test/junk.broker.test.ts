@@ -18,7 +18,7 @@ import {
 } from './world.ts';
 
 const JUNK = 3_000;
-const READ = { max: 64, waitMs: 30_000 };
+const READ = { maxEntries: 64, waitMs: 30_000 };
 
 let broker: NatsProc;
 let link: Link;

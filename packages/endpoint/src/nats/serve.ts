@@ -99,6 +99,9 @@ interface Entered {
   readonly stepAside: StepAside;
 }
 
+type Addressee = Pick<Call, 'caller' | 'nonce' | 'requestId' | 'replyExpected'> &
+  Partial<Pick<Call, 'command'>>;
+
 type Count =
   | 'received'
   | 'executed'
@@ -124,6 +127,9 @@ const failure = (
   message: string,
   outcome: ReplyError['outcome'],
 ): HandlerResult => ({ ok: false, code, message, outcome });
+
+const stopped = (outcome: ReplyError['outcome']): HandlerResult =>
+  failure('unavailable', 'this instance has stopped serving', outcome);
 
 const askEach = (instances: readonly (string | null)[] | undefined): HandlerResult => ({
   ok: false,
@@ -169,6 +175,9 @@ export class EndpointServer {
   };
   readonly #refusals: Record<string, number> = {};
   #subscriptions: readonly LinkSubscription[] = [];
+  /** Calls that wait or run. */
+  readonly #open = new Set<Call>();
+  #refuses = false;
 
   constructor(options: ServeOptions) {
     this.#o = options;
@@ -215,12 +224,19 @@ export class EndpointServer {
     };
   }
 
-  /** Takes nothing more, aborts what runs and waits for it, bounded. */
-  async stop(): Promise<void> {
-    for (const s of this.#subscriptions) s.unsubscribe();
+  /**
+   * Takes nothing more, aborts what runs and waits for it, bounded.
+   * @param o.refuses for a host that still holds its lease, and has shut the gate for this stop: what is open
+   *   or on its way is told `unavailable`, past the gate. Else those callers wait until their deadlines.
+   */
+  async stop({ refuses = false } = {}): Promise<void> {
+    this.#refuses = refuses;
+    const heard = this.#subscriptions.map((s) => (refuses ? s.drain() : s.unsubscribe()));
     this.#subscriptions = [];
+    if (refuses) for (const call of this.#open) this.#send(call, stopped('unknown'));
+    this.#open.clear();
     for (const run of this.#running) run.abort();
-    await within(STOP_WAIT_MS, this.#queue.drain());
+    await within(STOP_WAIT_MS, Promise.all([...heard, this.#queue.drain()]));
   }
 
   #trusted(): boolean {
@@ -250,6 +266,7 @@ export class EndpointServer {
     const who =
       verdict.kind !== 'ignore' && onClassRail ? this.#o.answers?.(requestOf(verdict)) : 'this';
     if (verdict.kind === 'ignore' || who === 'another') this.#counts.ignored++;
+    else if (this.#refuses) this.#send(verdict, stopped('not-executed'));
     else if (verdict.kind === 'refusal') this.#refuse(verdict);
     else if (this.#o.isMisdirected?.(requestOf(verdict)))
       this.#refuse({ ...verdict, ...MISDIRECTED });
@@ -273,10 +290,12 @@ export class EndpointServer {
 
   #enqueue(call: Call, isForEach: boolean): void {
     const arrivedAtMs = performance.now();
+    this.#open.add(call);
     const taken = this.#queue.offer(lifecycleKey(call.caller), (stepAside) =>
-      this.#run(call, { arrivedAtMs, isForEach, stepAside }),
+      this.#run(call, { arrivedAtMs, isForEach, stepAside }).finally(() => this.#open.delete(call)),
     );
     if (taken) return;
+    this.#open.delete(call);
     this.#counts.exhausted++;
     this.#answer(call, failure('resource-exhausted', 'too many requests wait', 'not-executed'));
   }
@@ -343,17 +362,14 @@ export class EndpointServer {
     }
   }
 
-  #answer(
-    to: Pick<Call, 'caller' | 'nonce' | 'requestId' | 'replyExpected'> & {
-      readonly command?: Call['command'];
-    },
-    result: HandlerResult,
-  ): void {
+  #answer(to: Addressee, result: HandlerResult): void {
     if (!to.replyExpected) return;
-    if (!this.#trusted()) {
-      this.#counts.untrusted++;
-      return;
-    }
+    if (this.#trusted()) this.#send(to, result);
+    else this.#counts.untrusted++;
+  }
+
+  #send(to: Addressee, result: HandlerResult): void {
+    if (!to.replyExpected) return;
     const { endpoint, instanceId, epoch, link, prefix } = this.#o;
     const subject = replySubject(prefix, {
       endpoint,
