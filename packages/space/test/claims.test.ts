@@ -119,6 +119,19 @@ test.each([
   expect([pushed.kind, dialAnother.mock.calls.length]).toEqual([kind, hops]);
 });
 
+test('expired revocations are dropped behind the turn: a slow disk would hold up the revocation of another', async () => {
+  const root = newRoot();
+  const trust = await new TrustStore(root).create('main');
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const steps: string[] = [];
+  vi.spyOn(trust, 'forgetExpired').mockImplementation(() => void steps.push('dropped'));
+  const taken = { server: { id: 'a', time: new Date().toISOString() }, data: { code: 200 } };
+  const request = async () => ({ string: () => JSON.stringify(taken) });
+  const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
+  await pushAccount(link, trust, 'system', (push) => push().finally(() => steps.push('released')));
+  expect(steps).toEqual(['released', 'dropped']);
+});
+
 test('a broker of a cluster that answers first with an old token takes no bar away (ADR 132)', async () => {
   const root = newRoot();
   const trust = await new TrustStore(root).create('main');

@@ -49,9 +49,17 @@ export async function pushAccount(
   const quorum = systemLink.isClustered ? Math.floor(replicas / 2) + 1 : 1;
   const push = async (): Promise<Pushed> => {
     for (let tries = 1; ; tries++) {
+      let takenAtMs: number | undefined;
       const pushed = await turns.run(trust.accountKey(account), () =>
-        inTurn(() => pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes })),
+        inTurn(async () => {
+          const at = await pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes });
+          if (at.kind !== 'done') return at;
+          takenAtMs = at.value;
+          return done(undefined);
+        }),
       );
+      // Behind the turn: thousands of files may go, and another revocation waits for a turn only so long.
+      if (takenAtMs !== undefined) trust.forgetExpired(takenAtMs);
       if (pushed !== TOO_FEW || tries >= replicas) return pushed;
       const { brokerRun } = systemLink;
       await systemLink.dialAnother();
@@ -68,7 +76,7 @@ export async function pushAccount(
   return push();
 }
 
-/** Replaces the token that the broker holds. */
+/** Replaces the token that the broker holds. Answers when, by the broker's clock. */
 async function pushOver(
   systemLink: Link,
   trust: Trust,
@@ -78,7 +86,7 @@ async function pushOver(
     quorum,
     changes,
   }: { isOwnBroker: boolean; quorum: number; changes: readonly ReadChange[] },
-): Promise<Pushed> {
+): Promise<Outcome<number, PushRefusal>> {
   const held =
     account === 'space' ? await heldToken(systemLink, trust, isOwnBroker, quorum) : done('');
   if (held.kind !== 'done') return held;
@@ -92,10 +100,7 @@ async function pushOver(
     const before = fingerprint(trust, account);
     const token = await trust.accountJwt(account, undefined, held.value, changes);
     const takenAt = await tell(systemLink, token, quorum);
-    if (takenAt.kind !== 'done') return takenAt;
-    if (fingerprint(trust, account) !== before) continue;
-    trust.forgetExpired(takenAt.value);
-    return done(undefined);
+    if (takenAt.kind !== 'done' || fingerprint(trust, account) === before) return takenAt;
   }
   return unknown('revocations kept coming while the account was pushed');
 }
