@@ -73,7 +73,7 @@ export interface ServeOptions extends Identity {
   readonly instances?: () => Promise<readonly (string | null)[] | undefined>;
   /**
    * Whether this process may still answer: the lease is trusted. Consulted before each handler and
-   * before each reply; while it says no there is no answer at all.
+   * before each reply; while it says no there is no answer at all, but those of a stop that `refuses`.
    */
   readonly gate?: () => boolean;
   readonly onFault?: (fault: EndpointFault) => void;
