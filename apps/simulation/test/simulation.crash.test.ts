@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
@@ -31,6 +31,21 @@ test(
     const [first, second] = [await trace(), await trace()];
     expect(first.stdout.length).toBeGreaterThan(10_000);
     expect(second.stdout).toBe(first.stdout);
+  },
+  PATIENCE_MS,
+);
+
+test(
+  'a seed computes no signature in JavaScript, whichever copy of the key library asks',
+  async () => {
+    const folder = mkdtempSync(`${RUN_DIR}/profiles-`);
+    const profiled = ['--cpu-prof', `--cpu-prof-dir=${folder}`];
+    const env = { ...process.env, NODE_OPTIONS: profiled.join(' ') };
+    await run(process.execPath, [SIM, '--seed', '7'], { env });
+    const profiles = readdirSync(folder).map((f) => readFileSync(`${folder}/${f}`, 'utf8'));
+    const hasRun = (name: string) => profiles.some((p) => p.includes(`"functionName":"${name}"`));
+    expect(hasRun('answerApi')).toBe(true);
+    expect(hasRun('scalarmult')).toBe(false);
   },
   PATIENCE_MS,
 );

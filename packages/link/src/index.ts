@@ -33,6 +33,7 @@ export { type CredentialFacts, type CredentialSource, credentialFacts } from './
 export { avoidCutOff, leaveIfCutOff } from './cut-off.ts';
 export { isOfOtherUser } from './dial.ts';
 export type { BatchRead } from './direct-batch.ts';
+export { default as ed25519 } from './ed25519.ts';
 export { followersOf, hasAbsentCandidate, heardOf, isStrandedAt } from './followers.ts';
 export {
   batchFromOf,

@@ -2,7 +2,7 @@ import { createRequire, syncBuiltinESMExports } from 'node:module';
 import { nuid } from '@nats-io/nats-core';
 import type { Agenda } from './agenda.ts';
 import type { Chance } from './chance.ts';
-import { type Crypto, simulateKeys } from './keys.ts';
+import { type Crypto, signAsTheProgramsDo, simulateKeys } from './keys.ts';
 import type { Turn } from './process.ts';
 import type { Connector } from './socket.ts';
 
@@ -166,6 +166,7 @@ export function simulateHost(): void {
     getRandomValues: { value: getRandomValues },
   });
   simulateKeys(require('node:crypto') as Crypto, () => now().chance.below(KEYS));
+  signAsTheProgramsDo();
   Object.assign(require('node:crypto'), { randomBytes, randomUUID });
   Object.assign(require('node:net'), {
     createConnection: (port: number, host: string, connected: () => void) =>

@@ -1,9 +1,11 @@
 import type { KeyObject } from 'node:crypto';
+import { createRequire } from 'node:module';
+import { ed25519 } from '@plane3/link';
 
 export type Crypto = typeof import('node:crypto');
 
 /** What stands before the 32 bytes of an Ed25519 key in its DER form (RFC 8410). */
-export const PRIVATE_DER = Buffer.from('302e020100300506032b657004220420', 'hex');
+const PRIVATE_DER = Buffer.from('302e020100300506032b657004220420', 'hex');
 const SEED_BYTES = 32;
 
 /**
@@ -25,4 +27,13 @@ export function simulateKeys(crypto: Crypto, pick: () => number): void {
     return { privateKey, publicKey: createPublicKey(privateKey) };
   };
   Object.assign(crypto, { createPrivateKey: read, generateKeyPairSync: make });
+}
+
+/**
+ * Tokens are signed and verified as in the bundled programs, by the platform: in pure JavaScript each takes
+ * as long as a simulated second. It is set below the key library, of which there may be several copies.
+ */
+export function signAsTheProgramsDo(): void {
+  const nkeys = createRequire(import.meta.url).resolve('@nats-io/nkeys');
+  Object.assign(createRequire(nkeys)('tweetnacl'), { sign: ed25519.sign });
 }

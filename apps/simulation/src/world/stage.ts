@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createUser } from '@nats-io/nkeys';
 import type { RepairProfile } from '@plane3/deliveryd';
 import { canonicalBytes, contractArtifacts, DELIVERY_COMMANDS, digestHex } from '@plane3/endpoint';
 import { contractSubject, type Lifecycle, type SpaceNames, spaceNames } from '@plane3/protocol';
@@ -15,7 +14,6 @@ import {
   writeMeshRecord,
   writeSecretFile,
 } from '@plane3/space';
-import { speedUpSignatures } from '../host/signatures.ts';
 
 export const SPACE = 'main';
 /** Faults and changes happen for so long; then everything has to come right. */
@@ -70,7 +68,6 @@ export interface Stage {
 
 /** Needs a machine in use: what it makes depends on its randomness and time. */
 export async function makeStage(): Promise<Stage> {
-  speedUpSignatures(createUser().getSeed());
   const root = mkdtempSync(path.join(tmpdir(), 'plane3-sim-'));
   const names = spaceNames(SPACE);
   const trust = await new TrustStore(root).create(SPACE);
