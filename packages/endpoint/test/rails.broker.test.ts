@@ -445,6 +445,22 @@ describe('a served endpoint', () => {
     },
   );
 
+  test('an orderly stop vouches for no request that it has not read, and that another instance hears', async () => {
+    const server = await serving({ callerBytesPerS: 1, answers: () => 'this' });
+    const raw = await rawly();
+    const body = Buffer.from(JSON.stringify(request('health', {})));
+    for (let n = 0; n < 2_000; n++) serverLink.publish(subjectOf('health'), body);
+    await server.stop({ refuses: true });
+    const { counts, refusals } = server.stats();
+    expect(counts.unread).toBeGreaterThan(0);
+    expect(refusals).toEqual({ unavailable: counts.refused });
+    await expect.poll(() => raw.replies).toHaveLength(counts.refused);
+    expect(raw.replies.at(-1)?.body.error).toMatchObject({
+      code: 'unavailable',
+      outcome: 'unknown',
+    });
+  });
+
   test('a handler past its deadline is aborted and answered for', async () => {
     let aborted = false;
     await serving({

@@ -128,9 +128,6 @@ const failure = (
   outcome: ReplyError['outcome'],
 ): HandlerResult => ({ ok: false, code, message, outcome });
 
-const stopped = (outcome: ReplyError['outcome']): HandlerResult =>
-  failure('unavailable', 'this instance has stopped serving', outcome);
-
 const askEach = (instances: readonly (string | null)[] | undefined): HandlerResult => ({
   ok: false,
   code: 'failed-precondition',
@@ -233,7 +230,7 @@ export class EndpointServer {
     this.#refuses = refuses;
     const heard = this.#subscriptions.map((s) => (refuses ? s.drain() : s.unsubscribe()));
     this.#subscriptions = [];
-    if (refuses) for (const call of this.#open) this.#send(call, stopped('unknown'));
+    if (refuses) for (const call of this.#open) this.#tellStopped(call, 'unknown');
     this.#open.clear();
     for (const run of this.#running) run.abort();
     await within(STOP_WAIT_MS, Promise.all([...heard, this.#queue.drain()]));
@@ -266,7 +263,8 @@ export class EndpointServer {
     const who =
       verdict.kind !== 'ignore' && onClassRail ? this.#o.answers?.(requestOf(verdict)) : 'this';
     if (verdict.kind === 'ignore' || who === 'another') this.#counts.ignored++;
-    else if (this.#refuses) this.#send(verdict, stopped('not-executed'));
+    else if (this.#refuses)
+      this.#tellStopped(verdict, verdict.kind === 'refusal' ? verdict.outcome : 'not-executed');
     else if (verdict.kind === 'refusal') this.#refuse(verdict);
     else if (this.#o.isMisdirected?.(requestOf(verdict)))
       this.#refuse({ ...verdict, ...MISDIRECTED });
@@ -301,9 +299,19 @@ export class EndpointServer {
   }
 
   #refuse(r: Refusal): void {
-    this.#counts.refused++;
-    this.#refusals[r.code] = (this.#refusals[r.code] ?? 0) + 1;
+    this.#countRefusal(r.code);
     this.#answer(r, { ok: false, ...pick(r) });
+  }
+
+  /** Past the gate. */
+  #tellStopped(to: Addressee, outcome: ReplyError['outcome']): void {
+    this.#countRefusal('unavailable');
+    this.#send(to, failure('unavailable', 'this instance has stopped serving', outcome));
+  }
+
+  #countRefusal(code: ReplyError['code']): void {
+    this.#counts.refused++;
+    this.#refusals[code] = (this.#refusals[code] ?? 0) + 1;
   }
 
   async #run(call: Call, { arrivedAtMs, isForEach, stepAside }: Entered): Promise<void> {
