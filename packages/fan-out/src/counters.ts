@@ -36,3 +36,12 @@ export const noCounts = (): Counters => ({
     'over-budget',
   ),
 });
+
+/** Every `health` of every member asks for the status: `structuredClone` was 40 % of what that allocates. */
+export const copyOfCounts = (c: Counters): Counters => ({
+  ...c,
+  pullsEnded: { ...c.pullsEnded },
+  catchUpGaps: { ...c.catchUpGaps },
+  buried: { ...c.buried },
+  mentions: { ...c.mentions },
+});

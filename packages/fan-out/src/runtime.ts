@@ -8,6 +8,7 @@ import type {
   StoredCopy,
 } from './api.ts';
 import { type CatchUpRefusal, type CatchUpRequest, type CaughtUp, catchUp } from './catch-up.ts';
+import { copyOfCounts } from './counters.ts';
 import { Waiters } from './listeners.ts';
 import { DEFAULT_LIMITS, initial, step } from './machine.ts';
 import type { Event, FanOutCursor, Limits, Reason, StartOptions, State, Trouble } from './model.ts';
@@ -343,7 +344,7 @@ export class FanOut {
       copiesOpen: s.copiesOpen,
       membersFull: this.performer.levels.full,
       listenerFaults: stored.faults + found.faults + cursors.faults + events.faults,
-      counters: structuredClone(s.counters),
+      counters: copyOfCounts(s.counters),
     };
   }
 

@@ -36,6 +36,17 @@ describe('copies', () => {
     );
   });
 
+  test('a status keeps the counts of its moment, at every depth', async () => {
+    const f = await team().started();
+    const [one, other] = [f.status().counters, f.status().counters];
+    expect(one).toEqual(other);
+    const shared = Object.values(one).filter(
+      (v) => typeof v === 'object' && Object.values(other).includes(v),
+    );
+    expect(one).not.toBe(other);
+    expect(shared).toEqual([]);
+  });
+
   test('posts without an id are neither merged nor doubled', async () => {
     const w = team();
     const f = await w.started();
