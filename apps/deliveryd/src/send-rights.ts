@@ -14,9 +14,9 @@ import { denied } from './must.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Proves the rights to reply and to hand over, which nothing else of a start uses, by empty messages
- * to a lifecycle that nobody has. Only the broker's permission error counts against them: no agent
- * can bring one about.
+ * Proves the rights to reply, to hand over and to pull posts, for which nothing else of a start waits: by
+ * empty messages to a lifecycle that nobody has, and by a pull without a reply subject, which takes
+ * nothing. Only the broker's permission error counts against them: no agent can bring one about.
  * @throws Plane3Error `permission-denied`, with the subjects.
  */
 export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
@@ -24,7 +24,7 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   if (!link.connected) return unknown('disconnected');
   if (!p.lease.trusted()) return unknown('the lease is not trusted now');
   const {
-    names: { prefix },
+    names: { prefix, streams, durables },
     incarnation: instanceId,
     epoch,
   } = p;
@@ -37,13 +37,13 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
     nonce: instanceId,
   });
   const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
+  const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.chat}.${durables.fanout}`;
   const subjects: string[] = [];
   const off = link.onDenied(({ subject }) => {
-    if ([reply, hand, copy].includes(subject)) subjects.push(subject);
+    if ([reply, hand, pull, copy].includes(subject)) subjects.push(subject);
   });
   const { generation } = link;
-  link.publish(reply, NOTHING);
-  link.publish(hand, NOTHING);
+  for (const subject of [reply, hand, pull]) link.publish(subject, NOTHING);
   // No stream has that name, so it is not stored.
   await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
   const flushed = await link.flush();

@@ -120,6 +120,7 @@ export class Consumer {
   }
 
   pull(request: string, reply: string): void {
+    if (reply === '') return;
     const { clock } = this.#around;
     this.#usedMs = clock.wallMs();
     const r = readPull(request);
