@@ -10,6 +10,11 @@ const ONE_HELPER = '--v8-pool-size=1';
  * (docs/performance.md). The manager never fills that room, and such a flag voids all bytecode, Node's own too.
  */
 const SMALL_NURSERY = '--max-semi-space-size=8';
+/**
+ * Else glibc keeps for the helper thread what its largest compilation took, 10 to 19 MiB, of which the
+ * program can use nothing. Other C libraries do not read it.
+ */
+const ONE_ARENA = { MALLOC_ARENA_MAX: '1' };
 
 /** By name, where the user has one. */
 export function ownerOf(file: string): string {
@@ -72,10 +77,12 @@ export function spawnSelf(
   requireOwnMesh(o.stderrFile);
   mkdirSync(path.dirname(o.stderrFile), { recursive: true });
   const fd = openSync(o.stderrFile, 'a', 0o640);
-  const engine = args[0] === 'deliver' ? [SMALL_NURSERY, ONE_HELPER] : [ONE_HELPER];
+  const isDaemon = args[0] === 'deliver';
+  const engine = isDaemon ? [SMALL_NURSERY, ONE_HELPER] : [ONE_HELPER];
   try {
     const child = spawn(process.execPath, [...engine, ...process.execArgv, main, ...args], {
       detached: true,
+      env: { ...(isDaemon && ONE_ARENA), ...process.env },
       stdio: ['ignore', 'ignore', fd],
       cwd: path.parse(process.cwd()).root,
     });
