@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
-import { within } from '@plane3/link';
+import { JetStreamApi, within } from '@plane3/link';
 import {
   isChannelPattern,
   isPlane3Error,
@@ -8,6 +8,7 @@ import {
   lifecycleKey,
   Plane3Error,
   principalId,
+  roleDurable,
   samePrincipal,
 } from '@plane3/protocol';
 import {
@@ -27,6 +28,7 @@ import {
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { keptKey } from './credentials.ts';
+import { areManyPulls, pullsText } from './doctor/flood-findings.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
 import { hasRevoked, learnOfOtherRoots } from './kept-revoked.ts';
 import { skippedText } from './missing-durables.ts';
@@ -184,9 +186,33 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
   report(mesh, issued);
 }
 
+/** Those at a role that others have too are not ended (ADR 79). The agent is retired: nothing here fails that. */
+async function warnOfPullsLeft(
+  { out, names }: MeshContext,
+  links: AdminLinks,
+  { lifecycle, row: { role } }: Agent,
+): Promise<void> {
+  if (role === undefined) return;
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const count = proved(await api.consumerInfo(names.streams.task, roleDurable(role))).num_waiting;
+  if (!areManyPulls({ role, count, agents: 0 })) return; // spares the list
+  const all = proved(await new Agents(links).list());
+  const workers = all.filter(({ row }) => row.role === role && row.retiredAt === undefined);
+  const pulls = { role, count, agents: workers.length };
+  if (areManyPulls(pulls))
+    out.warn(
+      `${pullsText(pulls)}; a retirement does not end them. This does, and the role's open tasks come again: cotal evict ${lifecycleKey(lifecycle)} --revoke`,
+    );
+}
+
 export async function retireAgent(mesh: MeshContext, actor: string): Promise<void> {
   const nowMs = Date.now();
-  const gone = await revoking(mesh, (agents) => agents.retire(localPrincipal(actor)));
+  const gone = await revoking(mesh, async (agents, links) => {
+    const retired = await agents.retire(localPrincipal(actor));
+    for (const agent of retired.kind === 'done' ? retired.value : [])
+      await warnOfPullsLeft(mesh, links, agent).catch(() => undefined);
+    return retired;
+  });
   if (gone.length === 0) throw new Plane3Error('agent-unknown', { detail: actor });
   const isNew = gone.some((a) => (a.row.retiredAt ?? 0) >= nowMs);
   // Not by its name, which somebody may have been given meanwhile.

@@ -118,6 +118,29 @@ test('doctor says where many pulls wait, and its advice ends them while no daemo
   expect(await found('many-pulls')).toEqual([]);
 });
 
+test('a retirement warns of a flood of pulls that stays at its role, also while no daemon serves', async () => {
+  await mesh.ok('up');
+  const add = (name: string) => mesh.ok<{ creds: string }>('agent', 'add', name, '--role', 'pack');
+  for (const name of ['ida', 'jon', 'kim']) await add(name);
+  const link = await linkOf((await add('trudy')).creds);
+  const { prefix, streams } = spaceNames('main');
+  const leavePulls = async (count: number) => {
+    const next = `$JS.API.CONSUMER.MSG.NEXT.${streams.task}.svc_pack`;
+    const pull = Buffer.from('{"batch":1,"expires":600000000000}');
+    for (let n = 0; n < count; n++) link.publish(next, pull, { reply: `${prefix}.dlv.a.b.c` });
+    await link.flush();
+  };
+  await leavePulls(8); // as four workers have
+  expect((await mesh.run('agent', 'retire', 'kim')).stderr).not.toContain('pulls wait');
+  await leavePulls(100);
+  await mesh.ok('down', '--keep-broker');
+  const { stderr } = await mesh.run('agent', 'retire', 'trudy');
+  expect(stderr).toContain('108 pulls wait at the durable of the role pack');
+  const advice = /cotal (evict \S+ --revoke)/.exec(stderr)?.[1] ?? '';
+  await mesh.run(...advice.split(' '));
+  expect(await found('many-pulls')).toEqual([]);
+});
+
 test('a revocation warns of a connection that has stopped reading, and of no other', async () => {
   await mesh.ok('up');
   const connected = async (name: string) =>

@@ -1,4 +1,4 @@
-import type { Facts } from './facts.ts';
+import type { Facts, WaitingPulls } from './facts.ts';
 import { type Finding, fault, warning } from './finding.ts';
 
 /** Of one agent; at ten times as many nats-server 2.14.0 can be made to drop two answers in five. */
@@ -49,25 +49,28 @@ const replayFindings = ({ replays = [] }: Facts): Finding[] =>
       ),
     );
 
+/** More than honest clients leave there. */
+export const areManyPulls = (pulls: WaitingPulls): boolean =>
+  pulls.count - ('role' in pulls ? pulls.agents * PULLS_OF_A_WORKER : 0) >= FLOOD_PULLS;
+
+export function pullsText(pulls: WaitingPulls): string {
+  const where =
+    'role' in pulls
+      ? `the durable of the role ${pulls.role}`
+      : `the consumers of ${pulls.principal}`;
+  return `${pulls.count} pulls wait at ${where}, whose heartbeats can flood the hand-over stream and hold up a start`;
+}
+
 /** Nor here: the broker does not tell whose they are, where their heartbeats go, or whether they have any. */
 const pullFindings = ({ waitingPulls = [] }: Facts): Finding[] =>
-  waitingPulls.flatMap((pulls) => {
-    const [where, honest, remedy] =
+  waitingPulls.filter(areManyPulls).map((pulls) => {
+    const remedy =
       'role' in pulls
-        ? [
-            `the durable of the role ${pulls.role}`,
-            pulls.agents * PULLS_OF_A_WORKER,
-            'any agent of that role, and its open tasks come again: cotal evict NAME --revoke',
-          ]
-        : [
-            `the consumers of ${pulls.principal}`,
-            0,
-            `that agent: cotal evict ${pulls.principal} --revoke`,
-          ];
-    if (pulls.count - honest < FLOOD_PULLS) return [];
+        ? 'any agent of that role, and its open tasks come again: cotal evict NAME --revoke'
+        : `that agent: cotal evict ${pulls.principal} --revoke`;
     return warning(
       'many-pulls',
-      `${pulls.count} pulls wait at ${where}, whose heartbeats can flood the hand-over stream and hold up a start`,
+      pullsText(pulls),
       null,
       `another agent can have left them there; they end, also while no daemon serves, with the credentials of ${remedy}`,
     );
