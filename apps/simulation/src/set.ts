@@ -12,7 +12,14 @@ const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc'];
  * Most of what a run makes is garbage at its end; a small nursery would copy it first, and so would
  * one that begins small: that took a tenth of a seed.
  */
-const FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-flush-bytecode'];
+const NURSERY = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
+/** Code that names the objects of one run is thrown away with them, and compiled again: another tenth. */
+const LASTING_CODE = [
+  '--no-flush-bytecode',
+  '--retain-maps-for-n-gc=1000',
+  '--no-maglev-function-context-specialization',
+];
+const FLAGS = [...NURSERY, ...LASTING_CODE];
 /** Failing seeds after which a set ends. */
 const FAILURES_MAX = 20;
 
