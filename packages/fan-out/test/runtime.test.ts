@@ -625,3 +625,44 @@ test('a stop during the back-off writes no cursor over copies that it has forgot
   expect(await w.settle(next)).toBe(true);
   expect(w.copies()).toHaveLength(4);
 });
+
+describe('posts that are dear to decide', () => {
+  const DEAR_MS = 20;
+
+  /** Forty of them wait together. */
+  async function dearBurst(channel: string) {
+    const w = team();
+    const f = await w.started();
+    const membersOf = w.directory.membersOf.bind(w.directory);
+    w.directory.membersOf = (...args) => {
+      w.time.nowMs += DEAR_MS;
+      return membersOf(...args);
+    };
+    const fromMs = w.time.nowMs;
+    for (let n = 0; n < 40; n++) w.post({ from: 'alice', channel, text: `${n}` });
+    await breathe();
+    return { w, f, stoodMs: w.time.nowMs - fromMs };
+  }
+
+  test.each([
+    ['team', 80],
+    ['of-nobody', 0],
+  ])('on the channel %s leave turns to the lease, and all are decided', async (channel, copies) => {
+    const { w, f, stoodMs } = await dearBurst(channel);
+    expect(stoodMs).toBeLessThanOrEqual(5 * DEAR_MS);
+    expect(await w.settle(f)).toBe(true);
+    expect(w.copies()).toHaveLength(copies);
+    expect(f.status().counters).toMatchObject({ posts: 40, recoveries: 0 });
+  });
+
+  test('are decided no more behind a stop, and by the next daemon once', async () => {
+    const { w, f } = await dearBurst('team');
+    await f.stop();
+    const atStop = w.copies();
+    w.time.advance(100);
+    await breathe();
+    expect(w.copies()).toEqual(atStop);
+    expect(await w.settle(await w.started())).toBe(true);
+    expect(w.copies()).toHaveLength(80);
+  });
+});
