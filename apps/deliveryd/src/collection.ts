@@ -14,10 +14,10 @@ const GROWN_BYTES_MIN = 16 << 20;
 const GARBAGE_PERCENT = 30;
 /** Or so much, where that is more: each collection takes as long as what is alive. */
 const GARBAGE_BYTES_MIN = 10 << 20;
-/** With more alive the process would stand still for over a tenth of a second. */
+/** With more alive the process would stand still for over a fifth of a second. */
 const AT_ONCE_BYTES_MAX = 96 << 20;
-/** Of the engine while it is not to come first. */
-const SPARE_PERCENT = 100;
+/** The engine's own threshold lies so far behind ours: more than one collection of new objects can make old. */
+const ENGINE_BEHIND_BYTES = 12 << 20;
 
 export interface ProcessUse {
   readonly atMs: number;
@@ -67,29 +67,28 @@ export interface Heap {
  */
 export class BusyCollection {
   readonly #heap: Heap;
-  #aliveBytes = 0;
-  #isSmall = false;
+  #collectAtBytes = Number.POSITIVE_INFINITY;
 
   constructor(heap: Heap) {
     this.#heap = heap;
-    heap.allow(GARBAGE_PERCENT);
     this.afterOld();
   }
 
   /** Behind a collection of new objects, which is when old ones become more. */
   afterNew(): void {
-    const garbageBytesMax = Math.max(GARBAGE_BYTES_MIN, (this.#aliveBytes * GARBAGE_PERCENT) / 100);
-    if (!this.#isSmall || this.#heap.oldBytes() < this.#aliveBytes + garbageBytesMax) return;
+    if (this.#heap.oldBytes() < this.#collectAtBytes) return;
     this.#heap.collect();
     this.afterOld();
   }
 
-  /** Behind a whole collection, whoever has made it. */
+  /** Behind a whole collection, whoever has made it. The engine takes its threshold up at the next. */
   afterOld(): void {
-    this.#aliveBytes = this.#heap.oldBytes();
-    const isSmall = this.#aliveBytes <= AT_ONCE_BYTES_MAX;
-    if (isSmall !== this.#isSmall) this.#heap.allow(isSmall ? SPARE_PERCENT : GARBAGE_PERCENT);
-    this.#isSmall = isSmall;
+    const aliveBytes = this.#heap.oldBytes();
+    const isSmall = aliveBytes <= AT_ONCE_BYTES_MAX;
+    const garbageBytes = Math.max(GARBAGE_BYTES_MIN, (aliveBytes * GARBAGE_PERCENT) / 100);
+    const behindPercent = Math.ceil((100 * (garbageBytes + ENGINE_BEHIND_BYTES)) / aliveBytes);
+    this.#collectAtBytes = isSmall ? aliveBytes + garbageBytes : Number.POSITIVE_INFINITY;
+    this.#heap.allow(isSmall ? behindPercent : GARBAGE_PERCENT);
   }
 }
 

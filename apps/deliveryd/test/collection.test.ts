@@ -62,7 +62,8 @@ test.each([
   const { heap, grow } = busyWith(mib);
   grow(35);
   expect(heap.collectedAtMib).toEqual(atMib);
-  expect(mib * (1 + heap.percent / 100)).toBeGreaterThan(atMib[0] as number);
+  const behindMib = mib * (1 + heap.percent / 100) - (atMib[0] as number);
+  expect(behindMib).toBeCloseTo(12, 0); // any further, and a heap that outgrows us would overshoot
 });
 
 test('a large heap is left to the engine, at its closer pace, until it is small again', () => {
@@ -73,7 +74,7 @@ test('a large heap is left to the engine, at its closer pace, until it is small 
   heap.oldMib = heap.aliveMib = 20;
   busy.afterOld();
   grow(10);
-  expect(heap).toMatchObject({ collectedAtMib: [117, 30], percent: 100 });
+  expect(heap).toMatchObject({ collectedAtMib: [117, 30], percent: 110 });
 });
 
 /** In a function of its own, so that nothing of it stays on the stack. */
