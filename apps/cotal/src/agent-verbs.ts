@@ -209,7 +209,9 @@ export async function retireAgent(mesh: MeshContext, actor: string): Promise<voi
   const nowMs = Date.now();
   const gone = await revoking(mesh, async (agents, links) => {
     const retired = await agents.retire(localPrincipal(actor));
-    for (const agent of retired.kind === 'done' ? retired.value : [])
+    const lives = retired.kind === 'done' ? retired.value : [];
+    // Earlier lives of the name are among them: of each role one is enough to evict.
+    for (const agent of new Map(lives.map((a) => [a.row.role, a])).values())
       await warnOfPullsLeft(mesh, links, agent).catch(() => undefined);
     return retired;
   });

@@ -121,7 +121,8 @@ test('doctor says where many pulls wait, and its advice ends them while no daemo
 test('a retirement warns of a flood of pulls that stays at its role, also while no daemon serves', async () => {
   await mesh.ok('up');
   const add = (name: string) => mesh.ok<{ creds: string }>('agent', 'add', name, '--role', 'pack');
-  for (const name of ['ida', 'jon', 'kim']) await add(name);
+  for (const name of ['ida', 'jon', 'kim', 'trudy']) await add(name);
+  await mesh.ok('agent', 'retire', 'trudy'); // an earlier life of that name
   const link = await linkOf((await add('trudy')).creds);
   const { prefix, streams } = spaceNames('main');
   const leavePulls = async (count: number) => {
@@ -135,7 +136,7 @@ test('a retirement warns of a flood of pulls that stays at its role, also while 
   await leavePulls(100);
   await mesh.ok('down', '--keep-broker');
   const { stderr } = await mesh.run('agent', 'retire', 'trudy');
-  expect(stderr).toContain('108 pulls wait at the durable of the role pack');
+  expect(stderr.match(/108 pulls wait at the durable of the role pack/g)).toHaveLength(1);
   const advice = /cotal (evict \S+ --revoke)/.exec(stderr)?.[1] ?? '';
   await mesh.run(...advice.split(' '));
   expect(await found('many-pulls')).toEqual([]);

@@ -1,15 +1,8 @@
-/**
- * Deciding is left for a turn after so long. Sixteen megabytes of dense JSON may wait, and those without
- * copies fill no window: in one go they took 2 s, in which no lease was renewed.
- */
-const DECIDING_MS_MAX = 50;
-
 /** How far the posts of one run have got on their way to a decision. Another run may count anew. */
 export class Arrivals {
   #lastSeq = 0;
   #refreshedSeq = 0;
   #decidedSeq = 0;
-  #decidingMs = 0;
   #onAllDecided: (() => void) | undefined;
 
   came(seq: number): void {
@@ -30,16 +23,7 @@ export class Arrivals {
     return true;
   }
 
-  get wantsRest(): boolean {
-    return this.#decidingMs >= DECIDING_MS_MAX;
-  }
-
-  rested(): void {
-    this.#decidingMs = 0;
-  }
-
-  decided(seq: number, tookMs: number): void {
-    this.#decidingMs += tookMs;
+  decided(seq: number): void {
     this.#decidedSeq = seq;
     if (seq === this.#lastSeq) this.#onAllDecided?.();
   }

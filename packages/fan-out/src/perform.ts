@@ -174,17 +174,13 @@ export class Performer {
       this.waitForDirectory(term);
       return;
     }
-    if (this.arrivals.wantsRest) {
-      this.rest(term);
-      return;
-    }
-    const nowMs = this.ports.clock.monotonicMs();
     const judged = judge(this.settings.prefix, post);
     const mayBeAhead = directory.refreshRights && this.arrivals.mayBeAheadOfRights(post.seq);
     if (mayBeAhead && resolvesMentions(judged, directory)) {
       void this.refreshRights(term);
       return;
     }
+    const nowMs = this.ports.clock.monotonicMs();
     const context: DecideContext = {
       prefix: this.settings.prefix,
       directory,
@@ -197,20 +193,10 @@ export class Performer {
       ...(sign === undefined ? {} : { sign }),
     };
     term.dispatch({ kind: 'decided', plan: decide(post, context, judged) });
-    this.arrivals.decided(post.seq, this.ports.clock.monotonicMs() - nowMs);
+    this.arrivals.decided(post.seq);
   }
 
   /** Afterwards the machine asks for the same decision again. */
-  private rest(term: Term): void {
-    const { runNumber, arrivals } = this;
-    this.ports.timers.after(1, () => {
-      arrivals.rested();
-      if (runNumber === this.runNumber && !term.over)
-        term.dispatch({ kind: 'directory', current: true });
-    });
-  }
-
-  /** The same. */
   private async refreshRights(term: Term): Promise<void> {
     const { runNumber, arrivals, ports } = this;
     const isRefreshed = await arrivals.refreshBy(() => ports.directory.refreshRights?.());
