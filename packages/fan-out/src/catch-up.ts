@@ -14,6 +14,7 @@ import type { Answer } from './model.ts';
 import type { SoundPost } from './plan.ts';
 import type { CopyStore, CopyToStore, PostSource, ScannedCopy } from './ports.ts';
 import { ATTEMPTS_MAX } from './proving.ts';
+import type { Rests } from './rests.ts';
 
 /** What a member missed between its join cursor and the moment at which fan-out took it up. */
 export interface CatchUpRequest {
@@ -61,6 +62,8 @@ export interface CatchUpContext {
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Why to end: the member was settled, fan-out stopped. Asked before each page, each write, and each copy that is scanned. */
   readonly ended: () => 'settled' | 'stopped' | undefined;
+  /** Of all catch-ups together: their pages can come in one turn. */
+  readonly rests: Rests;
   /** Copies of the range lie above this sequence of the store. Asked for each scan. */
   readonly storeFloor: () => number;
   /** Whether the member's part of the store has room for one more copy of this size. */
@@ -96,9 +99,11 @@ export async function catchUp(
     if (present.kind !== 'done') return present;
     const range = { channel, fromSeq, toSeq: to, postsMax: CATCH_UP_PAGE_POSTS };
     const page = await context.source.read(range);
+    const found = present.value;
+    while (context.rests.isDue) await context.rests.take();
     const copied =
       page.kind === 'done'
-        ? await copyPage(page.value.posts, present.value, request, context)
+        ? await context.rests.work(() => copyPage(page.value.posts, found, request, context))
         : page;
     if (copied.kind === 'refused') return copied;
     if (copied.kind === 'unknown' || page.kind !== 'done') {

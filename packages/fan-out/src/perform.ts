@@ -20,6 +20,7 @@ import type { Copy, Decision, Event, FanOutCursor, PostInWork, Reason } from './
 import type { Owed, Post, SoundPost, Verdict } from './plan.ts';
 import type { PostRun, ReadRefusal } from './ports.ts';
 import { type Found, readForRecovery, sourceTrouble } from './recovery-reads.ts';
+import { Rests } from './rests.ts';
 import {
   type Admission,
   MENTION_PART,
@@ -60,6 +61,7 @@ export class Performer {
   private directoryAsked = false;
   private arrivals = new Arrivals();
   private readonly measuring: Measuring;
+  private readonly rests: Rests;
   /** How often nobody said in a row on which channels posts were lost. */
   private unascribed = 0;
   private headersOf: { readonly work: PostInWork; readonly headers: HeaderLines } | undefined;
@@ -72,6 +74,7 @@ export class Performer {
     this.levels = new StoreLevels({ ...STORE_LIMITS, ...settings.storeLimits }, ports.confirmedOf);
     this.reserve = new MentionReserve(this.levels.limits);
     this.measuring = new Measuring(ports, this.levels);
+    this.rests = new Rests(ports);
   }
 
   perform(d: Decision, term: Term): void {
@@ -83,7 +86,8 @@ export class Performer {
         this.announce(d.copy, d.storeSeq);
         break;
       case 'decide':
-        this.decide(d.post, term);
+        if (this.rests.isDue) void this.rest(term);
+        else this.rests.work(() => this.decide(d.post, term));
         break;
       case 'ask':
         this.run?.ask(d.count);
@@ -197,6 +201,14 @@ export class Performer {
   }
 
   /** Afterwards the machine asks for the same decision again. */
+  private async rest(term: Term): Promise<void> {
+    const { runNumber } = this;
+    await this.rests.take();
+    if (runNumber === this.runNumber && !term.over)
+      term.dispatch({ kind: 'directory', current: true });
+  }
+
+  /** The same. */
   private async refreshRights(term: Term): Promise<void> {
     const { runNumber, arrivals, ports } = this;
     const isRefreshed = await arrivals.refreshBy(() => ports.directory.refreshRights?.());

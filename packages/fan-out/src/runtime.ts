@@ -14,6 +14,7 @@ import { DEFAULT_LIMITS, initial, step } from './machine.ts';
 import type { Event, FanOutCursor, Limits, Reason, StartOptions, State, Trouble } from './model.ts';
 import { Performer, type Term } from './perform.ts';
 import type { Found } from './recovery-reads.ts';
+import { Rests } from './rests.ts';
 import { foundFor, isClosed } from './taking.ts';
 
 interface OpenCatchUp {
@@ -53,6 +54,8 @@ export class FanOut {
   private readonly performer: Performer;
   private readonly waiters: Waiters;
   private readonly catchUps = new Set<OpenCatchUp>();
+  /** Not those of the pump, which would always have the first turn. */
+  private readonly catchUpRests: Rests;
   private readonly queue: Event[] = [];
   private state: State;
   private stepping = false;
@@ -67,6 +70,7 @@ export class FanOut {
     this.limits = { ...DEFAULT_LIMITS, ...settings.limits };
     this.performer = new Performer(ports, settings, this.limits.bytesOpenMax);
     this.waiters = new Waiters(ports.timers);
+    this.catchUpRests = new Rests(ports);
     this.state = initial(this.limits);
     this.since = ports.clock.wallMs();
   }
@@ -221,6 +225,7 @@ export class FanOut {
       store,
       ...(sign === undefined ? {} : { sign }),
       ended,
+      rests: this.catchUpRests,
       storeFloor: () => this.state.pastCursors.storeFloorBehind(request.from),
       hasRoom: (bytes) => this.performer.hasRoom(request.member, request.channel, bytes),
       noteLosses: (losses) => new Promise((told) => this.ports.losses.note(losses, told)),

@@ -20,6 +20,24 @@ const history = async (posts: number) => {
 };
 
 describe('catch-up', () => {
+  test('pages that come together and are dear leave turns to the lease, and each gets its own', async () => {
+    const DEAR_MS = 100;
+    const { w, f } = await history(1);
+    const put = w.store.put.bind(w.store);
+    w.store.put = (...args) => {
+      w.time.nowMs += DEAR_MS;
+      put(...args);
+    };
+    const members = Array.from({ length: 8 }, (_, n) => key(`m${n}`));
+    const all = members.map((member) => f.catchUp({ ...request(0, 1), member }));
+    for (let turns = 1; turns <= members.length; turns++) {
+      await breathe();
+      expect(w.copies()).toHaveLength(turns);
+      w.time.advance(1);
+    }
+    for (const o of await Promise.all(all)) expect(o).toMatchObject({ value: { copied: 1 } });
+  });
+
   test('copies exactly (from, to] of the channel but the member’s own posts', async () => {
     const { w, f } = await history(12);
     const o = await f.catchUp(request(2, 11));
