@@ -156,7 +156,7 @@ it('a later backup brings its revocations and credentials into a root that has t
   await mesh.ok('down');
   await other.ok('restore', folder);
   const tried = await other.run('restore', `${folder}-later`, '--dry-run');
-  expect(tried.stdout).toContain('would bring back the keys');
+  expect(tried.stdout, tried.stderr).toContain('would bring back the keys');
   expect(tried.stderr).toContain('cotal creds rotate-sys');
   await other.ok('restore', `${folder}-later`);
   await other.ok('up');
