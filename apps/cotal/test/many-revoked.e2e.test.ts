@@ -3,14 +3,15 @@ import path from 'node:path';
 import { spacePaths } from '@plane3/space';
 import { REVOKED_KEYS_MAX } from '@plane3/space/nats';
 import { expect, onTestFinished, test } from 'vitest';
-import { Mesh } from './cli.ts';
+import { killRecorded, Mesh } from './cli.ts';
 
 test('a retirement whose revocation had no room is told until it is made up for, which spares a namesake', async () => {
   const mesh = new Mesh();
   onTestFinished(() => mesh.end());
   await mesh.ok('up');
   await mesh.ok('agent', 'add', 'eve', '--read', 'team');
-  const { revokedFolder } = spacePaths(mesh.root, 'main');
+  const { revokedFolder, managerPid } = spacePaths(mesh.root, 'main');
+  await killRecorded(managerPid); // it would tell the broker ends that this test then moves
   mkdirSync(revokedFolder, { recursive: true });
   const othersEndIn = (days: number): void => {
     const entry = { account: 'space', expiresAtS: Math.floor(Date.now() / 1_000) + days * 86_400 };

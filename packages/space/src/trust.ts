@@ -83,7 +83,7 @@ export class Trust {
    * agents gets JetStream's API in the form that `api-imports.ts` describes.
    *
    * @param preloaded for a broker's configuration, with what the agents may store by it; else that is read from it
-   * @param replaced the token that the broker holds: this one differs from it, or would be skipped
+   * @param replaced the token that the broker holds: this one keeps its revocations, and differs from it, or would be skipped
    * @param changes what agents lose or get back by this token; the other bars of `replaced` stay
    */
   async accountJwt(
@@ -104,7 +104,7 @@ export class Trust {
       ...this.#shared(account, agentsBytesMax),
       ...(preloaded && { tags: [PRELOADED_TAG] }),
       default_permissions: { pub: { deny: ['>'] }, sub: { deny: ['>'] } },
-      revocations: this.revocations(account),
+      revocations: this.revocations(account, replaced),
       ...(Object.keys(mappings).length > 0 && { mappings }),
     };
     const signer = keyOf(this.#file.operator.signingSeed);
@@ -164,8 +164,8 @@ export class Trust {
   }
 
   /**
-   * Records those that a broker's token for the agents' account has. A token replaces the one before, a root that came
-   * from a backup lacks who was revoked since, and the next backup has only what is recorded.
+   * Records those that a broker's token for the agents' account has. A broker can forget them, a root that came
+   * from a backup lacks who was revoked since, and the next backup has only what is recorded. Some ms for each.
    */
   learn(token: string): void {
     const recorded = this.#revoked.of('space');
@@ -192,10 +192,14 @@ export class Trust {
   /**
    * User key to seconds since the epoch: the broker refuses its tokens that were issued until then,
    * which are all of them, whatever clock has signed them. Without those that {@link forgetExpired} has dropped.
+   *
+   * @param held a broker's token for that account, whose revocations count though they are not recorded yet
    */
-  revocations(account: Account): Record<string, number> {
+  revocations(account: Account, held = ''): Record<string, number> {
     // What an own broker knows already: the keys, and with them older revocations, may be of a backup.
     const all = { ...revocationsIn(this.toldBroker(account)), ...this.#revoked.of(account) };
+    for (const [key, untilS] of Object.entries(revocationsIn(held)))
+      all[key] = Math.max(all[key] ?? 0, untilS);
     const fromS = this.#revoked.expiredBeforeS();
     return Object.fromEntries(Object.entries(all).filter(([, untilS]) => untilS >= fromS));
   }

@@ -119,18 +119,42 @@ test.each([
   expect([pushed.kind, dialAnother.mock.calls.length]).toEqual([kind, hops]);
 });
 
-test('expired revocations are dropped behind the turn: a slow disk would hold up the revocation of another', async () => {
-  const root = newRoot();
-  const trust = await new TrustStore(root).create('main');
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const steps: string[] = [];
-  vi.spyOn(trust, 'forgetExpired').mockImplementation(() => void steps.push('dropped'));
-  const taken = { server: { id: 'a', time: new Date().toISOString() }, data: { code: 200 } };
-  const request = async () => ({ string: () => JSON.stringify(taken) });
-  const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
-  await pushAccount(link, trust, 'system', (push) => push().finally(() => steps.push('released')));
-  expect(steps).toEqual(['released', 'dropped']);
-});
+test.each([
+  ['takes the token', '{"data":{"code":200},"server":{"time":"2030-01-01T00:00:00Z"}}', 'done'],
+  ['rejects it', '{"error":{"description":"no"}}', 'refused'],
+])(
+  'no file of a revocation comes or goes within a turn, which others wait for: the broker %s',
+  async (_, answer, kind) => {
+    const root = newRoot();
+    const trust = await new TrustStore(root).create('main');
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const [expired = '', longer = '', foreign = ''] = [1, 2, 3].map(() => newUserKey().publicKey);
+    const endS = Math.ceil(Date.now() / 1_000) + 60;
+    for (const key of [longer, foreign]) trust.revoke('space', key, endS * 1_000);
+    const held = await trust.accountJwt('space');
+    const { revokedFolder } = spacePaths(root, 'main');
+    rmSync(revokedFolder, { recursive: true }); // as a root from an older backup has it
+    trust.revoke('space', expired, 1_000);
+    trust.revoke('space', longer, (endS - 30) * 1_000);
+    const told: unknown[] = [];
+    const request = async (subject: string, token: string) => {
+      if (subject.endsWith('LOOKUP')) return { string: () => held };
+      told.push(decode<Account>(token).nats.revocations);
+      return { string: () => answer };
+    };
+    const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
+    const pushed = await pushAccount(link, trust, 'space', async (push) => {
+      const before = trust.revocations('space');
+      const outcome = await push();
+      expect(trust.revocations('space')).toEqual(before);
+      return outcome;
+    });
+    const ofBroker = { [longer]: endS, [foreign]: endS };
+    expect(pushed.kind).toBe(kind);
+    expect(told[0]).toEqual({ ...ofBroker, [expired]: 1 });
+    expect(trust.revocations('space')).toEqual(kind === 'done' ? ofBroker : told[0]);
+  },
+);
 
 test('a broker of a cluster that answers first with an old token takes no bar away (ADR 132)', async () => {
   const root = newRoot();

@@ -167,7 +167,7 @@ test('what cannot be recorded holds nothing up while the own broker knows it', a
   const token = await trust.accountJwt('space');
   rmSync(revokedFolder, { recursive: true });
   symlinkSync(`${root}/not/mounted`, revokedFolder);
-  expect(() => trust.learn(token)).toThrow(); // the next push would take it from the broker
+  expect(() => trust.learn(token)).toThrow(); // a broker elsewhere may forget it
   mkdirSync(resolverFolder, { recursive: true });
   writeFileSync(`${resolverFolder}/${trust.accountKey('space')}.jwt`, token);
   expect(() => trust.learn(token)).not.toThrow();

@@ -49,17 +49,13 @@ export async function pushAccount(
   const quorum = systemLink.isClustered ? Math.floor(replicas / 2) + 1 : 1;
   const push = async (): Promise<Pushed> => {
     for (let tries = 1; ; tries++) {
-      let takenAtMs: number | undefined;
+      const behind: (() => void)[] = [];
       const pushed = await turns.run(trust.accountKey(account), () =>
-        inTurn(async () => {
-          const at = await pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes });
-          if (at.kind !== 'done') return at;
-          takenAtMs = at.value;
-          return done(undefined);
-        }),
+        inTurn(() =>
+          pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes, behind }),
+        ),
       );
-      // Behind the turn: thousands of files may go, and another revocation waits for a turn only so long.
-      if (takenAtMs !== undefined) trust.forgetExpired(takenAtMs);
+      for (const step of behind) step();
       if (pushed !== TOO_FEW || tries >= replicas) return pushed;
       const { brokerRun } = systemLink;
       await systemLink.dialAnother();
@@ -76,31 +72,37 @@ export async function pushAccount(
   return push();
 }
 
-/** Replaces the token that the broker holds. Answers when, by the broker's clock. */
+interface PushOver {
+  readonly isOwnBroker: boolean;
+  readonly quorum: number;
+  readonly changes: readonly ReadChange[];
+  /** Takes what is left for behind the turn: thousands of files may come or go, and another revocation waits only so long. */
+  readonly behind: (() => void)[];
+}
+
+/** Replaces the token that the broker holds. */
 async function pushOver(
   systemLink: Link,
   trust: Trust,
   account: Account,
-  {
-    isOwnBroker,
-    quorum,
-    changes,
-  }: { isOwnBroker: boolean; quorum: number; changes: readonly ReadChange[] },
-): Promise<Outcome<number, PushRefusal>> {
+  { isOwnBroker, quorum, changes, behind }: PushOver,
+): Promise<Pushed> {
   const held =
     account === 'space' ? await heldToken(systemLink, trust, isOwnBroker, quorum) : done('');
   if (held.kind !== 'done') return held;
-  trust.learn(held.value);
+  behind.push(() => trust.learn(held.value));
   // Of two tokens of the same second the one that a broker meets later wins. So the preloaded one
   // would, at each restart. That of another account is not looked up, and may be of this second.
   const preloadedS = account === 'space' ? preloadedAtS(held.value) : nowS();
   if (preloadedS !== undefined) await endOfSecond(preloadedS);
   // Repeated while other revocations were recorded meanwhile: of two pushes without a turn the last names them all.
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
-    const before = fingerprint(trust, account);
     const token = await trust.accountJwt(account, undefined, held.value, changes);
     const takenAt = await tell(systemLink, token, quorum);
-    if (takenAt.kind !== 'done' || fingerprint(trust, account) === before) return takenAt;
+    if (takenAt.kind !== 'done') return takenAt;
+    if (missedBy(token, trust.revocations(account)) > 0) continue;
+    behind.push(() => trust.forgetExpired(takenAt.value));
+    return done(undefined);
   }
   return unknown('revocations kept coming while the account was pushed');
 }
@@ -132,12 +134,16 @@ export async function missedRevocations(
   trust: Trust,
   o: { readonly learns: boolean },
 ): Promise<Outcome<number, PushRefusal>> {
-  const known = Object.entries(trust.revocations('space'));
+  const known = trust.revocations('space');
   const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
   if (o.learns) trust.learn(held.value);
-  const told = revocationsIn(held.value);
-  return done(known.filter(([key, untilS]) => (told[key] ?? 0) < untilS).length);
+  return done(missedBy(held.value, known));
+}
+
+function missedBy(token: string, known: Readonly<Record<string, number>>): number {
+  const told = revocationsIn(token);
+  return Object.entries(known).filter(([key, untilS]) => (told[key] ?? 0) < untilS).length;
 }
 
 /** Whether the broker holds bars that have all had their time. They slow it until the next {@link pushAccount}. */
@@ -168,9 +174,6 @@ async function endOfSecond(atS: number): Promise<void> {
   const restMs = Math.min(1000, (atS + 1) * 1000 - Date.now());
   if (restMs > 0) await new Promise((ok) => setTimeout(ok, restMs + TIMER_EARLY_MS_MAX));
 }
-
-const fingerprint = (trust: Trust, account: Account): string =>
-  JSON.stringify(Object.entries(trust.revocations(account)).sort());
 
 const ask = (systemLink: Link, subject: string, body: string) =>
   asking(systemLink, subject, async () =>
