@@ -36,6 +36,8 @@ const PULL_LATE_MS = 2_000;
 const PASS_REPEATS_MAX = 64;
 /** No pull of a pass begins later; the repeats that are left then come first. */
 const PASS_MAX_MS = 2_000;
+/** So many are taken at once behind junk, as by a usual read. What is no junk among them waits in the mailbox. */
+const PAST_JUNK_MAX = 64;
 
 /** All that a durable has unconfirmed, whoever has pulled it. */
 const unconfirmedOf = (info: ConsumerInfo): number => info.num_pending + info.num_ack_pending;
@@ -45,6 +47,9 @@ interface LastLook extends Asked {
   readonly unconfirmed?: number;
 }
 
+/** `junk`: no message of anybody, and terminated. */
+export type Came = 'message' | 'junk';
+
 export interface DurableReaderPorts {
   readonly link: Link;
   readonly stream: string;
@@ -53,7 +58,7 @@ export interface DurableReaderPorts {
   readonly what: string;
   /** How many of its messages are with this process, unconfirmed. */
   readonly held: () => number;
-  readonly onCopy: (m: Msg) => void;
+  readonly onCopy: (m: Msg) => Came;
   /** A pull that stood has ended: something came, or its time is over. */
   readonly onEnd: () => void;
   /** Has messages come again that went to a lost pull: some of these acknowledgement subjects are theirs. `false`: no answer. */
@@ -76,6 +81,8 @@ export class DurableReader {
   #atLimit: string | undefined;
   /** Counted by the broker and not given out, as where it cannot read them; until one comes, or it counts anew. */
   #stalled = 0;
+  /** The last so many that came were junk, and more waits behind them. */
+  #junkRun = 0;
   /** While repeats are passed: their acknowledgement subjects. */
   #passed: string[] | undefined;
   /** A single broker may name a cluster too. Only a real one says where a consumer lies (ADR 74). */
@@ -136,6 +143,11 @@ export class DurableReader {
     const o = this.#last;
     if (o.kind === 'done') return this.#atLimit && `${this.#p.what}: ${this.#atLimit}`;
     return `${this.#p.what}: ${o.kind === 'refused' ? `${o.reason}: ${o.detail}` : o.cause}`;
+  }
+
+  /** What a read with that room pulls. Each pull that brings only junk doubles it: else a small read pays a round trip for each. */
+  batchFor(room: number): number {
+    return Math.max(room, Math.min(this.#junkRun, PAST_JUNK_MAX));
   }
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */
@@ -271,6 +283,7 @@ export class DurableReader {
     this.#repeats = 0;
     this.#isRepeating = false;
     this.#behind = 0;
+    this.#junkRun = 0;
     if (!isNotServed && this.#atLimit === undefined && !this.isStalled) return done(0);
     const info = await this.#info();
     if (info === undefined) return unknown('the broker does not say what it keeps back');
@@ -304,8 +317,9 @@ export class DurableReader {
       this.#behind = ack?.waiting ?? 0;
       this.#isRepeating = (ack?.deliveries ?? 1) > 1;
       this.#repeats = this.#isRepeating ? Math.max(0, this.#repeats - 1) : 0;
-      if (this.#passed === undefined || ack === undefined) this.#p.onCopy(m);
-      else this.#passed.push(m.reply ?? '');
+      if (this.#passed !== undefined && ack !== undefined) this.#passed.push(m.reply ?? '');
+      else if (this.#p.onCopy(m) === 'junk' && this.#behind > 0) this.#junkRun++;
+      else this.#junkRun = 0;
     });
     void pull.answer.then(({ kind }) => kind === 'unknown' && this.#strays.lost(endsAtMs));
     return pull;

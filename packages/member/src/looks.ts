@@ -4,7 +4,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { Asked, Attachment } from './attachment.ts';
 import { RECOUNT_PAUSES_MS } from './backlog.ts';
-import { DurableReader, PULL_BYTES_MAX } from './durable-reader.ts';
+import { type Came, DurableReader, PULL_BYTES_MAX } from './durable-reader.ts';
 import type { Held } from './held.ts';
 import type { Mailbox } from './mailbox.ts';
 
@@ -51,8 +51,8 @@ interface LooksPorts extends LookedAt {
   readonly hasLetGo: () => boolean;
   readonly acks: Acknowledger;
   readonly arrivals: Arrivals;
-  readonly onFrame: (m: Msg) => void;
-  readonly onDirect: (m: Msg) => void;
+  readonly onFrame: (m: Msg) => Came;
+  readonly onDirect: (m: Msg) => Came;
 }
 
 /** Asks the daemon and the member's two durables for what waits, and says whether they have answered. */
@@ -218,7 +218,7 @@ export class Looks {
     const attached = await attaching;
     const room = max - this.#p.mailbox.waiting('durable');
     const pulls = !this.isDirect && pull && room > 0 && !this.#closed;
-    const pulled = pulls ? await this.#handOver.now(room) : ANSWERED;
+    const pulled = pulls ? await this.#handOver.now(this.#handOver.batchFor(room)) : ANSWERED;
     this.#asked = both(both(attached, pulled), await direct);
     return (await this.#p.announced()) ? this.#asked : both(this.#asked, LOSSES_UNREAD);
   }
@@ -246,7 +246,8 @@ export class Looks {
     if (isFull || this.#closed || (isFresh && mailbox.size > 0)) return ANSWERED;
     this.#directAtMs = performance.now();
     // Those that the host has answered for take no room.
-    let batch = room + Math.min(this.#direct.repeats, this.#p.acks.due.length);
+    let batch =
+      this.#direct.batchFor(room) + Math.min(this.#direct.repeats, this.#p.acks.due.length);
     // Nor do stuck ones, which the broker repeats before all that is new.
     for (const untilMs = performance.now() + NO_NEWS_MAX_MS; ;) {
       const before = this.#p.stuckCame();

@@ -11,6 +11,7 @@ import { CLOSED } from './closed.ts';
 import type { ConfirmBatch } from './confirm-batch.ts';
 import { type DurableCopy, judgeDirectCopy, judgeFrame, type RawCopy } from './copies.ts';
 import { giveBackSeen } from './dedup.ts';
+import type { Came } from './durable-reader.ts';
 import type { HandlingPorts } from './handling.ts';
 import { Held, type HeldFacts } from './held.ts';
 import { Items } from './items.ts';
@@ -307,14 +308,17 @@ export class Receiver {
     return { items: [], slice: undefined, notices: [], mail: 'unknown', reason: CLOSED, more: 0 };
   }
 
-  #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): void {
+  #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): Came {
     const ack = m.reply ?? '';
     const { prefix, member, mailbox } = this.#p;
     const verdict = judge(prefix, member, rawOf(m), ack);
     if (verdict.kind === 'terminate' || (verdict.kind === 'post' && !this.#isSigned(verdict, m))) {
       mailbox.counts.framesTerminated++;
       this.#acks.terminate(ack);
-    } else this.#keep(verdict, verdict.kind === 'post' ? ack : this.#acks.directToken(ack));
+      return 'junk';
+    }
+    this.#keep(verdict, verdict.kind === 'post' ? ack : this.#acks.directToken(ack));
+    return 'message';
   }
 
   /** Without a key its subject has to vouch for a frame (ADR 57). */

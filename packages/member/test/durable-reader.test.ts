@@ -39,7 +39,7 @@ function rig(first: Awaited<Pull['answer']>) {
     durable: 'dm',
     what: 'direct messages',
     held: () => 0,
-    onCopy: () => {},
+    onCopy: () => 'message',
     onEnd: () => {},
     onStrays: async (acks) => strays.push(...acks) > 0,
   });

@@ -18,7 +18,6 @@ import {
 } from './world.ts';
 
 const JUNK = 3_000;
-const READ = { maxEntries: 64, waitMs: 30_000 };
 
 let broker: NatsProc;
 let link: Link;
@@ -39,23 +38,51 @@ describe.each([
   [
     'a copy',
     handOverSubject(NAMES.prefix, ALICE),
-    () => handOver(link, messageOf({ text: 'there' }), { seq: 1 }),
+    (seq: number) => handOver(link, messageOf({ id: `id${seq}`, text: `m${seq}` }), { seq }),
   ],
   [
     'a direct message',
     directSubject(NAMES.prefix, ALICE, BOB),
-    () => tellAlice(new Publisher(link), 'id', 'there'),
+    (seq: number) => tellAlice(new Publisher(link), `id${seq}`, `m${seq}`),
   ],
 ])('junk in front of %s', (_, subject, store) => {
-  test('is taken by the batch, also by a read that waits', async () => {
-    alice = await openAlice(link);
+  const storeJunk = (count: number) => {
     const publisher = new Publisher(link);
     const junk = () => publisher.publish(subject, new Uint8Array(0), undefined);
-    await Promise.all(Array.from({ length: JUNK }, junk));
-    await store();
+    return Promise.all(Array.from({ length: count }, junk));
+  };
+  /** The sizes of the pulls from now on. */
+  const watchPulls = () => {
     const sent = vi.spyOn(link, 'publish');
-    expect(await alice.receive(READ)).toMatchObject({ items: [{ text: 'there' }] });
-    const pulls = sent.mock.calls.filter(([to]) => to.includes('.MSG.NEXT.'));
-    expect(pulls.length).toBeLessThan(JUNK / 10);
+    return (): number[] =>
+      sent.mock.calls
+        .filter(([to]) => to.includes('.MSG.NEXT.'))
+        .map(([, body]) => JSON.parse(new TextDecoder().decode(body)).batch);
+  };
+
+  test.each([1, 8, 64])('is taken by the batch, by a read of %i that waits', async (maxEntries) => {
+    alice = await openAlice(link);
+    await storeJunk(JUNK);
+    for (const seq of [1, 2, 3]) await store(seq);
+    const pulls = watchPulls();
+    const texts: string[] = [];
+    while (texts.length < 3) {
+      const { items } = await alice.receive({ maxEntries, waitMs: 30_000 });
+      expect(items.length).toBeLessThanOrEqual(maxEntries);
+      texts.push(...items.map((item) => item.text));
+    }
+    expect(texts).toEqual(['m1', 'm2', 'm3']);
+    expect(pulls().length).toBeLessThan(JUNK / 10);
+    expect(Math.max(...pulls())).toBe(64);
+  });
+
+  test('has no read take more than it wants once it is passed', async () => {
+    alice = await openAlice(link);
+    await storeJunk(100);
+    await expect.poll(() => alice.receive({ maxEntries: 1 })).toMatchObject({ mail: 'answered' });
+    for (const seq of [1, 2, 3]) await store(seq);
+    const pulls = watchPulls();
+    const { items } = await alice.receive({ maxEntries: 1, waitMs: 30_000 });
+    expect([items.length, Math.max(...pulls())]).toEqual([1, 1]);
   });
 });
