@@ -10,6 +10,7 @@ import { runProgram } from '@plane3/testkit';
 import { inWorker, type Ran } from './in-worker.ts';
 
 const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
+const RUN_FOLDER = process.env['PLANE3_RUN_DIR'] ?? tmpdir();
 const BROKER = process.env['PLANE3_TEST_NATS_BIN'] ?? '';
 
 export interface Answer extends Ran {
@@ -49,17 +50,23 @@ export async function killRecorded(file: string): Promise<void> {
 /** Below those that a kernel lends out: one of them may be another test's when a mesh comes back. */
 const PORTS = { min: 10_000, max: 32_000 };
 
+/** For the whole run, against its other workers: the port of a mesh that is down looks free. */
+function claim(port: number): boolean {
+  const folder = path.join(RUN_FOLDER, 'ports', String(port));
+  return mkdirSync(folder, { recursive: true }) !== undefined;
+}
+
 /** `above`: the port so far above it is free too. */
 export async function lastingPort(above = 0): Promise<string> {
   const port = randomInt(PORTS.min, PORTS.max - above);
   for (const wanted of new Set([port, port + above]))
-    if (await isPortTaken('127.0.0.1', wanted)) return lastingPort(above);
+    if (!claim(wanted) || (await isPortTaken('127.0.0.1', wanted))) return lastingPort(above);
   return String(port);
 }
 
 /** A root of its own, with the built command line in front of it. */
 export class Mesh {
-  readonly root = mkdtempSync(path.join(process.env['PLANE3_RUN_DIR'] ?? tmpdir(), 'mesh-'));
+  readonly root = mkdtempSync(path.join(RUN_FOLDER, 'mesh-'));
 
   /** Nothing of whoever runs the tests is read or written. */
   readonly #env = {
