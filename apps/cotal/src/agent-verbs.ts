@@ -1,15 +1,16 @@
 import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
-import { JetStreamApi, within } from '@plane3/link';
+import { within } from '@plane3/link';
 import {
+  causeOf,
   isChannelPattern,
   isPlane3Error,
   type Lifecycle,
   lifecycleKey,
   Plane3Error,
   principalId,
-  roleDurable,
   samePrincipal,
+  unknown,
 } from '@plane3/protocol';
 import {
   credentialEnd,
@@ -188,31 +189,28 @@ export async function setAgent(mesh: MeshContext, actor: string, f: AgentFlags):
 
 /** Those at a role that others have too are not ended (ADR 79). The agent is retired: nothing here fails that. */
 async function warnOfPullsLeft(
-  { out, names }: MeshContext,
-  links: AdminLinks,
+  { out }: MeshContext,
+  agents: Agents,
   { lifecycle, row: { role } }: Agent,
 ): Promise<void> {
   if (role === undefined) return;
-  const api = new JetStreamApi(await links.get('provisioner'));
-  const count = proved(await api.consumerInfo(names.streams.task, roleDurable(role))).num_waiting;
-  if (!areManyPulls({ role, count, agents: 0 })) return; // spares the list
-  const all = proved(await new Agents(links).list());
-  const workers = all.filter(({ row }) => row.role === role && row.retiredAt === undefined);
-  const pulls = { role, count, agents: workers.length };
-  if (areManyPulls(pulls))
+  const found = await agents.pullsAt(role).catch((e: Error) => unknown(e.message));
+  if (found.kind !== 'done')
+    out.warn(`pulls may be left at the role ${role} (${causeOf(found)}): cotal doctor`);
+  else if (areManyPulls({ role, ...found.value }))
     out.warn(
-      `${pullsText(pulls)}; a retirement does not end them. This does, and the role's open tasks come again: cotal evict ${lifecycleKey(lifecycle)} --revoke`,
+      `${pullsText({ role, ...found.value })}; a retirement does not end them. This does, and the role's open tasks come again: cotal evict ${lifecycleKey(lifecycle)} --revoke`,
     );
 }
 
 export async function retireAgent(mesh: MeshContext, actor: string): Promise<void> {
   const nowMs = Date.now();
-  const gone = await revoking(mesh, async (agents, links) => {
+  const gone = await revoking(mesh, async (agents) => {
     const retired = await agents.retire(localPrincipal(actor));
     const lives = retired.kind === 'done' ? retired.value : [];
     // Earlier lives of the name are among them: of each role one is enough to evict.
     for (const agent of new Map(lives.map((a) => [a.row.role, a])).values())
-      await warnOfPullsLeft(mesh, links, agent).catch(() => undefined);
+      await warnOfPullsLeft(mesh, agents, agent);
     return retired;
   });
   if (gone.length === 0) throw new Plane3Error('agent-unknown', { detail: actor });

@@ -126,8 +126,8 @@ test('who ends reads can make none: to make one is also to redirect what another
   });
 });
 
-/** As on a cluster where a broker with an empty disk gives the first answer about each durable, once reads are being ended. */
-function besideEmptyBroker(): void {
+/** As on a cluster where a broker with an empty disk gives the first answer about each durable. */
+function besideEmptyBroker(from: 'at once' | 'once reads are being ended'): void {
   const api = JetStreamApi.prototype;
   const { consumerInfo, streamInfo } = api;
   const asked = new Set<string>();
@@ -141,7 +141,7 @@ function besideEmptyBroker(): void {
   });
   vi.spyOn(api, 'consumerInfo').mockImplementation(async function (this: JetStreamApi, s, name) {
     const o = await consumerInfo.call(this, s, name);
-    if (o.kind !== 'done' || deletions.mock.calls.length === 0) return o;
+    if (o.kind !== 'done' || (from !== 'at once' && deletions.mock.calls.length === 0)) return o;
     if (asked.has(name)) return done({ ...o.value, cluster: { leader: 'n0' } });
     asked.add(name);
     return done({ ...o.value, num_waiting: 0 });
@@ -180,7 +180,7 @@ test.each([
     await send('before');
     await expect.poll(() => stolen).toEqual(['before', 'before']);
 
-    if (says !== 'nothing') besideEmptyBroker();
+    if (says !== 'nothing') besideEmptyBroker('once reads are being ended');
     await value<unknown>(ACTS[act](eve));
     await value(agents.renew(eve.lifecycle));
     await send('after');
@@ -195,6 +195,22 @@ test.each([
     ]);
   },
 );
+
+test('the pulls at a role are counted by its leader, past a lost answer and one of all zeros', async () => {
+  const who = { owner: 'local', actor: 'counted', read: [], write: [], role: 'count' };
+  const link = await broker.connect((await value(agents.add(who))).minted);
+  const next = `$JS.API.CONSUMER.MSG.NEXT.${broker.names.streams.task}.${roleDurable('count')}`;
+  const reply = `${link.inboxPrefix}.tasks`;
+  await value(link.subscribe(reply, () => {}));
+  link.publish(next, Buffer.from('1'), { reply });
+  const counted = done({ count: 1, agents: 1 });
+  await expect.poll(() => agents.pullsAt('count')).toEqual(counted);
+  expect(await agents.pullsAt('nobodys')).toEqual(done({ count: 0, agents: 0 }));
+
+  besideEmptyBroker('at once');
+  vi.mocked(JetStreamApi.prototype.consumerInfo).mockResolvedValueOnce(unknown('timeout'));
+  expect(await agents.pullsAt('count')).toEqual(counted);
+});
 
 // The broker reads this time and cannot write it: of a list with such a consumer it sends no byte.
 const UNWRITABLE = {
@@ -288,7 +304,7 @@ test.each([
 
 test('a broker with an empty disk hides no pull for tasks', async () => {
   const { eve, state } = await pullOfRole(false);
-  besideEmptyBroker();
+  besideEmptyBroker('once reads are being ended');
   await value(ACTS.retire(eve));
   expect(await state()).toMatchObject({ num_waiting: 0, num_pending: 1 });
 });

@@ -45,6 +45,7 @@ import {
 import type { AgentRefusal } from './agent-refusal.ts';
 import { type CutOffOptions, cutOff, insisting } from './cut-off.ts';
 import { beginNow, beginOf } from './direct-begin.ts';
+import { countTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 import { roomToRevoke } from './revocation-room.ts';
 
@@ -222,6 +223,19 @@ export class Agents {
     );
     const longer = renewed.length === 0 ? cut : await this.#cutOff(meant, renewed);
     return longer.kind === 'done' ? done(keys.map((k) => k.key)) : longer;
+  }
+
+  /**
+   * The pulls that wait at the durable of a role, and the living agents that have it. A retirement leaves
+   * those of a role that others have too (ADR 79); {@link revoke} ends them.
+   */
+  async pullsAt(role: string): Promise<Outcome<{ count: number; agents: number }, AgentRefusal>> {
+    const count = await insisting(() => countTaskPulls(this.#links, role));
+    if (count.kind !== 'done') return count;
+    const all = await insisting(() => this.list());
+    if (all.kind !== 'done') return all;
+    const agents = all.value.filter((a) => isLiving(a) && a.row.role === role).length;
+    return done({ count: count.value, agents });
   }
 
   /** All lifecycles, retired ones included, by principal and then by time of minting. */

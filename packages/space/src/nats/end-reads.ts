@@ -14,6 +14,7 @@ import {
   historyDurable,
   type Lifecycle,
   type Outcome,
+  roleDurable,
   roleDurableConfig,
   unknown,
 } from '@plane3/protocol';
@@ -69,6 +70,17 @@ export async function endTaskPulls(
     return found;
   const gone = await remover.consumerDelete(task, config.durable_name);
   return gone.kind === 'done' ? maker.durableCreate(task, config as NamedConsumerConfig) : gone;
+}
+
+/** How many wait at the durable of a role, by its leader. */
+export async function countTaskPulls(
+  links: AdminLinks,
+  role: string,
+): Promise<Outcome<number, ApiRefusal>> {
+  const api = new JetStreamApi(await links.get('provisioner'));
+  const found = await leadersInfo(api, links.names.streams.task, roleDurable(role));
+  if (found.kind === 'refused' && found.reason === 'not-found') return done(0);
+  return found.kind === 'done' ? done(found.value.num_waiting) : found;
 }
 
 /** Pulls wait at the leader. A broker that has yet to make its replica answers too, with all zeros (ADR 113). */
