@@ -1,11 +1,11 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type Account, decode } from '@nats-io/jwt';
 import type { Link } from '@plane3/link';
 import { newUserKey, spacePaths, TrustStore } from '@plane3/space';
 import { pushAccount } from '@plane3/space/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { newUid } from '../src/mint.ts';
-import { mappingsIn } from '../src/revocations.ts';
+import { mappingsIn, revocationsIn } from '../src/revocations.ts';
 import { newRoot } from './support/broker.ts';
 
 /** Seconds after an earlier token at which those were signed that name a new revocation. */
@@ -153,6 +153,33 @@ test.each([
     expect(pushed.kind).toBe(kind);
     expect(told[0]).toEqual({ ...ofBroker, [expired]: 1 });
     expect(trust.revocations('space')).toEqual(kind === 'done' ? ofBroker : told[0]);
+  },
+);
+
+test.each([true, false])(
+  'a folder that takes no revocation fails no push, behind which reads are ended; own broker: %s',
+  async (isOwnBroker) => {
+    const root = newRoot();
+    const trust = await new TrustStore(root).create('main');
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const { publicKey } = newUserKey();
+    trust.revoke('space', publicKey, Date.now() + 60_000);
+    const { revokedFolder, resolverFolder } = spacePaths(root, 'main');
+    const stored = `${isOwnBroker ? resolverFolder : root}/${trust.accountKey('space')}.jwt`;
+    mkdirSync(resolverFolder, { recursive: true });
+    writeFileSync(stored, await trust.accountJwt('space'));
+    rmSync(revokedFolder, { recursive: true });
+    symlinkSync(`${root}/not/mounted`, revokedFolder);
+    const told: string[] = [];
+    const request = async (subject: string, token: string) => {
+      if (subject.endsWith('LOOKUP')) return { string: () => readFileSync(stored, 'utf8') };
+      writeFileSync(stored, token);
+      told.push(...Object.keys(revocationsIn(token)));
+      return { string: () => '{"data":{"code":200}}' };
+    };
+    const link = { connected: true, onDenied: () => () => {}, nc: { request } } as unknown as Link;
+    const pushed = await pushAccount(link, trust, 'space', undefined, { isOwnBroker });
+    expect([pushed.kind, ...told]).toEqual(['done', publicKey, publicKey]);
   },
 );
 

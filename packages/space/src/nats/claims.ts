@@ -55,7 +55,7 @@ export async function pushAccount(
           pushOver(systemLink, trust, account, { isOwnBroker, quorum, changes, behind }),
         ),
       );
-      for (const step of behind) step();
+      behind.forEach(tidy);
       if (pushed !== TOO_FEW || tries >= replicas) return pushed;
       const { brokerRun } = systemLink;
       await systemLink.dialAnother();
@@ -70,6 +70,13 @@ export async function pushAccount(
     systemLink.isClustered && endOfSecond(nowS()),
   ]);
   return push();
+}
+
+/** What fails here, as on a full disk, is done by a later push. The broker has it all, and the caller has reads to end. */
+function tidy(step: () => void): void {
+  try {
+    step();
+  } catch {}
 }
 
 interface PushOver {
