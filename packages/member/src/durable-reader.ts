@@ -36,8 +36,8 @@ const PULL_LATE_MS = 2_000;
 const PASS_REPEATS_MAX = 64;
 /** No pull of a pass begins later; the repeats that are left then come first. */
 const PASS_MAX_MS = 2_000;
-/** So many are taken at once behind junk, as by a usual read. What is no junk among them waits in the mailbox. */
-const PAST_JUNK_MAX = 64;
+/** Junk has a small read take more, until so many may be here: they are repeats for whoever comes next. */
+const PAST_JUNK_MAX = PASS_REPEATS_MAX;
 
 /** All that a durable has unconfirmed, whoever has pulled it. */
 const unconfirmedOf = (info: ConsumerInfo): number => info.num_pending + info.num_ack_pending;
@@ -147,7 +147,7 @@ export class DurableReader {
 
   /** What a read with that room pulls. Each pull that brings only junk doubles it: else a small read pays a round trip for each. */
   batchFor(room: number): number {
-    return Math.max(room, Math.min(this.#junkRun, PAST_JUNK_MAX));
+    return Math.max(room, Math.min(this.#junkRun, PAST_JUNK_MAX - this.#here));
   }
 
   /** Takes what is there, at most so many; answers whether the broker said that this is all. */

@@ -65,7 +65,7 @@ export interface Slice extends Pick<Shown, 'channel' | 'seq' | 'id' | 'from'> {
 }
 
 export interface ReceiveOptions {
-  /** Items at most; default 64, at most 256. */
+  /** Items at most; default 64, at most 256. Behind junk a smaller read may fetch up to 64: the rest waits in this process. */
   readonly maxEntries?: number;
   /**
    * Bytes of all messages together, as they came; default without a bound, at least 256. A

@@ -76,6 +76,17 @@ describe.each([
     expect(Math.max(...pulls())).toBe(64);
   });
 
+  test('has no more than a usual read held, with what is here already', async () => {
+    alice = await openAlice(link);
+    for (let seq = 1; seq <= 30; seq++) await store(seq);
+    await storeJunk(200);
+    await store(31);
+    const pulls = watchPulls();
+    for (let got = 0; got < 31;)
+      got += (await alice.receive({ maxEntries: 1, waitMs: 30_000 })).items.length; // none is confirmed
+    expect(Math.max(...pulls())).toBe(64 - 30);
+  });
+
   test('has no read take more than it wants once it is passed', async () => {
     alice = await openAlice(link);
     await storeJunk(100);

@@ -603,12 +603,13 @@ describe('receiving', () => {
     await startDaemon(link);
     alice = await open();
     const toAlice = `${NAMES.prefix}.inst.local.alice.local.eve`;
-    for (let n = 0; n < 40; n++) await publisher.publish(toAlice, new Uint8Array(1), []);
+    const junk = () => publisher.publish(toAlice, new Uint8Array(1), []);
+    await Promise.all(Array.from({ length: 1_000 }, junk)); // more than one read passes
     const bob = await open({ lifecycle: BOB });
     await bob.direct(ALICE, 'behind them');
     await expect
       .poll(() => new JetStreamApi(link).consumerInfo(NAMES.streams.dm, directDurable(ALICE)))
-      .toMatchObject({ value: { num_pending: 41 } }); // the broker counts them after it has answered
+      .toMatchObject({ value: { num_pending: 1_001 } }); // the broker counts them after it has answered
     expect(await alice.receive({ maxEntries: 2 })).toMatchObject({ items: [], mail: 'unknown' });
     const got = await alice.receive({ waitMs: 20_000 });
     expect(got.items).toMatchObject([{ text: 'behind them' }]);
