@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
 import { within } from '@plane3/link';
 import {
-  causeOf,
   isChannelPattern,
   isPlane3Error,
   type Lifecycle,
@@ -10,7 +9,6 @@ import {
   Plane3Error,
   principalId,
   samePrincipal,
-  unknown,
 } from '@plane3/protocol';
 import {
   credentialEnd,
@@ -194,13 +192,19 @@ async function warnOfPullsLeft(
   { lifecycle, row: { role } }: Agent,
 ): Promise<void> {
   if (role === undefined) return;
-  const found = await agents.pullsAt(role).catch((e: Error) => unknown(e.message));
-  if (found.kind !== 'done')
-    out.warn(`pulls may be left at the role ${role} (${causeOf(found)}): cotal doctor`);
-  else if (areManyPulls({ role, ...found.value }))
-    out.warn(
-      `${pullsText({ role, ...found.value })}; a retirement does not end them. This does, and the role's open tasks come again: cotal evict ${lifecycleKey(lifecycle)} --revoke`,
-    );
+  try {
+    const count = proved(await agents.pullsAt(role));
+    if (!areManyPulls({ role, count, agents: 0 })) return; // spares the list
+    const all = proved(await agents.list());
+    const workers = all.filter(({ row }) => row.role === role && row.retiredAt === undefined);
+    const pulls = { role, count, agents: workers.length };
+    if (areManyPulls(pulls))
+      out.warn(
+        `${pullsText(pulls)}; a retirement does not end them. This does, and the role's open tasks come again: cotal evict ${lifecycleKey(lifecycle)} --revoke`,
+      );
+  } catch (e) {
+    out.warn(`pulls may be left at the role ${role} (${(e as Error).message}): cotal doctor`);
+  }
 }
 
 export async function retireAgent(mesh: MeshContext, actor: string): Promise<void> {

@@ -203,13 +203,12 @@ test('the pulls at a role are counted by its leader, past a lost answer and one 
   const reply = `${link.inboxPrefix}.tasks`;
   await value(link.subscribe(reply, () => {}));
   link.publish(next, Buffer.from('1'), { reply });
-  const counted = done({ count: 1, agents: 1 });
-  await expect.poll(() => agents.pullsAt('count')).toEqual(counted);
-  expect(await agents.pullsAt('nobodys')).toEqual(done({ count: 0, agents: 0 }));
+  await expect.poll(() => agents.pullsAt('count')).toEqual(done(1));
+  expect(await agents.pullsAt('nobodys')).toEqual(done(0));
 
   besideEmptyBroker('at once');
   vi.mocked(JetStreamApi.prototype.consumerInfo).mockResolvedValueOnce(unknown('timeout'));
-  expect(await agents.pullsAt('count')).toEqual(counted);
+  expect(await agents.pullsAt('count')).toEqual(done(1));
 });
 
 // The broker reads this time and cannot write it: of a list with such a consumer it sends no byte.

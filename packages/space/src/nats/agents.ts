@@ -225,17 +225,9 @@ export class Agents {
     return longer.kind === 'done' ? done(keys.map((k) => k.key)) : longer;
   }
 
-  /**
-   * The pulls that wait at the durable of a role, and the living agents that have it. A retirement leaves
-   * those of a role that others have too (ADR 79); {@link revoke} ends them.
-   */
-  async pullsAt(role: string): Promise<Outcome<{ count: number; agents: number }, AgentRefusal>> {
-    const count = await insisting(() => countTaskPulls(this.#links, role));
-    if (count.kind !== 'done') return count;
-    const all = await insisting(() => this.list());
-    if (all.kind !== 'done') return all;
-    const agents = all.value.filter((a) => isLiving(a) && a.row.role === role).length;
-    return done({ count: count.value, agents });
+  /** How many wait at the durable of a role. A retirement leaves those of one that others have too (ADR 79). */
+  pullsAt(role: string): Promise<Outcome<number, AgentRefusal>> {
+    return insisting(() => countTaskPulls(this.#links, role));
   }
 
   /** All lifecycles, retired ones included, by principal and then by time of minting. */
