@@ -19,25 +19,56 @@ const history = async (posts: number) => {
   return { w, f };
 };
 
-describe('catch-up', () => {
-  test('pages that come together and are dear leave turns to the lease, and each gets its own', async () => {
-    const DEAR_MS = 100;
+describe('eight dear pages that come together', () => {
+  const DEAR_MS = 100;
+  const members = Array.from({ length: 8 }, (_, n) => key(`m${n}`));
+  const crowded = async () => {
     const { w, f } = await history(1);
     const put = w.store.put.bind(w.store);
     w.store.put = (...args) => {
       w.time.nowMs += DEAR_MS;
       put(...args);
     };
-    const members = Array.from({ length: 8 }, (_, n) => key(`m${n}`));
-    const all = members.map((member) => f.catchUp({ ...request(0, 1), member }));
+    const all = Promise.all(members.map((member) => f.catchUp({ ...request(0, 1), member })));
+    await breathe();
+    const rest = async (times: number): Promise<void> => {
+      for (let n = 0; n < times; n++) {
+        w.time.advance(1);
+        await breathe();
+      }
+    };
+    return { w, f, all, rest };
+  };
+
+  test('leave turns to the lease, and each gets its own', async () => {
+    const { w, all, rest } = await crowded();
     for (let turns = 1; turns <= members.length; turns++) {
-      await breathe();
       expect(w.copies()).toHaveLength(turns);
-      w.time.advance(1);
+      await rest(1);
     }
-    for (const o of await Promise.all(all)) expect(o).toMatchObject({ value: { copied: 1 } });
+    for (const o of await all) expect(o).toMatchObject({ value: { copied: 1 } });
   });
 
+  test.each([undefined, 'team'])(
+    'give no copy to one who is settled during a rest; channel: %s',
+    async (channel) => {
+      const { w, f, all, rest } = await crowded();
+      await Promise.all([f.settle(key('m7'), channel), rest(members.length)]);
+      expect((await all).at(-1)).toMatchObject({ kind: 'refused', reason: 'settled' });
+      expect(w.copies()).toHaveLength(7);
+    },
+  );
+
+  test('end at a stop during a rest, and say so', async () => {
+    const { w, f, all, rest } = await crowded();
+    await rest(2);
+    await Promise.all([f.stop(), rest(members.length)]);
+    expect((await all).slice(3)).toMatchObject(Array(5).fill({ reason: 'stopped' }));
+    expect(w.copies()).toHaveLength(3);
+  });
+});
+
+describe('catch-up', () => {
   test('copies exactly (from, to] of the channel but the member’s own posts', async () => {
     const { w, f } = await history(12);
     const o = await f.catchUp(request(2, 11));
