@@ -1,16 +1,14 @@
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isPortTaken, runningOf, stopProcess } from '@plane3/broker';
-import { runProgram } from '@plane3/testkit';
+import { makeDir, runDir, runProgram } from '@plane3/testkit';
 import { inWorker, type Ran } from './in-worker.ts';
 
 const MAIN = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
-const RUN_FOLDER = process.env['PLANE3_RUN_DIR'] ?? tmpdir();
 const BROKER = process.env['PLANE3_TEST_NATS_BIN'] ?? '';
 
 export interface Answer extends Ran {
@@ -52,7 +50,7 @@ const PORTS = { min: 10_000, max: 32_000 };
 
 /** For the whole run, against its other workers: the port of a mesh that is down looks free. */
 function claim(port: number): boolean {
-  const folder = path.join(RUN_FOLDER, 'ports', String(port));
+  const folder = path.join(runDir(), 'ports', String(port));
   return mkdirSync(folder, { recursive: true }) !== undefined;
 }
 
@@ -66,7 +64,7 @@ export async function lastingPort(above = 0): Promise<string> {
 
 /** A root of its own, with the built command line in front of it. */
 export class Mesh {
-  readonly root = mkdtempSync(path.join(RUN_FOLDER, 'mesh-'));
+  readonly root = makeDir('mesh');
 
   /** Nothing of whoever runs the tests is read or written. */
   readonly #env = {
