@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { takeStartLock } from '@plane3/broker';
-import { ERRORS, isPlane3Error, refused } from '@plane3/protocol';
+import { isPlane3Error, refused } from '@plane3/protocol';
 import { failureOf, type SpacePaths } from '@plane3/space';
 import type { PushTurn } from '@plane3/space/nats';
 import type { Output } from './output.ts';
@@ -48,13 +48,8 @@ export const pushTurnOf =
     try {
       lock = await takeTurnIfRoom(out, file, PUSH_TURN_MAX_MS);
     } catch (e) {
-      // Its code is told again by whoever gets this.
-      if (isPlane3Error(e))
-        return refused(
-          'conflict',
-          `${e.message.replace(`${ERRORS.conflict.message}: `, '')}: ${e.help}`,
-        );
-      return refused('conflict', (e as Error).message);
+      if (!isPlane3Error(e)) return refused('conflict', (e as Error).message);
+      return refused('conflict', `${e.code === 'conflict' ? e.detail : e.message}: ${e.help}`);
     }
     try {
       return await push();

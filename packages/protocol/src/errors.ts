@@ -429,6 +429,7 @@ export class Plane3Error extends Error {
   readonly code: ErrorCode;
   readonly context: Readonly<Record<string, unknown>>;
   readonly help: string;
+  readonly #detail: string | undefined;
 
   constructor(code: ErrorCode, options: ErrorOptions = {}) {
     const text = ERRORS[code].message;
@@ -438,6 +439,12 @@ export class Plane3Error extends Error {
     this.code = code;
     this.context = options.context ?? {};
     this.help = options.help ?? ERRORS[code].help;
+    this.#detail = options.detail;
+  }
+
+  /** The message without the words of its code, for whoever tells it under that code again. */
+  get detail(): string | undefined {
+    return this.#detail;
   }
 
   get exitCode(): number {
