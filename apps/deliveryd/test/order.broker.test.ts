@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Item, Member } from '@plane3/member';
+import type { Counts, Item, Member } from '@plane3/member';
 import { Reader } from '@plane3/reader';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -153,7 +153,9 @@ describe.each(['direct', 'dlv'] as const)('our client, by %s hand-over', (handOv
       await member.receive();
       await post(1, 70_000);
       await post(AHEAD - 1);
-      await expect.poll(() => member.state().counts.live).toBe(AHEAD);
+      // A post counts by its first copy, and within the window that may be the durable one.
+      const came = ({ live, durable }: Counts): number => live + durable;
+      await expect.poll(() => came(member.state().counts)).toBe(AHEAD);
     });
     async function confirmAll(from = 0): Promise<void> {
       const items: Item[] = [];
