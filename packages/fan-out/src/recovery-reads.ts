@@ -5,6 +5,7 @@ import {
   lastSeqLeftOf,
   type NotDone,
   slotOf,
+  unknown,
 } from '@plane3/protocol';
 import type { FanOutPorts } from './api.ts';
 import type { Event, FoundCopy, Reason, Trouble } from './model.ts';
@@ -41,18 +42,11 @@ export async function readForRecovery(
   isOver: () => boolean,
   onFound: (found: Found) => void,
 ): Promise<Event> {
-  const state = await source.state();
-  if (state.kind !== 'done') return failed('source', state);
-  const { incarnation } = state.value;
+  const before = await source.state();
+  if (before.kind !== 'done') return failed('source', before);
+  const { incarnation } = before.value;
   const cursor = await store.readCursor();
   if (cursor.kind !== 'done') return failed('cursor', cursor);
-
-  const at = cursor.value;
-  const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
-  // Behind a repair the first cursor names the last post that is left: its own time may be of a clock set back.
-  const place = namesPost ? at.seq : at && lastSeqLeftOf(at.incarnation, state.value.earlier ?? []);
-  const cursorPost = place ? await source.storedAt(place) : done(undefined);
-  if (cursorPost.kind !== 'done') return failed('source', cursorPost);
 
   const slots = new Map<string, FoundCopy[]>();
   const above = cursor.value?.incarnation === incarnation ? cursor.value.seq : 0;
@@ -74,6 +68,19 @@ export async function readForRecovery(
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = latest?.seq ?? 0;
+
+  // Another holder may have copied later posts since the question: that is no lost end.
+  const isBehind = before.value.lastSeq < Math.max(above, copiedThrough);
+  const state = isBehind ? await source.state() : before;
+  if (state.kind !== 'done') return failed('source', state);
+  if (state.value.incarnation !== incarnation) return failed('source', unknown('made anew'));
+
+  const at = cursor.value;
+  const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
+  // Behind a repair the first cursor names the last post that is left: its own time may be of a clock set back.
+  const place = namesPost ? at.seq : at && lastSeqLeftOf(at.incarnation, state.value.earlier ?? []);
+  const cursorPost = place ? await source.storedAt(place) : done(undefined);
+  if (cursorPost.kind !== 'done') return failed('source', cursorPost);
   const isCursorUnproved = (at?.seq ?? 0) > 0 && (!namesPost || cursorPost.value === undefined);
   const isLost = (await isEndLost?.({ incarnation, latest, isCursorUnproved })) ?? done(false);
   if (isLost.kind !== 'done') return failed('end', isLost);

@@ -1,6 +1,6 @@
 import type { FanOut } from '@plane3/fan-out';
 import { MemoryCopyStore } from '@plane3/fan-out/memory';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { breathe, peer, World } from './world.ts';
 
 test('a start waits as long as a large store is read, and no longer for one that does not answer', async () => {
@@ -68,3 +68,29 @@ test('a source may tell of posts that are gone before it has answered the openin
   expect(await w.settle(fanOut)).toBe(true);
   expect(fanOut.status().counters.evicted).toBe(1);
 });
+
+test.each([
+  ['readCursor', 'a cursor'],
+  ['scan', 'copies'],
+] as const)(
+  'who is replaced before its %s meets %s of later posts, and takes that for no lost end',
+  async (read, _) => {
+    const w = new World();
+    w.directory.join(peer('bob'), 'team', 0, 1);
+    const say = () => w.post({ from: 'alice', channel: 'team' });
+    say();
+    const first = await w.started();
+    await w.settle(first);
+    await first.stop();
+    const store = new MemoryCopyStore(w.inbox);
+    vi.spyOn(store, read).mockImplementationOnce(async (...args) => {
+      const successor = await w.started();
+      say();
+      expect(await w.settle(successor)).toBe(true);
+      return Reflect.apply(store[read], store, args);
+    });
+    const { fanOut } = w.daemon({}, store);
+    const started = await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
+    expect(started).toMatchObject({ kind: 'refused', reason: 'fence-lost' });
+  },
+);
