@@ -1,13 +1,4 @@
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DeliveryCalls, DeliveryCommand, JoinData } from '@plane3/endpoint';
@@ -45,6 +36,7 @@ import {
 } from '@plane3/space/nats';
 import {
   eventually,
+  makeDir,
   type NatsProc,
   pathsBelow,
   type Relay,
@@ -154,9 +146,7 @@ export class World {
     } = {},
   ): Promise<World> {
     const space = o.space ?? SPACE;
-    const base = process.env['PLANE3_RUN_DIR'] ?? tmpdir();
-    mkdirSync(base, { recursive: true });
-    const root = mkdtempSync(path.join(base, 'world-'));
+    const root = makeDir('world');
     const trust = await new TrustStore(root).create(space);
     const config = await serverConfig(spacePaths(root, space), trust, {
       port: -1,

@@ -1,6 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { type Denial, type Link, openLink } from '@plane3/link';
 import { type Lifecycle, spaceNames } from '@plane3/protocol';
 import {
@@ -19,7 +17,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { AdminLinks, provisionStreams, requireWhole } from '@plane3/space/nats';
-import { type NatsProc, startNats } from '@plane3/testkit';
+import { makeDir, type NatsProc, startNats } from '@plane3/testkit';
 
 export const PLAIN = { kind: 'plain' } as const;
 
@@ -106,11 +104,7 @@ export class SpaceBroker {
 }
 
 /** A folder that goes with the test run. */
-export function newRoot(): string {
-  const base = process.env['PLANE3_RUN_DIR'] ?? tmpdir();
-  mkdirSync(base, { recursive: true });
-  return mkdtempSync(join(base, 'space-'));
-}
+export const newRoot = (): string => makeDir('space');
 
 export const denialKey = (d: Denial): string =>
   `${d.operation === 'publish' ? 'pub' : 'sub'} ${d.subject}${d.queue === undefined ? '' : ` ${d.queue}`}`;
