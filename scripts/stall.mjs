@@ -57,19 +57,19 @@ const oneOf = (list) => list[Math.floor(Math.random() * list.length)];
 /** By thread: until when, and once it stands the signal that was on its way to it, or 0. */
 const held = new Map();
 let holds = 0;
-/** By process: it is let alone for as long as it was held, so that a busy one gets on. */
+/** By thread: it is let alone for as long as it was held, so that a busy one gets on. */
 const sparedUntilMs = new Map();
 
 /** One that runs: it is in the middle of something. */
 function holdOneOf(pid) {
-  if (performance.now() < (sparedUntilMs.get(pid) ?? 0)) return;
+  const isDue = (tid) => performance.now() >= (sparedUntilMs.get(tid) ?? 0);
   const runs = (tid) => read(`/proc/${pid}/task/${tid}/stat`).includes(') R ');
-  const tid = oneOf(threadsOf(pid).filter(runs));
+  const tid = oneOf(threadsOf(pid).filter(isDue).filter(runs));
   if (tid === undefined || ptrace(SEIZE, tid, 0n, 0n) !== 0n) return;
   ptrace(INTERRUPT, tid, 0n, 0n);
   const forMs = HOLD_MIN_MS * (holdMaxMs / HOLD_MIN_MS) ** Math.random();
   held.set(tid, { untilMs: performance.now() + forMs, signal: undefined });
-  sparedUntilMs.set(pid, performance.now() + 2 * forMs);
+  sparedUntilMs.set(tid, performance.now() + 2 * forMs);
   holds++;
 }
 
