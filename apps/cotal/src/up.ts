@@ -21,6 +21,7 @@ import { inForeground } from './foreground.ts';
 import { requireNoneBehind } from './left-behind.ts';
 import { requireToldAgain } from './made-before.ts';
 import { inTurn } from './mesh-lock.ts';
+import { onceReady } from './once-ready.ts';
 import { proved } from './proved.ts';
 import { supervision } from './service.ts';
 import { ensureMesh, type WholeMesh } from './whole-mesh.ts';
@@ -113,9 +114,10 @@ async function provisionOpen(ctx: Context, record: MeshRecord): Promise<void> {
       replicas: record.replicas,
       leaseTtlMs: record.leaseTtlMs,
     }).filter((s) => s.account === 'space');
-    for (const found of proved(await verifyStreams(link, specs))) requireOwn(ctx, found);
-    requireWhole(proved(await provisionStreams(link, specs)));
-    proved(await writeDefaults(link, ctx.names, 'live'));
+    const found = proved(await onceReady(link, () => verifyStreams(link, specs)));
+    for (const report of found) requireOwn(ctx, report);
+    requireWhole(proved(await onceReady(link, () => provisionStreams(link, specs))));
+    proved(await onceReady(link, () => writeDefaults(link, ctx.names, 'live')));
   } finally {
     await link.close();
   }

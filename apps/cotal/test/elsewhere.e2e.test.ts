@@ -9,7 +9,7 @@ import {
   TrustStore,
   writeBackupSet,
 } from '@plane3/space';
-import { startNats } from '@plane3/testkit';
+import { eventually, startNats, startRelay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Mesh } from './cli.ts';
 
@@ -142,3 +142,22 @@ describe('a mesh on a broker elsewhere', () => {
     await other.end();
   });
 });
+
+it.each(['$JS.API.STREAM.INFO.', '$JS.API.STREAM.CREATE.', 'PUB $KV.'])(
+  'an open mesh starts although a busy disk holds up the answer to its first %s',
+  async (request) => {
+    const [mesh, nats] = [new Mesh(), await startNats()];
+    const relay = await startRelay(nats.port);
+    onTestFinished(async () => void (await Promise.all([mesh.end(), relay.stop(), nats.stop()])));
+    let wasHeld = false;
+    relay.onceSeen('toServer', request, async () => {
+      relay.hold('toClient');
+      wasHeld = true;
+      const sent = relay.captured('toServer').length;
+      await eventually(() => relay.captured('toServer', sent).includes('PUB ')).catch(() => {});
+      relay.release();
+    });
+    await mesh.ok('up', '--open', '--server', relay.url);
+    expect(wasHeld).toBe(true);
+  },
+);
