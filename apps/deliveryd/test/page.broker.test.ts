@@ -83,8 +83,8 @@ describe.skipIf(browserPath === undefined && process.env['CI'] === undefined)(
         .waitFor({ timeout: 2 * WITHIN_MS });
       await page.emulateMedia({ colorScheme: 'dark' });
       await page.setViewportSize(PHONE);
+      await expect.poll(barriers).toEqual([]); // the charts follow at the next frame
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width);
-      expect(await barriers()).toEqual([]);
       await keep('backlog-dark-phone');
     });
 
