@@ -38,6 +38,7 @@ import {
   eventually,
   makeDir,
   type NatsProc,
+  onceKnown,
   pathsBelow,
   type Relay,
   startNats,
@@ -174,7 +175,8 @@ export class World {
       ['vault', 'provisioner-vault'],
     ] as const) {
       const own = specs.filter((s) => s.account === account);
-      requireWhole(must(await provisionStreams(await this.links.get(profile), own)));
+      const link = await this.links.get(profile);
+      requireWhole(must(await onceKnown(() => provisionStreams(link, own))));
     }
     must(await writeDefaults(await this.links.get('provisioner-vault'), this.names, 'durable'));
   }

@@ -83,7 +83,7 @@ test.each([
     await w.settle(first);
     await first.stop();
     const store = new MemoryCopyStore(w.inbox);
-    vi.spyOn(store, read).mockImplementationOnce(async (...args) => {
+    vi.spyOn(store, read).mockImplementationOnce(async (...args: unknown[]) => {
       const successor = await w.started();
       say();
       expect(await w.settle(successor)).toBe(true);

@@ -30,3 +30,11 @@ export async function eventually<T>(
     await sleep(everyMs);
   }
 }
+
+/** The first outcome that is not `unknown`: a busy disk holds up an answer for longer than it is waited for. */
+export const onceKnown = <O extends { readonly kind: string }>(ask: () => Promise<O>): Promise<O> =>
+  eventually(async () => {
+    const outcome = await ask();
+    if (outcome.kind === 'unknown') throw new Error(JSON.stringify(outcome));
+    return outcome;
+  });

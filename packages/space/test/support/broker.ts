@@ -17,7 +17,7 @@ import {
   TrustStore,
 } from '@plane3/space';
 import { AdminLinks, provisionStreams, requireWhole } from '@plane3/space/nats';
-import { makeDir, type NatsProc, startNats } from '@plane3/testkit';
+import { makeDir, type NatsProc, onceKnown, startNats } from '@plane3/testkit';
 
 export const PLAIN = { kind: 'plain' } as const;
 
@@ -63,7 +63,7 @@ export class SpaceBroker {
   async provision(account: 'space' | 'vault') {
     const link = await this.links.get(account === 'space' ? 'provisioner' : 'provisioner-vault');
     const own = this.specs.filter((s) => s.account === account);
-    const o = await provisionStreams(link, own);
+    const o = await onceKnown(() => provisionStreams(link, own));
     if (o.kind !== 'done') throw new Error(`not provisioned: ${JSON.stringify(o)}`);
     return o.value;
   }
