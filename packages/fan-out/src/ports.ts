@@ -148,6 +148,8 @@ export interface CopyStore {
    * under another one is no duplicate: whoever comes next reads what is there.
    */
   useFence(fenceSeq: number): void;
+  /** Leader read. Whether a later fence is stored than that one; not so where a power cut has taken it. */
+  isReplaced(): Promise<Outcome<boolean, ReadRefusal>>;
   /**
    * Pipelined; `onAnswer` is called exactly once, possibly before `put` returns. What the broker
    * does not take at its size, headers counted, is refused as `too-large`, never sent.

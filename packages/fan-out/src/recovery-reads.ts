@@ -5,11 +5,11 @@ import {
   lastSeqLeftOf,
   type NotDone,
   slotOf,
-  unknown,
 } from '@plane3/protocol';
 import type { FanOutPorts } from './api.ts';
-import type { Event, FoundCopy, Reason, Trouble } from './model.ts';
+import type { Event, FoundCopy, FoundSource, Reason, StartOptions, Trouble } from './model.ts';
 import type { ScannedCopy } from './ports.ts';
+import { beginning } from './recovery.ts';
 import type { StoreLevels } from './store-levels.ts';
 
 /** From there on the store has copies for the member that nobody may have been told of. */
@@ -24,6 +24,8 @@ export function sourceTrouble(o: NotDone): Trouble {
   if (o.reason === 'missing') return 'source-missing';
   return o.reason === 'permission-denied' ? 'source-denied' : 'source-refused';
 }
+
+const STRICT: StartOptions = { fromSeqIfNoCursor: 1, onRecreated: 'refuse' };
 
 const failed = (what: string, outcome: NotDone): Event => {
   const ofStore = outcome.kind === 'unknown' ? 'unreachable' : 'store-refused';
@@ -42,11 +44,18 @@ export async function readForRecovery(
   isOver: () => boolean,
   onFound: (found: Found) => void,
 ): Promise<Event> {
-  const before = await source.state();
-  if (before.kind !== 'done') return failed('source', before);
-  const { incarnation } = before.value;
+  const state = await source.state();
+  if (state.kind !== 'done') return failed('source', state);
+  const { incarnation } = state.value;
   const cursor = await store.readCursor();
   if (cursor.kind !== 'done') return failed('cursor', cursor);
+
+  const at = cursor.value;
+  const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
+  // Behind a repair the first cursor names the last post that is left: its own time may be of a clock set back.
+  const place = namesPost ? at.seq : at && lastSeqLeftOf(at.incarnation, state.value.earlier ?? []);
+  const cursorPost = place ? await source.storedAt(place) : done(undefined);
+  if (cursorPost.kind !== 'done') return failed('source', cursorPost);
 
   const slots = new Map<string, FoundCopy[]>();
   const above = cursor.value?.incarnation === incarnation ? cursor.value.seq : 0;
@@ -68,19 +77,6 @@ export async function readForRecovery(
   if (scanned.kind !== 'done') return failed('store', scanned);
   for (const [member, fromStoreSeq] of firstOf) onFound({ member, fromStoreSeq });
   const copiedThrough = latest?.seq ?? 0;
-
-  // Another holder may have copied later posts since the question: that is no lost end.
-  const isBehind = before.value.lastSeq < Math.max(above, copiedThrough);
-  const state = isBehind ? await source.state() : before;
-  if (state.kind !== 'done') return failed('source', state);
-  if (state.value.incarnation !== incarnation) return failed('source', unknown('made anew'));
-
-  const at = cursor.value;
-  const namesPost = at?.postAtMs !== undefined && at.incarnation === incarnation;
-  // Behind a repair the first cursor names the last post that is left: its own time may be of a clock set back.
-  const place = namesPost ? at.seq : at && lastSeqLeftOf(at.incarnation, state.value.earlier ?? []);
-  const cursorPost = place ? await source.storedAt(place) : done(undefined);
-  if (cursorPost.kind !== 'done') return failed('source', cursorPost);
   const isCursorUnproved = (at?.seq ?? 0) > 0 && (!namesPost || cursorPost.value === undefined);
   const isLost = (await isEndLost?.({ incarnation, latest, isCursorUnproved })) ?? done(false);
   if (isLost.kind !== 'done') return failed('end', isLost);
@@ -97,15 +93,23 @@ export async function readForRecovery(
     if (seq > above) buried.add(seq);
     foundThrough = Math.max(foundThrough, seq);
   }
+  const found: FoundSource = {
+    ...state.value,
+    copiedThrough,
+    isEndLost: isLost.value,
+    ...(cursorPost.value === undefined ? {} : { cursorPostAtMs: cursorPost.value }),
+  };
+  // What a successor has written since the source was asked looks like a loss. To ask the source
+  // again would not tell them apart: new posts overgrow a lost end.
+  if (beginning(at, found, STRICT).kind === 'refused') {
+    const isReplaced = await store.isReplaced();
+    if (isReplaced.kind !== 'done') return failed('fence', isReplaced);
+    if (isReplaced.value) return { kind: 'fence-lost', detail: 'a later fence' };
+  }
   return {
     kind: 'recovered',
     cursor: cursor.value,
-    source: {
-      ...state.value,
-      copiedThrough,
-      isEndLost: isLost.value,
-      ...(cursorPost.value === undefined ? {} : { cursorPostAtMs: cursorPost.value }),
-    },
+    source: found,
     slots,
     storeSeq: scanned.value.storeSeq,
     buried,

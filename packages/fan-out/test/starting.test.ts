@@ -70,23 +70,24 @@ test('a source may tell of posts that are gone before it has answered the openin
 });
 
 test.each([
-  ['readCursor', 'a cursor'],
-  ['scan', 'copies'],
+  ['readCursor', 'a later post'],
+  ['scan', 'a later post'],
+  ['readCursor', 'a new stream'],
 ] as const)(
-  'who is replaced before its %s meets %s of later posts, and takes that for no lost end',
-  async (read, _) => {
-    const w = new World();
-    w.directory.join(peer('bob'), 'team', 0, 1);
-    const say = () => w.post({ from: 'alice', channel: 'team' });
-    say();
-    const first = await w.started();
-    await w.settle(first);
-    await first.stop();
+  'who is replaced before its %s, and meets copies of %s, finds no loss',
+  async (read, of) => {
+    const w = await behindOnePost();
     const store = new MemoryCopyStore(w.inbox);
     vi.spyOn(store, read).mockImplementationOnce(async (...args: unknown[]) => {
-      const successor = await w.started();
-      say();
-      expect(await w.settle(successor)).toBe(true);
+      if (of === 'a new stream') w.chat.recreate('second');
+      const { fanOut } = w.daemon();
+      await fanOut.start({
+        fenceSeq: w.inbox.raiseFence(),
+        incarnation: 's',
+        onRecreated: 'restart',
+      });
+      w.post({ from: 'alice', channel: 'team' });
+      expect(await w.settle(fanOut)).toBe(true);
       return Reflect.apply(store[read], store, args);
     });
     const { fanOut } = w.daemon({}, store);
@@ -94,3 +95,28 @@ test.each([
     expect(started).toMatchObject({ kind: 'refused', reason: 'fence-lost' });
   },
 );
+
+test('a lost end that is overgrown while the store is read is found all the same', async () => {
+  const w = await behindOnePost();
+  w.inbox.stored = w.inbox.stored.filter((m) => m.kind !== 'cursor' || m.cursor.seq === 0);
+  w.chat.posts.pop();
+  w.chat.lastSeq = 0;
+  const store = new MemoryCopyStore(w.inbox);
+  vi.spyOn(store, 'scan').mockImplementationOnce((...args) => {
+    w.post({ from: 'alice', channel: 'team' });
+    return store.scan(...args);
+  });
+  const { fanOut } = w.daemon({}, store);
+  const started = await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
+  expect(started).toMatchObject({ kind: 'refused', reason: 'end-lost' });
+});
+
+async function behindOnePost(): Promise<World> {
+  const w = new World();
+  w.directory.join(peer('bob'), 'team', 0, 1);
+  const first = await w.started();
+  w.post({ from: 'alice', channel: 'team' });
+  await w.settle(first);
+  await first.stop();
+  return w;
+}

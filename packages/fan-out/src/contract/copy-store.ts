@@ -156,6 +156,17 @@ export const copyStoreContract: readonly Case<CopyStoreUnderTest>[] = [
     },
   },
   {
+    name: 'a later fence replaces a holder, and the loss of its own does not',
+    run: async (make) => {
+      const { store, raiseFence } = await fenced(make);
+      assert.equal(doneOf(await store.isReplaced()), false);
+      const later = await raiseFence();
+      assert.equal(doneOf(await store.isReplaced()), true);
+      store.useFence(later + 1);
+      assert.equal(doneOf(await store.isReplaced()), false);
+    },
+  },
+  {
     name: 'the cursor is proved absent at first, then the last one written',
     run: async (make) => {
       const { store } = await fenced(make);

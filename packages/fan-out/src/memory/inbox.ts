@@ -121,6 +121,11 @@ export class MemoryCopyStore implements CopyStore {
     this.fenceSeq = fenceSeq;
   }
 
+  async isReplaced(): Promise<Outcome<boolean, ReadRefusal>> {
+    if (this.inbox.fault('read') !== 'none') return unknown('no answer');
+    return done(this.inbox.fenceSeq > this.fenceSeq);
+  }
+
   put(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
     const { inbox, fenceSeq } = this;
     const answer = faulty(

@@ -71,6 +71,7 @@ export class NatsCopyStore implements CopyStore {
   /** Copies of others would end runs early, and the rest of one lies behind later posts of a member. */
   private readonly isShared: boolean;
   private readonly batchFrom: number | undefined;
+  private fenceSeq = 0;
   private fence: HeaderLines = [];
   private readonly idOf = (copy: CopyToStore): string => copyMessageId(copy.messageId, this.holder);
   /** What tells the ids of this holder's copies from those of all others. */
@@ -121,6 +122,7 @@ export class NatsCopyStore implements CopyStore {
 
   useFence(fenceSeq: number): void {
     this.runs.raised();
+    this.fenceSeq = fenceSeq;
     this.holder = `f${fenceSeq.toString(36)}`;
     this.fence = [
       [HEADER.expectSubjectSeq, String(fenceSeq)],
@@ -128,6 +130,11 @@ export class NatsCopyStore implements CopyStore {
     ];
     this.headers = new LastHeaders(this.fence);
     this.groups.giveUp('the fence was raised');
+  }
+
+  async isReplaced(): ReturnType<CopyStore['isReplaced']> {
+    const o = await this.api.lastOf(this.stream, this.fenceSubject);
+    return o.kind === 'done' ? done((o.value?.seq ?? 0) > this.fenceSeq) : toRead(o);
   }
 
   put(copy: CopyToStore, onAnswer: (answer: Answer) => void): void {
