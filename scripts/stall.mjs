@@ -75,8 +75,9 @@ function holdOneOf(pid) {
 
 function releaseDue() {
   for (const [tid, { untilMs, signal }] of held) {
-    if (signal === undefined || performance.now() < untilMs) continue;
-    ptrace(DETACH, tid, 0n, BigInt(signal));
+    if (performance.now() < untilMs) continue;
+    // One that does not stand yet is let go when it does, which behind an exec is under another id.
+    if (signal !== undefined) ptrace(DETACH, tid, 0n, BigInt(signal));
     held.delete(tid);
   }
 }
@@ -87,7 +88,8 @@ function reap(pid) {
   const next = () => waitpid(-1, status, NO_HANG | ALL_THREADS);
   for (let tid = next(); tid > 0; tid = next()) {
     const [how, code, event] = [status[0] & 0x7f, (status[0] >> 8) & 0xff, status[0] >> 16];
-    if (how === 0x7f) held.get(tid).signal = event === 0 ? code : 0;
+    if (how === 0x7f)
+      held.set(tid, { untilMs: 0, ...held.get(tid), signal: event === 0 ? code : 0 });
     else if (tid === pid) return how === 0 ? code : 128 + how;
     else held.delete(tid);
   }
