@@ -121,6 +121,7 @@ class DeliveryEngine implements Engine {
       members: stores.memberships.revision,
     });
     this.#revisions = new SeenRevisions(revisions, p.onFenceLost);
+    const mayWrite = () => !this.#stopped && p.lease.trusted();
     this.#witness = new Witness({
       link: connections.vault,
       publisher: p.termWrites,
@@ -129,10 +130,10 @@ class DeliveryEngine implements Engine {
       members: () => stores.memberships.facts(),
       log: p.log,
       accepts: p.acceptsLosses,
+      isInTerm: mayWrite,
       recollection: p.recollection,
       onLoss: p.onFenceLost,
     });
-    const mayWrite = () => !this.#stopped && p.lease.trusted();
     this.#handOverFence = new HandOverFence(p, {
       mayWrite,
       holds: holdsFence,

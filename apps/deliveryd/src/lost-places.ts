@@ -179,7 +179,11 @@ export async function isCopyOfLostPost(
   }
   if (post.kind !== 'done') return post;
   const there = post.value;
-  if (there === undefined) return done(false);
+  if (there === undefined) {
+    // The copies before it would stand in for new posts that are kept.
+    const old = await oldUpTo(space, names.streams.chat, copy.seq, Date.parse(stored.time));
+    return old.kind === 'done' ? done(old.value < copy.seq) : old;
+  }
   if (parseEntryId(storedEntryId((name) => stored.header(name)) ?? '')?.seq !== copy.seq)
     return done(false);
   const channel = parseChat(names.prefix, there.subject)?.channel ?? '';

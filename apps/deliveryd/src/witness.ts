@@ -66,6 +66,8 @@ export interface WitnessParts {
   readonly log: Logger;
   /** Somebody has looked: what is there now counts. */
   readonly accepts: boolean;
+  /** No other daemon can have served since the rights were loaded. */
+  readonly isInTerm: () => boolean;
   readonly recollection: Recollection;
   /** Everything has to be read again, and judged by a start. */
   readonly onLoss: (detail: string) => void;
@@ -100,7 +102,7 @@ export class Witness {
    * With the rights loaded, and before anything is done by them.
    *
    * @param byCursor what the cursor of fan-out shows
-   * @throws Plane3Error `rights-lost`
+   * @throws Plane3Error `rights-lost`; `lease-lost` where it cannot tell
    */
   async judge(byCursor: Forgotten): Promise<Outcome<void, string>> {
     const { rights, recollection, members, accepts, log } = this.#p;
@@ -121,6 +123,9 @@ export class Witness {
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);
+    // Note and cursor may be a successor's, of rights that came later. The next term judges anew.
+    if (!this.#p.isInTerm())
+      throw new Plane3Error('lease-lost', { detail: 'in doubt while the rights were judged' });
     // Who accepts another loss has not looked at the rights, unless a refusal said so.
     if (accepts && lost === told) {
       log.warn({ event: 'bucket.loss-accepted', component: 'daemon', detail }, 'gone on with');

@@ -1,14 +1,24 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cursorsOf, goOnBehindLostEnd } from '@plane3/deliveryd';
+import type { Answer } from '@plane3/fan-out';
+import { NatsCopyStore } from '@plane3/fan-out/nats';
 import { Bucket, earlierLivesOf, JetStreamApi } from '@plane3/link';
 import { bucketStream, lifecycleKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { setChannel } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { YOUNGER_BY_MS_MIN } from '../src/lost-places.ts';
-import { behindOnePost, keepAway, readUntil, reboot, scene, untilNewTerm } from './power-cuts.ts';
-import { must, NAMES, namesIn } from './world.ts';
+import {
+  behindOnePost,
+  keepAway,
+  readUntil,
+  reboot,
+  scene,
+  untilNewTerm,
+  up,
+} from './power-cuts.ts';
+import { must, NAMES, namesIn, type World } from './world.ts';
 
 // A power cut takes the ends of some streams, and others have written past the old end before anybody looks (ADR 91).
 
@@ -178,21 +188,22 @@ test('where only the note of a class beyond the cursor is lost, another term beg
   await untilNewTerm(daemon);
 });
 
+async function keepLastOfEach(world: World): Promise<void> {
+  const provisioner = new JetStreamApi(await world.links.get('provisioner'));
+  const { config } = must(await provisioner.streamInfo(chat));
+  for (const to of [{ ...config, max_msgs_per_subject: 1 }, config])
+    must(await provisioner.call(`STREAM.UPDATE.${chat}`, to));
+}
+
 test('a lost end is noticed though the new post at the cursor is pushed out, and only then', async () => {
   const { world, daemon, mia, post } = await scene();
   const quiet = await world.foreign(mia);
-  const keepLastOfEach = async (): Promise<void> => {
-    const provisioner = new JetStreamApi(await world.links.get('provisioner'));
-    const { config } = must(await provisioner.streamInfo(chat));
-    for (const to of [{ ...config, max_msgs_per_subject: 1 }, config])
-      must(await provisioner.call(`STREAM.UPDATE.${chat}`, to));
-  };
   await quiet.post('team', 'kept');
   await post('pushed out');
   await world.fannedOut(2);
   await daemon.stop();
   await post('kept too');
-  await keepLastOfEach();
+  await keepLastOfEach(world);
   const next = await world.daemon();
   const cutPower = world.synced(chat);
   await post('old 1', 'old 2');
@@ -201,10 +212,42 @@ test('a lost end is noticed though the new post at the cursor is pushed out, and
   await reboot(cutPower);
   await eventually(() => quiet.post('team', 'owed'));
   await post('at the cursor', 'behind it');
-  await keepLastOfEach();
+  await keepLastOfEach(world);
   await expect(world.daemon()).rejects.toMatchObject({ code: 'end-lost' });
   expect(must(await goOnBehindLostEnd(world.links)).left).toBeLessThan(4);
 });
+
+test.each([
+  ['is noticed', true],
+  ['is not made up', false],
+])(
+  'a lost end %s where the post of the last copy beyond the cursor is pushed out',
+  async (_, isCut) => {
+    const cursors = vi.spyOn(NatsCopyStore.prototype, 'writeCursor');
+    onTestFinished(() => cursors.mockRestore());
+    const { world, daemon, mia, post } = await scene({ ackWaitMs: 60_000 });
+    const busy = await world.foreign(await world.agent('busy'));
+    await world.joinAs(mia, 'team');
+    await busy.post('team', 'kept');
+    await world.fannedOut(1);
+    const cutPower = world.synced(chat);
+    const { promise: unwritten, resolve: giveUp } = Promise.withResolvers<Answer>();
+    cursors.mockReturnValue(unwritten);
+    await post('old');
+    await busy.post('team', 'old and pushed out');
+    await expect.poll(() => world.pending(mia)).toBe(3);
+    giveUp({ kind: 'unknown', cause: 'timeout' });
+    await daemon.stop();
+    cursors.mockRestore();
+    expect(await world.cursor()).toMatchObject({ seq: 1 });
+    await reboot(isCut ? cutPower : async () => {});
+    if (isCut) await post('owed');
+    for (const text of ['pushed out', 'last']) await eventually(() => busy.post('team', text));
+    await keepLastOfEach(world);
+    await (isCut ? up(world) : world.daemon());
+    expect(await readUntil(await world.foreign(mia), 'last')).toContain(isCut ? 'owed' : 'old');
+  },
+);
 
 test('the repair goes by the shard that has seen the loss, though another one has come further since', async () => {
   const { world, daemon, mia, post } = await scene({ shards: 2 }, namesIn(0, 'mia').next().value);
