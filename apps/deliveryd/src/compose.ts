@@ -11,7 +11,7 @@ import type { Engine, EngineParts } from './engine.ts';
 import { fanOutLog } from './fan-out-log.ts';
 import { fanOutOf, requireCopiesOfMembers } from './fan-out-part.ts';
 import { forgottenByCursor, SeenRevisions, tellHollowEnds } from './forgotten-rows.ts';
-import { HandOverFence, holdsStoreFence } from './hand-over-fence.ts';
+import { HandOverFence, holdsStoreFence, isReplaced } from './hand-over-fence.ts';
 import { deliveryHandlers } from './handlers.ts';
 import { goesInStep, keepInStep } from './in-step.ts';
 import { recordInstance, tellContracts } from './instance-record.ts';
@@ -74,7 +74,6 @@ class DeliveryEngine implements Engine {
   constructor(p: EngineParts) {
     const { names, connections, shard } = p;
     const stores = storesOf(p);
-    const vault = { link: connections.vault, publisher: connections.vaultWrites };
     this.#p = p;
     this.#stores = stores;
     this.#steps = new StartSteps(p.log);
@@ -85,7 +84,8 @@ class DeliveryEngine implements Engine {
       letters: this.#letters,
     }));
     this.#classes = new ChannelClasses({
-      ...vault,
+      link: connections.vault,
+      publisher: p.termWrites,
       names,
       channels: stores.channels,
       cursor: stores.cursor,
@@ -121,7 +121,6 @@ class DeliveryEngine implements Engine {
       members: stores.memberships.revision,
     });
     this.#revisions = new SeenRevisions(revisions, p.onFenceLost);
-    const mayWrite = () => !this.#stopped && p.lease.trusted();
     this.#witness = new Witness({
       link: connections.vault,
       publisher: p.termWrites,
@@ -130,10 +129,11 @@ class DeliveryEngine implements Engine {
       members: () => stores.memberships.facts(),
       log: p.log,
       accepts: p.acceptsLosses,
-      isInTerm: mayWrite,
+      isReplaced: () => isReplaced(p, stores.inbox),
       recollection: p.recollection,
       onLoss: p.onFenceLost,
     });
+    const mayWrite = () => !this.#stopped && p.lease.trusted();
     this.#handOverFence = new HandOverFence(p, {
       mayWrite,
       holds: holdsFence,
@@ -158,7 +158,8 @@ class DeliveryEngine implements Engine {
     });
     this.#receipts = new Receipts({
       ...stores,
-      ...vault,
+      link: connections.vault,
+      publisher: connections.vaultWrites,
       names,
       fanOut: this.#fanOut,
       reader: this.#reader,
@@ -171,6 +172,7 @@ class DeliveryEngine implements Engine {
       names,
       shard,
       fenceSeq: p.fence.inbox,
+      mayWrite,
       reader: this.#reader,
       registry: this.#registry,
       cursor: () => this.#fanOut.cursor(),

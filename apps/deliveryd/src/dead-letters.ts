@@ -75,6 +75,8 @@ interface BookParts {
   readonly shard: Shard;
   /** Of the member store. */
   readonly fenceSeq: number;
+  /** Whether the term is trusted now: no fence holds a removal back. */
+  readonly mayWrite: () => boolean;
   readonly reader: Reader;
   readonly registry: Pick<Registry, 'generationState'>;
   /** Fan-out's. */
@@ -256,6 +258,7 @@ export class DeadLetterBook {
       const left = page
         .flatMap((m) => letterOf(names.prefix, m)?.entry ?? [])
         .filter((e) => isLeft(e) && (e.kind === 'mention' || d.reason === 'retired'));
+      if (!this.#p.mayWrite()) return unknown('the lease is not trusted now');
       const answers = await Promise.all(left.map((e) => api.deleteSeq(place.stream, e.storeSeq)));
       const failed = answers.find((o) => o.kind !== 'done');
       if (failed !== undefined) return failed;

@@ -11,15 +11,22 @@ import {
 import { makeRoomForFence } from '@plane3/reader/nats';
 import type { EngineParts } from './engine.ts';
 
+const lastStoreFence = ({ names, shard }: EngineParts, inbox: JetStreamApi) =>
+  inbox.lastOf(names.streams.inbox, inboxFenceSubject(names.prefix, shard.index));
+
 /** Whether the last fence of the member store is ours, by the leader, at a moment after this call. */
-export async function holdsStoreFence(
-  { names, shard, fence }: EngineParts,
-  inbox: JetStreamApi,
-): Promise<Outcome<void>> {
-  const subject = inboxFenceSubject(names.prefix, shard.index);
-  const last = await inbox.lastOf(names.streams.inbox, subject);
+export async function holdsStoreFence(p: EngineParts, inbox: JetStreamApi): Promise<Outcome<void>> {
+  const last = await lastStoreFence(p, inbox);
   if (last.kind !== 'done') return last;
-  return last.value?.seq === fence.inbox ? done(undefined) : refused('fence-lost', 'another fence');
+  return last.value?.seq === p.fence.inbox
+    ? done(undefined)
+    : refused('fence-lost', 'another fence');
+}
+
+/** Whether a later one is proved: not without an answer, nor where a power cut has taken ours. */
+export async function isReplaced(p: EngineParts, inbox: JetStreamApi): Promise<boolean> {
+  const last = await lastStoreFence(p, inbox);
+  return last.kind === 'done' && (last.value?.seq ?? 0) > p.fence.inbox;
 }
 
 type FenceParts = Pick<EngineParts, 'names' | 'connections' | 'shard'>;

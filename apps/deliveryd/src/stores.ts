@@ -106,7 +106,7 @@ export function storesOf(p: EngineParts): Stores {
       freshnessMs,
     }),
     markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),
-    holds: new HoldList({ ...vault, bucket: names.buckets.state }),
+    holds: new HoldList({ ...vault, publisher: p.termWrites, bucket: names.buckets.state }),
     leaves: new LeftChannels({
       link: connections.vault,
       bucket: state,

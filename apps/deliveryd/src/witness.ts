@@ -66,8 +66,8 @@ export interface WitnessParts {
   readonly log: Logger;
   /** Somebody has looked: what is there now counts. */
   readonly accepts: boolean;
-  /** No other daemon can have served since the rights were loaded. */
-  readonly isInTerm: () => boolean;
+  /** Whether another daemon has provably begun since this term did. */
+  readonly isReplaced: () => Promise<boolean>;
   readonly recollection: Recollection;
   /** Everything has to be read again, and judged by a start. */
   readonly onLoss: (detail: string) => void;
@@ -123,9 +123,11 @@ export class Witness {
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);
-    // Note and cursor may be a successor's, of rights that came later. The next term judges anew.
-    if (!this.#p.isInTerm())
-      throw new Plane3Error('lease-lost', { detail: 'in doubt while the rights were judged' });
+    // Note and cursor may be its, of rights that came after ours were loaded. It has judged for itself.
+    if (await this.#p.isReplaced())
+      throw new Plane3Error('lease-lost', {
+        detail: 'another daemon began while this one started',
+      });
     // Who accepts another loss has not looked at the rights, unless a refusal said so.
     if (accepts && lost === told) {
       log.warn({ event: 'bucket.loss-accepted', component: 'daemon', detail }, 'gone on with');

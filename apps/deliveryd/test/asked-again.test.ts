@@ -44,6 +44,7 @@ function bookOf() {
   const writtenBefore: number[] = [];
   const store = { writes: 0, isAtLeader: true, inStore, isLetterGone: false, losesDeletes: false };
   const book = new DeadLetterBook({
+    mayWrite: () => true,
     cursor: () => ({ incarnation: 'c', seq: Number.MAX_SAFE_INTEGER }),
     registry: {
       generationState: () => ({

@@ -2,18 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Bucket, NO_STREAM } from '@plane3/link';
 import { bucketStream, lifecycleKey, type NotDone, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
-import type { Relay } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { Witness } from '../src/witness.ts';
 import { holdFirstTry } from './held-write.ts';
-import {
-  INDEXES_AFTER_CUT,
-  type IndexAfterCut,
-  must,
-  NAMES,
-  SHORT_LEASE_MS,
-  World,
-} from './world.ts';
+import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
 
 // No post follows the changes here, so no cursor of fan-out tells of them.
 
@@ -188,27 +179,6 @@ test('a start tells of the loss also where its note is not answered: the next on
   await loseRevocation();
   loseAnswer('replace', (send) => send());
   await expect(world.daemon({ onRecreated: 'restart' })).rejects.toMatchObject(RIGHTS_LOST);
-});
-
-test('a start that stood beyond its lease takes the note of a successor for no loss', async () => {
-  await world.stop();
-  world = await World.start({ leaseTtlMs: SHORT_LEASE_MS });
-  await world.agent('mia');
-  let relay: Relay;
-  const judge = vi.spyOn(Witness.prototype, 'judge');
-  onTestFinished(() => judge.mockRestore());
-  judge.mockImplementationOnce(async function (this: Witness, byCursor) {
-    relay.hold();
-    const successor = await world.daemon();
-    await world.settled((await world.agent('nora')).revision);
-    await successor.stop();
-    relay.release();
-    return this.judge(byCursor);
-  });
-  const start = world.daemon({}, (itsOwn) => {
-    relay = itsOwn;
-  });
-  await expect(start).rejects.toMatchObject({ code: 'lease-lost' });
 });
 
 test('memberships made anew are refused, however little the last cursor knew of them', async () => {

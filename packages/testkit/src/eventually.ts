@@ -1,5 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
+const TIMEOUT_MS = 30_000;
+const EVERY_MS = 10;
+
 export interface EventuallyOptions {
   /** Default 30 s: only a failure waits for it, and machines of CI may be slow. */
   readonly timeoutMs?: number;
@@ -15,7 +18,7 @@ export async function eventually<T>(
   fn: () => T | Promise<T>,
   options: EventuallyOptions = {},
 ): Promise<Exclude<T, false | undefined>> {
-  const { timeoutMs = 30_000, everyMs = 10 } = options;
+  const { timeoutMs = TIMEOUT_MS, everyMs = EVERY_MS } = options;
   const end = performance.now() + timeoutMs;
   for (;;) {
     let failure: unknown;
@@ -32,9 +35,11 @@ export async function eventually<T>(
 }
 
 /** The first outcome that is not `unknown`: a busy disk holds up an answer for longer than it is waited for. */
-export const onceKnown = <O extends { readonly kind: string }>(ask: () => Promise<O>): Promise<O> =>
-  eventually(async () => {
+export async function onceKnown<O extends { readonly kind: string }>(
+  ask: () => Promise<O>,
+): Promise<O> {
+  for (const end = performance.now() + TIMEOUT_MS; ; await sleep(EVERY_MS)) {
     const outcome = await ask();
-    if (outcome.kind === 'unknown') throw new Error(JSON.stringify(outcome));
-    return outcome;
-  });
+    if (outcome.kind !== 'unknown' || performance.now() >= end) return outcome;
+  }
+}

@@ -1,0 +1,146 @@
+// A daemon stands between two steps for longer than its lease, and then goes on by its old picture (ADR 146).
+import { Bucket } from '@plane3/link';
+import { bucketStream } from '@plane3/protocol';
+import { Reader } from '@plane3/reader';
+import { eventually, onceKnown, type Relay } from '@plane3/testkit';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { HoldList } from '../src/holds.ts';
+import { goOnBehindLostEnd } from '../src/index.ts';
+import { Witness } from '../src/witness.ts';
+import { keepAway } from './power-cuts.ts';
+import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
+
+let world: World;
+/** Of the daemon that is to stand. */
+let relay: Relay;
+beforeEach(async () => {
+  world = await World.start({ leaseTtlMs: SHORT_LEASE_MS });
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  return world.stop();
+});
+
+const first = (flags: Parameters<World['daemon']>[0] = {}) =>
+  world.daemon(flags, (itsOwn) => {
+    relay = itsOwn;
+  });
+
+type Step = (...args: never[]) => Promise<unknown>;
+/** At its next such call it stands while `meanwhile` runs. Answers when that call is over. */
+function standsAt<K extends string>(
+  of: Record<K, Step>,
+  step: K,
+  meanwhile: () => Promise<unknown>,
+  isIt = (_: unknown) => true,
+): Promise<unknown> {
+  const goOn = of[step];
+  const spy = vi.spyOn(of as Record<string, Step>, step as string);
+  return new Promise((ok, fail) => {
+    spy.mockImplementation(async function (this: unknown, ...args) {
+      if (!isIt(args[0])) return goOn.apply(this, args);
+      spy.mockRestore();
+      relay.hold();
+      await meanwhile().catch(fail);
+      relay.release();
+      return goOn.apply(this, args).finally(() => ok(undefined));
+    });
+  });
+}
+
+async function stateRow(key: string): Promise<unknown> {
+  const state = new Bucket(await world.links.get('delivery-vault'), undefined, NAMES.buckets.state);
+  return JSON.parse(Buffer.from(must(await state.get(key))?.value ?? []).toString());
+}
+
+test('a start takes the note of a successor for no loss of rights', async () => {
+  await world.agent('mia');
+  const stood = standsAt(Witness.prototype, 'judge', async () => {
+    const successor = await world.daemon();
+    await world.settled((await world.agent('nora')).revision);
+    await successor.stop();
+  });
+  await expect(first()).rejects.toMatchObject({ code: 'lease-lost' });
+  await stood;
+});
+
+test('where nobody has taken over, a loss that it finds then outlasts its sign', async () => {
+  const mia = await world.agent('mia');
+  const daemon = await first();
+  const cutPower = world.synced(bucketStream(NAMES.buckets.acl));
+  keepAway(daemon);
+  must(await world.agents.set(mia.lifecycle, { read: [] }));
+  await cutPower('newer');
+  const doubts = () => daemon.log.filter((l) => l.event === 'lease.doubt').length;
+  const { judge } = Witness.prototype;
+  const spy = vi.spyOn(Witness.prototype, 'judge');
+  spy.mockImplementationOnce(async function (this: Witness, byCursor) {
+    const before = doubts();
+    relay.hold();
+    await eventually(() => doubts() > before);
+    relay.release();
+    return onceKnown(() => judge.call(this, byCursor)).finally(() => world.agent('nora'));
+  });
+  relay.refuse(false);
+  expect(await daemon.delivery.ended).toMatchObject({ code: 'rights-lost' });
+});
+
+test('a resume does not undo the hold that a successor has answered', async () => {
+  await world.agent('mia');
+  const old = await first();
+  const hold = () => world.ask('hold', { member: 'local.mia' }, 2_000);
+  await eventually(hold);
+  const stood = standsAt(HoldList.prototype, 'load', async () => {
+    await world.daemon();
+    await eventually(hold);
+  });
+  await Promise.all([world.askAs('operator', 'resume', { member: 'local.mia' }, 2_000), stood]);
+  await old.delivery.ended;
+  await old.stop();
+  expect(await stateRow('holds')).toMatchObject({ holds: [expect.anything()] });
+});
+
+test('a start writes no class over that of a successor', async () => {
+  await world.channel('team', 'durable');
+  const meanwhile = async () => {
+    await world.daemon();
+    await world.channel('team', 'live');
+  };
+  const stood = standsAt(Bucket.prototype, 'put', meanwhile, (key) => key === 'class.team');
+  await expect(first()).rejects.toMatchObject({ code: 'lease-lost' });
+  await stood;
+  expect(await stateRow('class.team')).toMatchObject({ now: 'live' });
+});
+
+test('a leave drops no letter of a mention from behind a repair', async () => {
+  await world.channel('team', 'live');
+  const bob = await world.agent('bob');
+  const poster = await world.foreign(await world.agent('poster'));
+  const flags = { attemptsMax: 1, ackWaitMs: 60_000, detachGraceMs: 60_000 };
+  const old = await first(flags);
+  const letters = async () =>
+    (await eventually(() => world.ask('dead-letters', {}, 2_000))).letters;
+  const { dispose } = Reader.prototype;
+  const stood = Promise.withResolvers<unknown>();
+  const meanwhile = async () => {
+    must(await goOnBehindLostEnd(world.links));
+    await world.daemon(flags);
+    await poster.post('team', 'later', { mentions: ['bob'] });
+    for (const frame of await (await world.foreign(bob)).take(1)) await frame.term();
+    await eventually(async () => (await letters()).length === 1);
+  };
+  vi.spyOn(Reader.prototype, 'dispose').mockImplementationOnce(async function (this: Reader, d) {
+    const disposed = await dispose.call(this, d);
+    relay.hold();
+    await meanwhile().then(stood.resolve, stood.reject);
+    relay.release();
+    return disposed;
+  });
+  await Promise.all([
+    world.callAs(bob, 'leave', { channel: 'team' }).catch(() => {}),
+    stood.promise,
+  ]);
+  await old.delivery.ended;
+  await old.stop();
+  expect(await letters()).toHaveLength(1);
+});
