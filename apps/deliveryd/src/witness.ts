@@ -123,11 +123,13 @@ export class Witness {
     const madeAnew = byCursor.madeAnew ?? before.map((s) => remakeOf(s, members())).find(Boolean);
     const detail = [lost, madeAnew].filter(Boolean).join('; ');
     if (detail === '') return done(undefined);
-    // Note and cursor may be its, of rights that came after ours were loaded. It has judged for itself.
-    if (await this.#p.isReplaced())
-      throw new Plane3Error('lease-lost', {
-        detail: 'another daemon began while this one started',
-      });
+    // Note and cursor may be a successor's, of rights that came after ours were loaded.
+    if (await this.#p.isReplaced()) {
+      // What does not rest on them is kept for another term: that one may have ended before it looked.
+      this.recall();
+      recollection.lost ??= unseen.value;
+      throw new Plane3Error('lease-lost', { detail: 'another daemon began during this start' });
+    }
     // Who accepts another loss has not looked at the rights, unless a refusal said so.
     if (accepts && lost === told) {
       log.warn({ event: 'bucket.loss-accepted', component: 'daemon', detail }, 'gone on with');

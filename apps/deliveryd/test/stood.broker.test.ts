@@ -1,6 +1,6 @@
 // A daemon stands between two steps for longer than its lease, and then goes on by its old picture (ADR 146).
 import { Bucket } from '@plane3/link';
-import { bucketStream } from '@plane3/protocol';
+import { bucketStream, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
 import { eventually, onceKnown, type Relay } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -64,26 +64,33 @@ test('a start takes the note of a successor for no loss of rights', async () => 
   await stood;
 });
 
-test('where nobody has taken over, a loss that it finds then outlasts its sign', async () => {
-  const mia = await world.agent('mia');
-  const daemon = await first();
-  const cutPower = world.synced(bucketStream(NAMES.buckets.acl));
-  keepAway(daemon);
-  must(await world.agents.set(mia.lifecycle, { read: [] }));
-  await cutPower('newer');
-  const doubts = () => daemon.log.filter((l) => l.event === 'lease.doubt').length;
-  const { judge } = Witness.prototype;
-  const spy = vi.spyOn(Witness.prototype, 'judge');
-  spy.mockImplementationOnce(async function (this: Witness, byCursor) {
-    const before = doubts();
-    relay.hold();
-    await eventually(() => doubts() > before);
-    relay.release();
-    return onceKnown(() => judge.call(this, byCursor)).finally(() => world.agent('nora'));
-  });
-  relay.refuse(false);
-  expect(await daemon.delivery.ended).toMatchObject({ code: 'rights-lost' });
-});
+test.each(['nobody', 'one that fails'])(
+  'a true loss outlasts its sign where %s has come in between',
+  async (who) => {
+    const mia = await world.agent('mia');
+    const daemon = await first();
+    const cutPower = world.synced(bucketStream(NAMES.buckets.acl));
+    keepAway(daemon);
+    must(await world.agents.set(mia.lifecycle, { read: [] }));
+    await cutPower('newer');
+    const doubts = () => daemon.log.filter((l) => l.event === 'lease.doubt').length;
+    const { judge } = Witness.prototype;
+    const spy = vi.spyOn(Witness.prototype, 'judge');
+    spy.mockImplementationOnce(async function (this: Witness, byCursor) {
+      const before = doubts();
+      relay.hold();
+      await eventually(() => doubts() > before);
+      if (who !== 'nobody') {
+        vi.spyOn(HoldList.prototype, 'load').mockResolvedValueOnce(refused('rejected'));
+        await world.daemon().catch(() => {});
+      }
+      relay.release();
+      return onceKnown(() => judge.call(this, byCursor)).finally(() => world.agent('nora'));
+    });
+    relay.refuse(false);
+    expect(await daemon.delivery.ended).toMatchObject({ code: 'rights-lost' });
+  },
+);
 
 test('a resume does not undo the hold that a successor has answered', async () => {
   await world.agent('mia');
