@@ -103,8 +103,8 @@ export async function readForRecovery(
   // again would not tell them apart: new posts overgrow a lost end.
   if (beginning(at, found, STRICT).kind === 'refused') {
     const isReplaced = await store.isReplaced();
-    if (isReplaced.kind !== 'done') return failed('fence', isReplaced);
-    if (isReplaced.value) return { kind: 'fence-lost', detail: 'a later fence' };
+    if (isReplaced.kind === 'done' && isReplaced.value)
+      return { kind: 'fence-lost', detail: 'a later fence' };
   }
   return {
     kind: 'recovered',

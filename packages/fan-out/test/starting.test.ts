@@ -1,5 +1,6 @@
 import type { FanOut } from '@plane3/fan-out';
 import { MemoryCopyStore } from '@plane3/fan-out/memory';
+import { unknown } from '@plane3/protocol';
 import { expect, test, vi } from 'vitest';
 import { breathe, peer, World } from './world.ts';
 
@@ -96,20 +97,25 @@ test.each([
   },
 );
 
-test('a lost end that is overgrown while the store is read is found all the same', async () => {
-  const w = await behindOnePost();
-  w.inbox.stored = w.inbox.stored.filter((m) => m.kind !== 'cursor' || m.cursor.seq === 0);
-  w.chat.posts.pop();
-  w.chat.lastSeq = 0;
-  const store = new MemoryCopyStore(w.inbox);
-  vi.spyOn(store, 'scan').mockImplementationOnce((...args) => {
-    w.post({ from: 'alice', channel: 'team' });
-    return store.scan(...args);
-  });
-  const { fanOut } = w.daemon({}, store);
-  const started = await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
-  expect(started).toMatchObject({ kind: 'refused', reason: 'end-lost' });
-});
+test.each(['is ours', 'is not answered'])(
+  'a lost end that is overgrown during the scan is found where the fence %s',
+  async (fence) => {
+    const w = await behindOnePost();
+    w.inbox.stored = w.inbox.stored.filter((m) => m.kind !== 'cursor' || m.cursor.seq === 0);
+    w.chat.posts.pop();
+    w.chat.lastSeq = 0;
+    const store = new MemoryCopyStore(w.inbox);
+    vi.spyOn(store, 'scan').mockImplementationOnce((...args) => {
+      w.post({ from: 'alice', channel: 'team' });
+      return store.scan(...args);
+    });
+    if (fence !== 'is ours')
+      vi.spyOn(store, 'isReplaced').mockResolvedValueOnce(unknown('timeout'));
+    const { fanOut } = w.daemon({}, store);
+    const started = await fanOut.start({ fenceSeq: w.inbox.raiseFence(), incarnation: 'd' });
+    expect(started).toMatchObject({ kind: 'refused', reason: 'end-lost' });
+  },
+);
 
 async function behindOnePost(): Promise<World> {
   const w = new World();
