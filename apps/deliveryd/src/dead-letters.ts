@@ -29,6 +29,7 @@ import { entryHeaders, letterOf } from '@plane3/reader/nats';
 import type { Registry } from '@plane3/registry';
 import { type LettersKept, lookAtDeadLetters } from './letters-kept.ts';
 import type { Shard } from './shard.ts';
+import { IN_DOUBT } from './term-writes.ts';
 
 /** Letters read at a time. */
 const PAGE = { entries: 128, bytes: 1 << 20 };
@@ -258,7 +259,7 @@ export class DeadLetterBook {
       const left = page
         .flatMap((m) => letterOf(names.prefix, m)?.entry ?? [])
         .filter((e) => isLeft(e) && (e.kind === 'mention' || d.reason === 'retired'));
-      if (!this.#p.mayWrite()) return unknown('the lease is not trusted now');
+      if (!this.#p.mayWrite()) return IN_DOUBT;
       const answers = await Promise.all(left.map((e) => api.deleteSeq(place.stream, e.storeSeq)));
       const failed = answers.find((o) => o.kind !== 'done');
       if (failed !== undefined) return failed;

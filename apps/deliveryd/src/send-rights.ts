@@ -10,6 +10,7 @@ import {
 } from '@plane3/protocol';
 import type { EngineParts } from './engine.ts';
 import { denied } from './must.ts';
+import { IN_DOUBT } from './term-writes.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -22,7 +23,7 @@ const NOTHING = new Uint8Array(0);
 export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   const { space: link, spaceWrites } = p.connections;
   if (!link.connected) return unknown('disconnected');
-  if (!p.lease.trusted()) return unknown('the lease is not trusted now');
+  if (!p.lease.trusted()) return IN_DOUBT;
   const {
     names: { prefix, streams, durables },
     incarnation: instanceId,

@@ -3,7 +3,7 @@ import type { Publisher } from '@plane3/link';
 import { unknown } from '@plane3/protocol';
 import { withMethods } from './shard-ports.ts';
 
-const IN_DOUBT = unknown('the lease is not trusted now');
+export const IN_DOUBT = unknown('the lease is not trusted now');
 
 /**
  * The publisher, whose `publish` sends only while the present term is trusted. No fence holds a row back,
