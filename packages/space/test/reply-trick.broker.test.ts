@@ -13,7 +13,7 @@ import {
 } from '@plane3/protocol';
 import { grantLines, newUid, streamSpec } from '@plane3/space';
 import { Agents } from '@plane3/space/nats';
-import { eventually } from '@plane3/testkit';
+import { onceKnown } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 import { attemptOf } from './support/probe.ts';
@@ -141,10 +141,7 @@ async function shared(): Promise<Record<string, unknown>> {
   const api = new JetStreamApi(await broker.links.get('operator'));
   const out: Record<string, unknown> = {};
   for (const { config } of broker.specs.filter((s) => s.account === 'space')) {
-    const o = await eventually(async () => {
-      const answer = await api.streamInfo(config.name);
-      return answer.kind === 'unknown' ? undefined : answer;
-    }, PATIENT);
+    const o = await onceKnown(() => api.streamInfo(config.name), PATIENT);
     if (o.kind !== 'done') throw new Error(`${config.name}: ${JSON.stringify(o)}`);
     const { created, state, config: have } = o.value;
     // Presence and the lease's copy end by themselves within seconds.

@@ -37,8 +37,9 @@ export async function eventually<T>(
 /** The first outcome that is not `unknown`: a busy disk holds up an answer for longer than it is waited for. */
 export async function onceKnown<O extends { readonly kind: string }>(
   ask: () => Promise<O>,
+  { timeoutMs = TIMEOUT_MS, everyMs = EVERY_MS }: EventuallyOptions = {},
 ): Promise<O> {
-  for (const end = performance.now() + TIMEOUT_MS; ; await sleep(EVERY_MS)) {
+  for (const end = performance.now() + timeoutMs; ; await sleep(everyMs)) {
     const outcome = await ask();
     if (outcome.kind !== 'unknown' || performance.now() >= end) return outcome;
   }
