@@ -159,7 +159,7 @@ class DeliveryEngine implements Engine {
     this.#receipts = new Receipts({
       ...stores,
       link: connections.vault,
-      publisher: connections.vaultWrites,
+      publisher: p.termWrites,
       names,
       fanOut: this.#fanOut,
       reader: this.#reader,
@@ -204,7 +204,7 @@ class DeliveryEngine implements Engine {
     this.#witness.recall();
     await this.#step('channels', () => channels.start());
     void followPresence(presence, () => this.#stopped);
-    if (shard.index === 0) channels.displayWith(connections.spaceWrites);
+    if (shard.index === 0) this.#stores.display.start();
     await this.#step('classes', async () => this.#classes.start(await stream.read()));
     await this.#step('notices', () => gaps.load());
     await this.#step('pauses', () => holds.load());
@@ -290,8 +290,9 @@ class DeliveryEngine implements Engine {
   }
 
   async #endParts(inDoubt: boolean): Promise<void> {
-    const { rights, channels, presence, stream, watch } = this.#stores;
+    const { rights, channels, display, presence, stream, watch } = this.#stores;
     stream.stop();
+    display.stop();
     this.#settler.stop();
     this.#witness.stop();
     this.#classes.stop();

@@ -99,12 +99,12 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
     marks: n.watch.guardMarks(
       new NatsMarks({
         link: connections.vault,
-        publisher: connections.vaultWrites,
+        publisher: p.termWrites,
         bucket: names.buckets.state,
       }),
     ),
     unremoved: p.unremoved,
-    ...failurePorts({ connections, names, shard: shard.index, holdsFence: n.holdsFence }),
+    ...failurePorts({ ...p, shard: shard.index, holdsFence: n.holdsFence }),
     durables: new NatsDurables({ link, names, ackWaitMs }),
     memberships: {
       generationState: (m) =>

@@ -4,6 +4,7 @@ import { Bucket, type BucketView, JetStreamApi } from '@plane3/link';
 import { inboxCursorSubject } from '@plane3/protocol';
 import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
+import { ChannelDisplay } from './channel-display.ts';
 import { ChannelStream } from './channel-stream.ts';
 import { ChannelDirectory } from './channels.ts';
 import type { EngineParts } from './engine.ts';
@@ -32,6 +33,7 @@ export interface Stores {
   readonly entries: Entries;
   readonly rights: RightsDirectory;
   readonly channels: ChannelDirectory;
+  readonly display: ChannelDisplay;
   readonly presence: BucketView<PresenceSeen>;
   readonly gaps: GapLedger;
   readonly memberships: NatsMembershipStore;
@@ -45,7 +47,7 @@ export interface Stores {
 export function storesOf(p: EngineParts): Stores {
   const { names, connections, shard } = p;
   const freshnessMs = p.settings.viewFreshnessMs;
-  const vault = { link: connections.vault, publisher: connections.vaultWrites };
+  const vault = { link: connections.vault, publisher: p.termWrites };
   const chat = new JetStreamApi(connections.space);
   const inbox = new JetStreamApi(connections.vault);
   const watch = new StoreWatch({
@@ -79,6 +81,7 @@ export function storesOf(p: EngineParts): Stores {
     },
   });
   const rights = new RightsDirectory(connections.vault, names, freshnessMs);
+  const channels = new ChannelDirectory(connections.vault, names, freshnessMs);
   const stream = new ChannelStream(chat, names.streams.chat, p.onFenceLost);
   const streams = { space: chat, vault: inbox, names };
   const state = new Bucket(connections.vault, p.termWrites, names.buckets.state);
@@ -95,18 +98,25 @@ export function storesOf(p: EngineParts): Stores {
       shard,
     ),
     rights,
-    channels: new ChannelDirectory(connections.vault, names, freshnessMs),
+    channels,
+    display: new ChannelDisplay({
+      api: chat,
+      publisher: connections.spaceWrites,
+      bucket: names.buckets.channels,
+      view: channels.view,
+      mayWrite: () => p.lease.trusted(),
+      timers: p.time.timers,
+    }),
     presence: presenceOf(p),
     gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
     memberships: new NatsMembershipStore({
-      link: connections.vault,
-      publisher: p.termWrites,
+      ...vault,
       bucket: names.buckets.members,
       isLive: (member) => rights.mayBeLive(member),
       freshnessMs,
     }),
     markers: new StateMarkers({ ...vault, bucket: names.buckets.state }),
-    holds: new HoldList({ ...vault, publisher: p.termWrites, bucket: names.buckets.state }),
+    holds: new HoldList({ ...vault, bucket: names.buckets.state }),
     leaves: new LeftChannels({
       link: connections.vault,
       bucket: state,

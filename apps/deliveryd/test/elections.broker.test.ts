@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Bucket } from '@plane3/link';
 import { bucketSubject, lifecycleKey } from '@plane3/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { untakenWrites } from './untaken.ts';
-import { must, NAMES, World } from './world.ts';
+import { NAMES, World } from './world.ts';
 
 let world: World;
 beforeAll(async () => {
@@ -22,18 +21,6 @@ test('the first start of a space outlasts an election of the state bucket', asyn
     election.mockRestore();
   };
   const [daemon] = await Promise.all([world.daemon(), elected()]);
-  await daemon.stop();
-});
-
-test('a display copy that nobody took is written with the next one', async () => {
-  await world.channel('first', 'live');
-  const election = electing(NAMES.buckets.channels);
-  const daemon = await world.daemon();
-  election.mockRestore();
-  const display = new Bucket(await world.links.get('observer'), undefined, NAMES.buckets.channels);
-  expect(must(await display.get('first'))).toBeUndefined();
-  await world.channel('second', 'live');
-  await expect.poll(async () => must(await display.get('first'))).toBeDefined();
   await daemon.stop();
 });
 

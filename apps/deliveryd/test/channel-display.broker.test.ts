@@ -1,0 +1,113 @@
+import { Bucket, JetStreamApi, Publisher } from '@plane3/link';
+import { bucketStream, unknown } from '@plane3/protocol';
+import { eventually } from '@plane3/testkit';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ChannelDisplay } from '../src/channel-display.ts';
+import { ChannelDirectory } from '../src/channels.ts';
+import { timers } from '../src/host.ts';
+import { must, NAMES, World } from './world.ts';
+
+const { channels: BUCKET } = NAMES.buckets;
+const LIVE = { deliveryClass: 'live' };
+
+let world: World;
+let copy: Bucket;
+beforeAll(async () => {
+  world = await World.start();
+  const link = await world.links.get('delivery');
+  copy = new Bucket(link, new Publisher(link), BUCKET);
+});
+afterAll(() => world.stop());
+
+async function shown(key: string): Promise<unknown> {
+  const row = must(await copy.get(key));
+  return row && JSON.parse(Buffer.from(row.value).toString());
+}
+
+/** One that has shown all, and looks again only when it is told to. */
+async function displayed() {
+  const link = await world.links.get('delivery');
+  const { view } = new ChannelDirectory(await world.links.get('delivery-vault'), NAMES, 5_000);
+  must(await view.start());
+  const [api, publisher] = [new JetStreamApi(link), new Publisher(link)];
+  const due: (() => void)[] = [];
+  const after = (_: number, run: () => void) => {
+    due.push(run);
+    return () => {};
+  };
+  const term = { isTrusted: true };
+  const mayWrite = () => term.isTrusted;
+  const display = new ChannelDisplay({
+    api,
+    publisher,
+    bucket: BUCKET,
+    view,
+    mayWrite,
+    timers: { ...timers, after },
+  });
+  onTestFinished(() => {
+    display.stop();
+    return view.stop();
+  });
+  const rests = () => eventually(() => due.length > 0 && publisher.open === 0);
+  display.start();
+  await rests();
+  return {
+    term,
+    publisher,
+    lastSeq: async () => must(await api.streamInfo(bucketStream(BUCKET))).state.last_seq,
+    async look() {
+      due.pop()?.();
+      await rests();
+    },
+    async makeLive(channel: string) {
+      await world.channel(channel, 'live');
+      await eventually(() => view.get(channel));
+      await rests();
+    },
+  };
+}
+
+test('a change is shown at once, and a copy that is right is left alone', async () => {
+  const d = await displayed();
+  await d.makeLive('new');
+  expect(await shown('new')).toEqual(LIVE);
+  const before = await d.lastSeq();
+  await d.look();
+  expect(await d.lastSeq()).toBe(before);
+});
+
+test('a write that nobody took is made up for', async () => {
+  const d = await displayed();
+  vi.spyOn(d.publisher, 'publishWith').mockImplementationOnce((...[, , , onAnswer]) =>
+    onAnswer(unknown('timeout')),
+  );
+  await d.makeLive('untaken');
+  await d.look();
+  expect(await shown('untaken')).toEqual(LIVE);
+});
+
+test('nothing is written while the term is not trusted, and all of it afterwards', async () => {
+  const d = await displayed();
+  d.term.isTrusted = false;
+  await d.makeLive('doubted');
+  expect(await shown('doubted')).toBeUndefined();
+  d.term.isTrusted = true;
+  await d.look();
+  expect(await shown('doubted')).toEqual(LIVE);
+});
+
+test.each(['last', 'between'])('the late write of a former daemon is undone: %s', async (when) => {
+  const d = await displayed();
+  await d.makeLive(when);
+  must(await copy.put(when, Buffer.from('{"deliveryClass":"durable"}')));
+  if (when === 'between') await d.makeLive('behind');
+  await d.look();
+  expect(await shown(when)).toEqual(LIVE);
+});
+
+test('a daemon takes out a channel whose row the vault has lost', async () => {
+  must(await copy.put('lost', Buffer.from(JSON.stringify(LIVE))));
+  await world.daemon();
+  await expect.poll(() => shown('lost')).toBeUndefined();
+});
