@@ -53,6 +53,7 @@ export const HARD_CASES = [
   'ended: drained',
   'last words late',
   'daemon stalled',
+  'a daemon goes on behind its successor',
   'broker killed',
   'removals forgotten',
   'an entry is back',

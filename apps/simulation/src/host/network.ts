@@ -16,6 +16,8 @@ class Pipe {
   #busyUntilMs = 0;
   /** Bytes of the last packet that still get through. */
   #cut: number | undefined;
+  /** Not sent yet, though its sender has let go of it. */
+  #keptBack: Uint8Array[] | undefined;
 
   constructor(
     o: { readonly agenda: Agenda; readonly owner: Process; delayMs(): number },
@@ -25,8 +27,12 @@ class Pipe {
     this.#arrived = arrived;
   }
 
-  send(bytes: Uint8Array): void {
+  send(bytes: Uint8Array, sentAtMs = this.#o.agenda.nowMs): void {
     if (this.#cut !== undefined) return;
+    if (this.#keptBack !== undefined) {
+      this.#keptBack.push(bytes);
+      return;
+    }
     const { agenda, owner } = this.#o;
     // What one turn writes travels together.
     if (this.#sentInTurn === agenda.turns && this.#waiting.length > 0) {
@@ -34,7 +40,6 @@ class Pipe {
       return;
     }
     this.#sentInTurn = agenda.turns;
-    const sentAtMs = agenda.nowMs;
     const packet = [bytes];
     this.#waiting = packet;
     this.#busyUntilMs = Math.max(this.#busyUntilMs, agenda.nowMs + this.#o.delayMs());
@@ -43,6 +48,17 @@ class Pipe {
       this.sentAtMs = sentAtMs;
       this.#deliver(packet);
     });
+  }
+
+  /** What is sent from now on leaves when the answer is called. */
+  keepBack(): () => void {
+    const kept: Uint8Array[] = [];
+    const sentAtMs = this.#o.agenda.nowMs;
+    this.#keptBack = kept;
+    return () => {
+      this.#keptBack = undefined;
+      for (const bytes of kept) this.send(bytes, sentAtMs);
+    };
   }
 
   /** Nothing arrives before that moment. */
@@ -79,10 +95,17 @@ export interface Line {
   readonly sentAtMs: number;
   /** Delays everything on it; the ends notice nothing. */
   hold(ms: number): void;
+  /** What its process sends in this turn leaves only when the answer is called. */
+  keepBack(): () => void;
   /** Ends it for both sides; what was on its way is lost. */
   cut(): void;
   /** Ends it for the process after the next moment; all that it sent till then arrives so much later. */
   linger(ms: number): void;
+}
+
+/** Picks messages; a regular expression does so by their subjects. */
+interface Sending {
+  test(subject: string, line: Line): boolean;
 }
 
 export interface NetworkOptions {
@@ -111,14 +134,14 @@ export class Network {
   /** One message in so many takes `slowMs` longer. */
   slow = { oneIn: 0, maxMs: 0 };
   readonly #o: NetworkOptions;
-  readonly #waylayers = new Set<{ readonly at: RegExp; run(line: Line): void }>();
+  readonly #waylayers = new Set<{ readonly at: Sending; run(line: Line): void }>();
 
   constructor(o: NetworkOptions) {
     this.#o = o;
   }
 
   /** Runs when a process is next about to send on such a subject: what it does to the line meets that message. */
-  waylay(at: RegExp, run: (line: Line) => void): void {
+  waylay(at: Sending, run: (line: Line) => void): void {
     this.#waylayers.add({ at, run });
   }
 
@@ -126,7 +149,7 @@ export class Network {
     if (this.#waylayers.size === 0) return;
     for (const [, subject = ''] of Buffer.from(bytes).toString('latin1').matchAll(PUBLISH))
       for (const w of this.#waylayers)
-        if (w.at.test(subject) && this.#waylayers.delete(w)) w.run(line);
+        if (w.at.test(subject, line) && this.#waylayers.delete(w)) w.run(line);
   }
 
   /** `undefined` once it has ended, though its last words may still arrive. */
@@ -193,6 +216,7 @@ export class Network {
         inward.hold(agenda.nowMs + ms);
         outward.hold(agenda.nowMs + ms);
       },
+      keepBack: () => outward.keepBack(),
       linger: (ms) => {
         outward.hold(agenda.nowMs + ms);
         agenda.at(agenda.nowMs + chance.next() * LINGERS_OPEN_MS, brokerProcess, () => end(ALL, 0));

@@ -8,7 +8,9 @@ import type { Ledger } from './ledger.ts';
 export class Ear {
   readonly #ledger: Ledger;
   /** How the subjects begin that each message is compared with. */
-  readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease' | 'members', string>>;
+  readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease', string>>;
+  /** Rows that no fence guards. */
+  readonly #rows: RegExp;
   /** How the subject ends of a purge of the hand-over stream. */
   readonly #purge: string;
   /** By its subject: who wrote a shard's fence last. */
@@ -22,8 +24,10 @@ export class Ear {
       hand: `${prefix}.hand.`,
       dlv: `${prefix}.dlv.`,
       lease: bucketSubject(buckets.lease, ''),
-      members: bucketSubject(buckets.members, ''),
     };
+    // Not the notes of a crash: whoever ends in order takes its own away, also in doubt.
+    const state = `${buckets.state}\\.(?!.*crashes\\.|shards$)`;
+    this.#rows = new RegExp(`^\\$KV\\.(${buckets.members}|${buckets.channels}|${state})`);
   }
 
   /** Before the broker does anything with it. */
@@ -34,7 +38,7 @@ export class Ear {
     if (subject.startsWith('$SYS.REQ.')) ledger.saw('asked who listens after a disconnect');
     if (subject.endsWith(this.#purge)) ledger.saw('spent copies purged');
     const isDirect = subject.startsWith(heads.hand);
-    const isUnfenced = isDirect || subject.startsWith(heads.members);
+    const isUnfenced = isDirect || this.#rows.test(subject);
     const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;
     if (line === undefined) return;
     if (isUnfenced) ledger.acted(line.process, subject, line.sentAtMs);

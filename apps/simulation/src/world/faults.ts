@@ -55,10 +55,6 @@ const MOMENTS: readonly RegExp[] = [
 /** From that message to the fault at most: some round trips. */
 const AMBUSH_MS = 4;
 
-const goOn = (world: World, process: Process): void => {
-  for (const turn of process.resume()) world.agenda.again(turn);
-};
-
 /** A replica stays as the stream is now, for up to `longestMs`, and answers some of the batched reads. */
 function holdReplica(world: World, chance: Chance, stream: string, longestMs: number): void {
   const kept = world.account('vault').jetstream.streams.get(stream);
@@ -120,7 +116,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'daemon stalled': (world, chance, { process }) => {
     if (process === undefined) return;
     process.stop();
-    world.later(chance.next() * 2 * LEASE_TTL_MS, () => goOn(world, process));
+    world.later(chance.next() * 2 * LEASE_TTL_MS, () => world.resume(process));
   },
   'connection cut': (_world, _chance, { line }) => line?.cut(),
   // What it repeats on its next connection overtakes what it sent on this one.

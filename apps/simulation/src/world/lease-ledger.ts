@@ -29,7 +29,12 @@ export class LeaseLedger {
     this.#holders.set(subject, by);
   }
 
-  /** A process sent a direct frame or a membership row at that moment. */
+  /** Another one has taken a lease of it since then. */
+  isOusted(process: Process, sinceMs: number): boolean {
+    return (this.#oustedAtMs.get(process) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+  }
+
+  /** A process sent a direct frame or a row at that moment. */
   acted(by: Process, subject: string, atMs: number): Violation | undefined {
     if (atMs <= (this.#oustedAtMs.get(by) ?? Number.POSITIVE_INFINITY)) return undefined;
     if (atMs <= this.#excusedUntilMs) return undefined;

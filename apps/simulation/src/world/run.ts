@@ -1,9 +1,11 @@
 import { BlackoutLedger } from './blackout-ledger.ts';
 import { planBlackouts } from './blackouts.ts';
+import { wronglyDisplayed } from './display.ts';
 import { planFaults } from './faults.ts';
 import { planJunk } from './junk.ts';
 import { Seat } from './seat.ts';
 import { RESTLESS_MS } from './stage.ts';
+import { planStands } from './stands.ts';
 import type { Violation } from './violation.ts';
 import { Workload } from './workload.ts';
 import { EPOCH_MS, World, type WorldOptions } from './world.ts';
@@ -39,7 +41,8 @@ export async function play(o: RunOptions): Promise<RunResult> {
   const { agenda, ledger } = world;
   const workload = new Workload(world);
   const chance = world.chanceOf('seats');
-  const seats = chance.often(world.shards === 1 ? 0.3 : 0.7) ? 2 + chance.below(2) : 1;
+  const hasRivals = chance.often(world.shards === 1 ? 0.3 : 0.7) || world.hasStands;
+  const seats = hasRivals ? 2 + chance.below(2) : 1;
   for (let n = 1; n <= seats; n++) {
     if (n > 1 && !world.has(`rival ${n}`)) continue;
     const seat = new Seat(world, `d${n}`);
@@ -49,6 +52,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
   workload.start();
   planFaults(world);
   planJunk(world);
+  planStands(world);
   if (ledger instanceof BlackoutLedger) planBlackouts(world, ledger, workload);
   await agenda.run(RESTLESS_MS).catch(uncaught);
   workload.calm();
@@ -61,6 +65,7 @@ export async function play(o: RunOptions): Promise<RunResult> {
       ['every direct message arrives', ledger.direct.missing()],
       ['what is confirmed goes', world.leftovers(workload.people.map((p) => p.member))],
       ['the retired have no letters', world.lettersOf(ledger.allRetired)],
+      ['the display follows', wronglyDisplayed(world)],
       ['every timer fires', ledger.timers.missing(EPOCH_MS + endMs)],
       ['what is answered is disarmed', ledger.timers.leftovers()],
     ] as const;

@@ -12,6 +12,8 @@ const DRAIN_MS = 1_500;
 const AGAIN_MS = 4_000;
 /** Those call for an operator, and nothing here gives cause for them. */
 const WITHOUT_CAUSE = ['stream-missing', 'failed-precondition', 'defect'];
+/** So do those, and only a blackout gives cause for them, or a clock that was set back (ADR 92). */
+const LOSSES = ['end-lost', 'rights-lost', 'store-recreated'];
 
 /** As the first signal does, or `cotal drain`. */
 export type Stop = 'stopped' | 'drained';
@@ -22,6 +24,8 @@ export class Seat {
   readonly #world: World;
   #process: Process | undefined;
   readonly #chance: Chance;
+  /** Its daemon is through its start, and has not ended. */
+  serves = false;
   #starts = 0;
   #acceptsLosses = false;
   #pauseMs = RESTART_MS;
@@ -43,6 +47,7 @@ export class Seat {
     const world = this.#world;
     this.#pauseMs = RESTART_MS;
     process.onEnd(() => {
+      this.serves = false;
       world.ledger.losses.daemonEnded();
       world.later(this.#pauseMs * (0.5 + this.#chance.next()), () => this.start());
     });
@@ -86,6 +91,7 @@ export class Seat {
         log: createLogger({ space: SPACE, level: world.logLevel, destination: { write } }),
       });
       world.note(process, 'serves');
+      this.serves = true;
       this.#acceptsLosses = false;
       const why = await Promise.race([delivery.ended.then((e) => e.code), stopRequested]);
       world.note(process, `ended: ${why}`);
@@ -102,6 +108,8 @@ export class Seat {
     }
     if (WITHOUT_CAUSE.includes(code))
       world.broke({ law: 'what passes is waited for', detail: `${process.name}: ${code}` });
+    if (LOSSES.includes(code) && !world.hasBlackouts && !world.ledger.entries.wasClockSetBack)
+      world.broke({ law: 'no loss is made up', detail: `${process.name}: ${code}` });
     if (code === 'rights-lost' && world.hasBlackouts) {
       world.grantAgain();
       this.#acceptsLosses = true;

@@ -35,6 +35,8 @@ export const EPOCH_MS = Date.UTC(2030, 0, 1);
 
 /** In each seed that this divides, all streams lose their ends. */
 const BLACKOUT_EVERY_SEEDS = 8;
+/** In each seed that this divides, daemons stand still until they are replaced. */
+const STANDS_EVERY_SEEDS = 5;
 /** Smaller cuts, which such a run is without: each would undo what the other has noted of a disk. */
 const NOT_BESIDE_BLACKOUTS = /^power cuts? behind /;
 
@@ -59,6 +61,7 @@ export class World {
   readonly timeline = new Timeline(() => this.agenda.nowMs);
   readonly seats: {
     readonly process: Process | undefined;
+    readonly serves: boolean;
     stop(how: 'stopped' | 'drained'): void;
     blackout(lateMs: number): void;
   }[] = [];
@@ -74,6 +77,7 @@ export class World {
   readonly hasBlackouts: boolean;
   /** Most faults hold a write up: what that breaks takes several things to meet. */
   readonly hasLateWrites: boolean;
+  readonly hasStands: boolean;
   /** Of runs with blackouts: it takes little else than posts, and the daemons' terms may outlast it. */
   readonly hasMildBlackouts: boolean;
   /** A daemon sees whether another one is dead; else it waits until the lease ends. */
@@ -109,6 +113,7 @@ export class World {
     this.brokerProcess = new Process('broker');
     this.hasBlackouts = o.seed % BLACKOUT_EVERY_SEEDS === 0;
     this.hasLateWrites = o.seed % BLACKOUT_EVERY_SEEDS === BLACKOUT_EVERY_SEEDS / 2;
+    this.hasStands = o.seed % STANDS_EVERY_SEEDS === 0;
     this.hasMildBlackouts = this.hasBlackouts && this.chanceOf('mild').often(0.35);
     this.settings = settingsOf(this.chanceOf('limits'), this.hasBlackouts);
     this.ledger = new (this.hasBlackouts ? BlackoutLedger : Ledger)({
@@ -186,6 +191,11 @@ export class World {
   /** Begins something inside a process. */
   within(process: Process, run: () => Promise<void>): void {
     this.agenda.at(this.agenda.nowMs, process, () => void run());
+  }
+
+  /** SIGCONT. */
+  resume(process: Process): void {
+    for (const turn of process.resume()) this.agenda.again(turn);
   }
 
   /** Of the surroundings themselves: nothing stops it. */
