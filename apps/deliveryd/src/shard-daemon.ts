@@ -78,6 +78,8 @@ export interface DaemonParts {
   readonly streams: StreamsWatch;
   readonly observer: Admitted;
   readonly totals: Totals;
+  /** Of this shard, also from earlier daemons of the process. */
+  readonly recollection: Recollection;
   /** It does not begin with its process. */
   readonly isTakenOver: boolean;
   /** Called whenever the lease is taken, before anything is served; what it throws ends the daemon. */
@@ -100,7 +102,6 @@ export class ShardDaemon {
   readonly #observation: Observation;
   readonly #feed: MembershipFeed;
   readonly #host: DeliveryHandlers;
-  readonly #recollection: Recollection = {};
   readonly #unremoved: Unremoved = new Map();
   #lease!: LeaseRuntime;
   #engine: Engine | undefined;
@@ -312,7 +313,7 @@ export class ShardDaemon {
       // Whoever started it has looked at what was lost until then, not at what is lost later.
       acceptsLosses: settings.onRecreated === 'restart' && !this.#served && !this.#p.isTakenOver,
       fencesLost: this.#fencesLost,
-      recollection: this.#recollection,
+      recollection: this.#p.recollection,
       unremoved: this.#unremoved,
       observer: this.#p.observer,
       observerTrouble: () => this.#observation.trouble,

@@ -21,6 +21,7 @@ import {
 } from './shard-daemon.ts';
 import { reportOfAll } from './shard-report.ts';
 import { Vacancies } from './vacancies.ts';
+import type { Recollection } from './witness.ts';
 
 /** From one look at the connections, and at the leases of shards that this process waits for, to the next. */
 const LOOK_MS = 500;
@@ -28,7 +29,8 @@ const READY_LOOK_MS = 50;
 /** Refusals that no further try of a running process gets past. */
 const FOR_A_START: readonly ErrorCode[] = ['end-lost', 'rights-lost', 'store-recreated'];
 
-export interface ShardSetParts extends Omit<DaemonParts, 'shard' | 'isTakenOver' | 'onDrain'> {
+export interface ShardSetParts
+  extends Omit<DaemonParts, 'shard' | 'recollection' | 'isTakenOver' | 'onDrain'> {
   /** How many shards the space has. */
   readonly count: number;
   readonly http: HttpSurface | undefined;
@@ -54,6 +56,7 @@ export class ShardSet {
   readonly #standby: readonly number[];
   readonly #vacancies: Vacancies;
   readonly #daemons = new Map<number, ShardDaemon>();
+  readonly #recollections = new Map<number, Recollection>();
   /** Not among those yet: their start is not through. */
   readonly #beginning = new Set<ShardDaemon>();
   /** Shards that are being started. */
@@ -214,6 +217,7 @@ export class ShardSet {
       ...this.#p,
       log,
       shard,
+      recollection: this.#recollections.getOrInsert(index, {}),
       isTakenOver,
       onHeld: (incarnation) => this.#identity.held(index, incarnation),
       // An operator asks each shard; the first who hears it finishes for the whole process.

@@ -8,6 +8,7 @@ import {
   within,
 } from '@plane3/link';
 import {
+  bucketStream,
   done,
   type Outcome,
   Plane3Error,
@@ -19,7 +20,6 @@ import {
 import { TOMBSTONE_MS } from '@plane3/space';
 import * as z from 'zod';
 import type { Forgotten, ReadBucket } from './forgotten-rows.ts';
-import { hollowEnd } from './hollow-end.ts';
 import type { Logger } from './log.ts';
 import { whyNot } from './must.ts';
 
@@ -46,14 +46,20 @@ const seenSchema = z.looseObject({
   recent: z.record(z.string(), z.number()).optional(),
   /** What showed that rights were lost. It stays until that is accepted: later writes hide the signs. */
   lost: z.string().optional(),
+  /** How often a loss was accepted. */
+  acceptances: z.number().optional(),
 });
 type Seen = z.infer<typeof seenSchema>;
 
-/** Outlasts the terms of a daemon: a power cut may take the note together with the rights. */
+/** Of one shard, for as long as the process lives: a power cut may take the note together with the rights. */
 export interface Recollection {
-  seen?: Seen;
+  seen?: Seen | undefined;
   /** What showed that rights were lost, in case its note was not stored. */
   lost?: string | undefined;
+  /** The rights ended there, with no row (ADR 63), and that is not judged yet. The next write hides it. */
+  emptyAt?: number | undefined;
+  /** By the note. Once that says more, somebody has gone on with what is remembered here. */
+  acceptances?: number | undefined;
 }
 
 export interface WitnessParts {
@@ -96,6 +102,8 @@ export class Witness {
   recall(): void {
     const { recollection, rights } = this.#p;
     recollection.lost ??= recollection.seen && lossOf(recollection.seen, rights);
+    if (rights.isEndEmpty)
+      recollection.emptyAt = Math.max(recollection.emptyAt ?? 0, rights.revision);
   }
 
   /**
@@ -109,6 +117,8 @@ export class Witness {
     const row = await this.#bucket.get(KEY);
     if (row.kind !== 'done') return row;
     this.#noted = row.value && parseRecord(seenSchema, row.value.value);
+    this.#forgetAccepted();
+    this.recall();
     const before = [this.#noted, recollection.seen].filter((seen) => seen !== undefined);
     const unseen = await this.#unseenLoss(before);
     if (unseen.kind !== 'done') return unseen;
@@ -126,7 +136,6 @@ export class Witness {
     // Note and cursor may be a successor's, of rights that came after ours were loaded.
     if (await this.#p.isReplaced()) {
       // What does not rest on them is kept for another term: that one may have ended before it looked.
-      this.recall();
       recollection.lost ??= unseen.value;
       throw new Plane3Error('lease-lost', { detail: 'another daemon began during this start' });
     }
@@ -147,22 +156,34 @@ export class Witness {
     throw new Plane3Error('rights-lost', { detail });
   }
 
+  #forgetAccepted(): void {
+    const { recollection } = this.#p;
+    const { acceptances = 0 } = this.#noted ?? {};
+    if (acceptances <= (recollection.acceptances ?? 0)) return;
+    recollection.seen = recollection.lost = recollection.emptyAt = undefined;
+    recollection.acceptances = acceptances;
+  }
+
   /** Of rows behind all that was seen. One that expires is written beside a daemon, which notes it. */
   async #unseenLoss(before: readonly Seen[]): Promise<Outcome<string | undefined>> {
-    const { link, names, rights } = this.#p;
-    const { revision } = rights;
-    if (before.length === 0 || before.some((s) => s.revision >= revision)) return done(undefined);
-    const hollow = await hollowEnd(new JetStreamApi(link), names.buckets.acl, rights);
-    return hollow.kind === 'done' ? done(hollow.value && lacksRow(revision)) : hollow;
+    const { link, names, recollection } = this.#p;
+    const { emptyAt = 0 } = recollection;
+    if (before.length === 0 || before.some((s) => s.revision >= emptyAt)) return done(undefined);
+    const row = await new JetStreamApi(link).atSeq(bucketStream(names.buckets.acl), emptyAt);
+    return row.kind === 'done' ? done(row.value ? undefined : lacksRow(emptyAt)) : row;
   }
 
   /** Once the cursor is a new one: until then a start that fails leaves a loss as it was told. */
   async start(): Promise<Outcome<void, string>> {
     const { rights, recollection } = this.#p;
     const now = this.#now();
-    // An acceptance that is not stored would be asked for again.
-    const stored = this.#hasAccepted ? await this.#write(now) : done(undefined);
-    if (stored.kind !== 'done') return stored;
+    if (this.#hasAccepted) {
+      now.acceptances = (now.acceptances ?? 0) + 1;
+      // An acceptance that is not stored would be asked for again.
+      const stored = await this.#write(now);
+      if (stored.kind !== 'done') return stored;
+      this.#forgetAccepted();
+    }
     recollection.seen = now;
     this.#isWatching = true;
     // The contents are replaced only after a change of state, so the last of the old ones is seen.
@@ -193,7 +214,7 @@ export class Witness {
   }
 
   #now(): Seen {
-    const { rights, members } = this.#p;
+    const { rights, members, recollection } = this.#p;
     let updatedAt = 0;
     let last: Seen['last'];
     const recent: Record<string, number> = {};
@@ -208,7 +229,8 @@ export class Witness {
     }
     const { revision, created } = members();
     const joined = revision > 0 ? { members: created } : {};
-    return { v: 1, ...joined, revision: rights.revision, updatedAt, last, recent };
+    const { acceptances } = recollection;
+    return { v: 1, ...joined, revision: rights.revision, updatedAt, last, recent, acceptances };
   }
 
   #look(onLoss = this.#p.onLoss): void {
@@ -221,6 +243,7 @@ export class Witness {
     if (lost === undefined) recollection.seen = { ...seen, ...this.#now() };
     else {
       this.#isWatching = false;
+      this.recall();
       onLoss(lost);
     }
   }

@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LeaseRuntime } from '@plane3/lease';
 import { Bucket, NO_STREAM } from '@plane3/link';
 import { bucketStream, lifecycleKey, type NotDone, unknown } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { holdFirstTry } from './held-write.ts';
+import { keepAway } from './power-cuts.ts';
 import { INDEXES_AFTER_CUT, type IndexAfterCut, must, NAMES, World } from './world.ts';
 
 // No post follows the changes here, so no cursor of fan-out tells of them.
@@ -216,6 +218,35 @@ test('and to a daemon that outlives the power cut without having heard of the re
   await cutPower('newer');
   relay.refuse(false);
   expect(await delivery.ended).toMatchObject(RIGHTS_LOST);
+});
+
+test('also where a write fills that end between the load of the rights and their judgement', async () => {
+  await (await world.daemon()).stop();
+  const cutPower = world.synced(ACL);
+  must(await world.agents.set(mia.lifecycle, { read: [] }));
+  await cutPower('newer');
+  loseAnswer('get', () => world.agent('nora'));
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+});
+
+test('or between the term that has found it and the next one', async () => {
+  const daemon = await world.daemon();
+  const cutPower = world.synced(ACL);
+  keepAway(daemon);
+  must(await world.agents.set(mia.lifecycle, { read: [] }));
+  await cutPower('newer');
+  const { establishFence } = LeaseRuntime.prototype;
+  const spy = vi.spyOn(LeaseRuntime.prototype, 'establishFence');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: LeaseRuntime) {
+    if (daemon.log.some((l) => l.event === 'fence.refused')) {
+      spy.mockRestore();
+      await world.agent('nora');
+    }
+    return establishFence.call(this);
+  });
+  daemon.relay.refuse(false);
+  expect(await Promise.race([daemon.delivery.ended, sleep(15_000)])).toMatchObject(RIGHTS_LOST);
 });
 
 test('the last row of the rights may go when its time has come', async () => {

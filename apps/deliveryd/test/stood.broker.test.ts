@@ -2,13 +2,16 @@
 import { Bucket } from '@plane3/link';
 import { bucketStream, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
-import { eventually, onceKnown, type Relay } from '@plane3/testkit';
+import { eventually, type Relay } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { HoldList } from '../src/holds.ts';
 import { goOnBehindLostEnd } from '../src/index.ts';
 import { Witness } from '../src/witness.ts';
 import { keepAway } from './power-cuts.ts';
+import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
+
+const ACL = bucketStream(NAMES.buckets.acl);
 
 let world: World;
 /** Of the daemon that is to stand. */
@@ -64,33 +67,96 @@ test('a start takes the note of a successor for no loss of rights', async () => 
   await stood;
 });
 
+const told = ({ log }: RunningDaemon, event: string) => log.filter((l) => l.event === event).length;
+/** It serves shard 0, and would take that again. */
+const STANDING_BY = { shards: 2, shard: '0', standby: '1', standbyMs: 600_000 };
+
+/** While the daemon is kept away a right goes, and a power cut leaves an empty revision in that place. */
+async function loseRevocation(flags: Parameters<World['daemon']>[0] = {}) {
+  const mia = await world.agent('mia');
+  const daemon = await first(flags);
+  const cutPower = world.synced(ACL);
+  keepAway(daemon);
+  must(await world.agents.set(mia.lifecycle, { read: [] }));
+  await cutPower('newer');
+  return daemon;
+}
+
+/** Lets it in again. Answers the code with which it ends, unless it serves. */
+function verdictOf(daemon: RunningDaemon): Promise<string> {
+  const terms = told(daemon, 'daemon.ready');
+  let code: string | undefined;
+  void daemon.delivery.ended.then((e) => {
+    code = e.code;
+  });
+  relay.refuse(false);
+  return eventually(() => code ?? (told(daemon, 'daemon.ready') > terms && 'serves'));
+}
+
+/** At its next judgement the daemon stands until it is in doubt and `meanwhile` has run. Behind that the sign is written over. */
+function standsAtJudgement(daemon: RunningDaemon, meanwhile: () => Promise<unknown>): void {
+  const { judge } = Witness.prototype;
+  const spy = vi.spyOn(Witness.prototype, 'judge');
+  spy.mockImplementationOnce(async function (this: Witness, byCursor) {
+    const before = told(daemon, 'lease.doubt');
+    relay.hold();
+    await eventually(() => told(daemon, 'lease.doubt') > before);
+    await meanwhile();
+    relay.release();
+    return judge.call(this, byCursor).finally(() => world.agent('nora'));
+  });
+}
+
+/** Answers when a successor has put its fence. It ends before it judges, once `isOver`. */
+function successorThatFails(isOver: () => boolean): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  vi.spyOn(HoldList.prototype, 'load').mockImplementationOnce(async () => {
+    resolve();
+    await eventually(isOver);
+    return refused('rejected');
+  });
+  void world.daemon({ shard: '0' }).catch(() => {});
+  return promise;
+}
+
 test.each(['nobody', 'one that fails'])(
   'a true loss outlasts its sign where %s has come in between',
   async (who) => {
-    const mia = await world.agent('mia');
-    const daemon = await first();
-    const cutPower = world.synced(bucketStream(NAMES.buckets.acl));
-    keepAway(daemon);
-    must(await world.agents.set(mia.lifecycle, { read: [] }));
-    await cutPower('newer');
-    const doubts = () => daemon.log.filter((l) => l.event === 'lease.doubt').length;
-    const { judge } = Witness.prototype;
-    const spy = vi.spyOn(Witness.prototype, 'judge');
-    spy.mockImplementationOnce(async function (this: Witness, byCursor) {
-      const before = doubts();
-      relay.hold();
-      await eventually(() => doubts() > before);
-      if (who !== 'nobody') {
-        vi.spyOn(HoldList.prototype, 'load').mockResolvedValueOnce(refused('rejected'));
-        await world.daemon().catch(() => {});
-      }
-      relay.release();
-      return onceKnown(() => judge.call(this, byCursor)).finally(() => world.agent('nora'));
+    const daemon = await loseRevocation();
+    standsAtJudgement(daemon, async () => {
+      if (who === 'nobody') return;
+      vi.spyOn(HoldList.prototype, 'load').mockResolvedValueOnce(refused('rejected'));
+      await world.daemon().catch(() => {});
     });
-    relay.refuse(false);
-    expect(await daemon.delivery.ended).toMatchObject({ code: 'rights-lost' });
+    expect(await verdictOf(daemon)).toBe('rights-lost');
   },
 );
+
+test('also where the process has lost that shard, and takes it again', async () => {
+  const daemon = await loseRevocation(STANDING_BY);
+  standsAtJudgement(daemon, () => successorThatFails(() => told(daemon, 'shard.lost') > 0));
+  expect(await verdictOf(daemon)).toBe('rights-lost');
+});
+
+test.each([
+  ['one shard', {}],
+  ['two', STANDING_BY],
+])('a loss that a successor has accepted is not found again: %s', async (_, flags) => {
+  const mia = await world.agent('mia');
+  const daemon = await first(flags);
+  const cutPower = world.synced(ACL);
+  const { revision } = must(await world.agents.set(mia.lifecycle, { read: [] }));
+  await expect.poll(() => stateRow('seen')).toMatchObject({ revision });
+  keepAway(daemon);
+  await cutPower();
+  await expect(world.daemon({ shard: '0' })).rejects.toMatchObject({ code: 'rights-lost' });
+  const successor = await world.daemon({ shard: '0', onRecreated: 'restart' });
+  if (flags !== STANDING_BY) await successor.stop();
+  const verdict = verdictOf(daemon);
+  if (flags === STANDING_BY) await eventually(() => told(daemon, 'shard.lost') > 0);
+  await successor.stop();
+  expect(await verdict).toBe('serves');
+});
 
 test('a resume does not undo the hold that a successor has answered', async () => {
   await world.agent('mia');
