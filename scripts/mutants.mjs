@@ -6,7 +6,7 @@
 // Exit 1: a fault was missed, or its text does not stand in the source any more.
 import { parseArgs } from 'node:util';
 import { bySeeds, byTests } from './mutants/catchers.mjs';
-import { conditionsOf, isStale, MUTANTS } from './mutants/list.mjs';
+import { conditionsOf, isStale, MUTANTS, MUTANTS_OF_STANDS } from './mutants/list.mjs';
 
 const { values: flags, positionals: files } = parseArgs({
   allowPositionals: true,
@@ -20,7 +20,8 @@ const say = (line) => process.stderr.write(`${line}\n`);
 const caughtBy = (m) => (flags.seeds === undefined ? byTests(m) : bySeeds(m, Number(flags.seeds)));
 process.on('SIGINT', () => process.exit(130)); // so that what it has started ends, too
 
-const all = files.length === 0 ? MUTANTS : files.flatMap(conditionsOf);
+const listed = flags.seeds === undefined ? MUTANTS : [...MUTANTS, ...MUTANTS_OF_STANDS];
+const all = files.length === 0 ? listed : files.flatMap(conditionsOf);
 const wanted = all.filter((m) => `${m.file} ${m.what}`.includes(flags.only));
 const missed = [];
 async function work() {

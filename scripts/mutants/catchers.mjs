@@ -74,7 +74,7 @@ async function built({ file, from, to }) {
 
 const BROKEN_LAW = /^(seed \d+: [^:\n]+):/m;
 
-/** The auditor of the simulation, within the first `seeds` seeds. */
+/** The auditor of the simulation, within the first `seeds` seeds that the mutant's `step` divides. */
 export async function bySeeds(mutant, seeds) {
   const scratch = mkdtempSync(path.join(tmpdir(), 'plane3-mutant-')); // who is killed tidies nothing
   const env = {
@@ -82,7 +82,9 @@ export async function bySeeds(mutant, seeds) {
     TMPDIR: scratch,
     NODE_OPTIONS: `--import ${at('scripts/mutants/built.mjs')}`,
   };
-  const { out, isLate } = await run(['scripts/sim.mjs', '--seeds', `${seeds}`, '--jobs', '1'], {
+  const step = `${mutant.step ?? 1}`;
+  const set = ['--seeds', `${seeds}`, '--first', step, '--step', step, '--jobs', '1'];
+  const { out, isLate } = await run(['scripts/sim.mjs', ...set], {
     env,
     timeoutMs: TESTS_MAX_MS + seeds * SEED_MAX_MS,
     from: 'stderr',

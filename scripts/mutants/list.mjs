@@ -310,3 +310,38 @@ export const MUTANTS = [
     ],
   ]),
 ];
+
+/** No unit test meets these: only seeds in which daemons stand until they are replaced (every fifth). */
+export const MUTANTS_OF_STANDS = [
+  [
+    'packages/fan-out/src/recovery-reads.ts',
+    'who has stood takes later copies for a lost end',
+    "isReplaced.kind === 'done' && isReplaced.value",
+    'false',
+  ],
+  [
+    'apps/deliveryd/src/witness.ts',
+    'who has stood takes a later note for lost rights',
+    'await this.#p.isReplaced()',
+    'false',
+  ],
+  [
+    'apps/deliveryd/src/stores.ts',
+    'who has stood writes holds',
+    'new HoldList({ ...vault,',
+    'new HoldList({ ...vault, publisher: connections.vaultWrites,',
+  ],
+  [
+    'apps/deliveryd/src/compose.ts',
+    'who has stood writes classes',
+    'publisher: p.termWrites,\n      names,\n      channels',
+    'publisher: connections.vaultWrites, names, channels',
+  ],
+  [
+    'apps/deliveryd/src/failure-ports.ts',
+    'who has stood counts attempts',
+    'publisher: o.termWrites',
+    'publisher',
+  ],
+  ['apps/deliveryd/src/channel-display.ts', 'who has stood displays', '!mayWrite()', 'false'],
+].map(([file, what, from, to]) => ({ file, what, from, to, step: 5 }));

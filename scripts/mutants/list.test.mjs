@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isStale, MUTANTS } from './list.mjs';
+import { isStale, MUTANTS, MUTANTS_OF_STANDS } from './list.mjs';
 
 test('every fault of the list can still be put into its source', () => {
-  expect(MUTANTS.filter(isStale)).toEqual([]);
+  expect([...MUTANTS, ...MUTANTS_OF_STANDS].filter(isStale)).toEqual([]);
 });

@@ -31,7 +31,13 @@ export class Agenda {
   }
 
   at(atMs: number, process: Process, run: () => void): Turn {
-    const turn: Turn = { atMs: Math.max(atMs, this.nowMs), order: this.#order++, process, run };
+    const turn: Turn = {
+      atMs: Math.max(atMs, this.nowMs),
+      order: this.#order++,
+      process,
+      isArrival: false,
+      run,
+    };
     this.#push(turn);
     return turn;
   }

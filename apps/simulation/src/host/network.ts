@@ -33,7 +33,7 @@ class Pipe {
       this.#keptBack.push(bytes);
       return;
     }
-    const { agenda, owner } = this.#o;
+    const { agenda } = this.#o;
     // What one turn writes travels together.
     if (this.#sentInTurn === agenda.turns && this.#waiting.length > 0) {
       this.#waiting.push(bytes);
@@ -42,8 +42,7 @@ class Pipe {
     this.#sentInTurn = agenda.turns;
     const packet = [bytes];
     this.#waiting = packet;
-    this.#busyUntilMs = Math.max(this.#busyUntilMs, agenda.nowMs + this.#o.delayMs());
-    agenda.at(this.#busyUntilMs, owner, () => {
+    this.afterwards(() => {
       if (this.#waiting === packet) this.#waiting = [];
       this.sentAtMs = sentAtMs;
       this.#deliver(packet);
@@ -75,7 +74,7 @@ class Pipe {
   afterwards(run: () => void): void {
     const { agenda, owner } = this.#o;
     this.#busyUntilMs = Math.max(this.#busyUntilMs, agenda.nowMs + this.#o.delayMs());
-    agenda.at(this.#busyUntilMs, owner, run);
+    agenda.at(this.#busyUntilMs, owner, run).isArrival = true;
   }
 
   #deliver(packet: readonly Uint8Array[]): void {

@@ -3,6 +3,8 @@ export interface Turn {
   atMs: number;
   order: number;
   readonly process: Process;
+  /** Of bytes on a socket, or of its end. Others are timers. */
+  isArrival: boolean;
   /** Undefined: cancelled. */
   run: (() => void) | undefined;
 }

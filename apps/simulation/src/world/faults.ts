@@ -116,7 +116,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'daemon stalled': (world, chance, { process }) => {
     if (process === undefined) return;
     process.stop();
-    world.later(chance.next() * 2 * LEASE_TTL_MS, () => world.resume(process));
+    world.later(chance.next() * 2 * LEASE_TTL_MS, () => world.resume(process, chance));
   },
   'connection cut': (_world, _chance, { line }) => line?.cut(),
   // What it repeats on its next connection overtakes what it sent on this one.

@@ -16,8 +16,8 @@ const WORK: readonly (typeof TERM)[] = [
   { at: /\.dinbox\.[^_]|^\$JS\.ACK\.DLV_|\.hand-ack\./, messages: 12 },
 ];
 const PAUSE_MS_MAX = 3_000;
-/** For work of the chosen kind; then any will do. */
-const AIM_MS_MAX = 4_000;
+/** For work of the chosen kind. */
+const AIM_MS_MAX = 3_000;
 /** A successor has served for so long at most when the other one goes on. */
 const SUCCESSOR_MS_MAX = 6_000;
 const LOOK_EVERY_MS = 100;
@@ -48,11 +48,12 @@ function aim(world: World, chance: Chance, strike: (line: Line) => void): void {
   let isDue = true;
   const behind = ({ at, messages }: typeof TERM): void =>
     world.ambush(at, (from) => {
-      const isDaemon = (line: Line): boolean => seats.some((s) => s.process === line.process);
-      const daemon = from !== undefined && isDaemon(from) ? from.process : undefined;
+      // Who has sent that; else whoever serves.
+      const sender = seats.find((s) => from !== undefined && s.process === from.process);
       let passed = chance.below(messages);
-      const isMeant = (line: Line): boolean =>
-        isDaemon(line) && (daemon?.isAlive !== true || line.process === daemon) && passed-- <= 0;
+      const isMeant = ({ process }: Line): boolean =>
+        seats.some((s) => s.process === process && (sender ? s === sender : s.serves)) &&
+        passed-- <= 0;
       network.waylay({ test: (_, line) => isMeant(line) }, (line) => {
         if (isDue && world.agenda.nowMs < RESTLESS_MS) strike(line);
         isDue = false;
@@ -67,8 +68,10 @@ function aim(world: World, chance: Chance, strike: (line: Line) => void): void {
   };
   if (chance.often(0.4)) inStart();
   else {
-    for (const work of WORK) if (chance.often(0.4)) behind(work);
-    world.later(AIM_MS_MAX, inStart);
+    // Rare work gets its turn only while no frequent one is waited for.
+    behind(chance.pick(WORK));
+    world.later(AIM_MS_MAX, () => isDue && behind(chance.pick(WORK)));
+    world.later(2 * AIM_MS_MAX, inStart);
   }
 }
 
@@ -84,7 +87,7 @@ function stand(world: World, chance: Chance, line: Line, onOver: () => void): vo
   const letGo = chance.often(0.5) ? line.keepBack() : () => {};
   const goOn = (): void => {
     letGo();
-    world.resume(process);
+    world.resume(process, chance);
     onOver();
   };
   const successor = (): Process | undefined =>
@@ -95,12 +98,14 @@ function stand(world: World, chance: Chance, line: Line, onOver: () => void): vo
     const next = successor();
     if (leftMs <= 0 || !process.isAlive) goOn();
     else if (next === undefined) world.later(LOOK_EVERY_MS, look);
-    else
+    else {
+      world.grant(chance.pick(world.stage.posters)); // a renewal: the successor notes later rights
       world.later(Math.min(leftMs, chance.next() * SUCCESSOR_MS_MAX), () => {
         world.mark('a daemon goes on behind its successor');
         if (chance.often(0.2)) next.kill();
         goOn();
       });
+    }
   };
   world.later(LOOK_EVERY_MS, look);
 }

@@ -99,7 +99,8 @@ export class Workload {
     this.#world.within(new Process('letters'), () =>
       as('letters').tendLetters(this.#world.chanceOf('letters'), isOver),
     );
-    if (this.#chance.often(0.25)) this.#run('pauses', (c) => as('pauses').pause(actors, c, isOver));
+    if (this.#chance.often(this.#world.hasStands ? 0.6 : 0.25))
+      this.#run('pauses', (c) => as('pauses').pause(actors, c, isOver));
     if (this.#chance.often(0.25))
       this.#run('releases', (c) => as('releases').release(actors, c, isOver));
   }

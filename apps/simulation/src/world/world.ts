@@ -193,9 +193,11 @@ export class World {
     this.agenda.at(this.agenda.nowMs, process, () => void run());
   }
 
-  /** SIGCONT. */
-  resume(process: Process): void {
-    for (const turn of process.resume()) this.agenda.again(turn);
+  /** SIGCONT. An event loop goes on with all its timers, or with all that has arrived. */
+  resume(process: Process, chance: Chance): void {
+    const sign = chance.often(0.5) ? 1 : -1;
+    const due = process.resume().sort((a, b) => sign * (+a.isArrival - +b.isArrival));
+    for (const turn of due) this.agenda.again(turn);
   }
 
   /** Of the surroundings themselves: nothing stops it. */
