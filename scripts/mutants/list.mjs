@@ -343,5 +343,10 @@ export const MUTANTS_OF_STANDS = [
     'publisher: o.termWrites',
     'publisher',
   ],
-  ['apps/deliveryd/src/channel-display.ts', 'who has stood displays', '!mayWrite()', 'false'],
+  [
+    'apps/deliveryd/src/stores.ts',
+    'who has stood displays',
+    'termWrites(connections.spaceWrites, p.lease)',
+    'connections.spaceWrites',
+  ],
 ].map(([file, what, from, to]) => ({ file, what, from, to, step: 5 }));

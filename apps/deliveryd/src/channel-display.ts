@@ -1,29 +1,30 @@
-import type { BucketView, JetStreamApi, Publisher } from '@plane3/link';
-import { bucketStream, bucketSubject, type ChannelConfig } from '@plane3/protocol';
+import type { Bucket, BucketView, JetStreamApi } from '@plane3/link';
+import type { ChannelConfig } from '@plane3/protocol';
 import type { Time } from './host.ts';
 
-/** So long a wrong copy may stand. An idle daemon asks once in that time. */
+/** From one comparison to the next. An idle daemon asks once in that time. */
 const DISPLAY_LOOK_MS = 10_000;
 
 export interface DisplayParts {
   /** Of the space account, both. */
   readonly api: JetStreamApi;
-  readonly publisher: Publisher;
-  readonly bucket: string;
+  /** Takes nothing once the term is in doubt. */
+  readonly copy: Bucket;
   readonly view: BucketView<ChannelConfig>;
-  /** Whether the term is trusted now: no fence holds a row back. */
-  readonly mayWrite: () => boolean;
   readonly timers: Time['timers'];
 }
 
 /**
  * The copy of the channels' configuration in the space account. It gates nothing, but agents may choose by it how
- * they join. While its sequences are just those of our own writes it is right; after any other, all is written anew.
+ * they join. A write may be lost, a former daemon's may land late, and any agent can have the broker store something
+ * there, under keys of its choice. So it is never listed (ADR 39): only keys of the vault are read or written.
  */
 export class ChannelDisplay {
   readonly #p: DisplayParts;
-  /** Of the last write. `undefined`: one was not stored, or somebody else's came between. */
-  #lastSeq: number | undefined;
+  /** Of our last write, by key; `undefined`: that is not known to be stored. */
+  readonly #revisions = new Map<string, number | undefined>();
+  /** Where the copy ended when all keys were last compared. */
+  #comparedSeq: number | undefined;
   #isStopped = false;
   #unlisten: () => void = () => {};
   #cancel: () => void = () => {};
@@ -35,7 +36,9 @@ export class ChannelDisplay {
   /** With the view loaded. Waits for nothing. */
   start(): void {
     if (this.#isStopped) return;
-    this.#unlisten = this.#p.view.onChange((key) => this.#show(key));
+    const { view } = this.#p;
+    for (const [key] of view.entries()) this.#revisions.set(key, undefined);
+    this.#unlisten = view.onChange((key) => void this.#show(key));
     void this.#look();
   }
 
@@ -46,46 +49,32 @@ export class ChannelDisplay {
   }
 
   async #look(): Promise<void> {
-    if (await this.#mayDiffer()) await this.#showAll();
-    if (!this.#isStopped)
-      this.#cancel = this.#p.timers.after(DISPLAY_LOOK_MS, () => void this.#look());
-  }
-
-  async #mayDiffer(): Promise<boolean> {
-    if (this.#lastSeq === undefined) return true;
-    const info = await this.#p.api.streamInfo(bucketStream(this.#p.bucket));
-    return info.kind === 'done' && info.value.state.last_seq !== this.#lastSeq;
-  }
-
-  async #showAll(): Promise<void> {
-    const { api, bucket, view } = this.#p;
-    const head = bucketSubject(bucket, '');
-    const info = await api.streamInfo(bucketStream(bucket), { subjectsFilter: `${head}>` });
-    if (info.kind !== 'done') return;
-    const { last_seq, subjects = {} } = info.value.state;
-    this.#lastSeq = last_seq;
-    // Also those whose row the vault has lost.
-    const keys = new Set(Object.keys(subjects).map((subject) => subject.slice(head.length)));
-    for (const [key] of view.entries()) keys.add(key);
-    for (const key of keys) this.#show(key);
-  }
-
-  #show(key: string): void {
-    const { publisher, bucket, view, mayWrite } = this.#p;
-    if (view.mayBeUnreadable(key)) return;
-    if (!mayWrite()) {
-      this.#lastSeq = undefined;
-      return;
+    const { api, copy, timers } = this.#p;
+    const info = await api.streamInfo(copy.stream);
+    if (info.kind === 'done' && info.value.state.last_seq !== this.#comparedSeq) {
+      this.#comparedSeq = info.value.state.last_seq;
+      await this.#compare();
     }
+    if (!this.#isStopped) this.#cancel = timers.after(DISPLAY_LOOK_MS, () => void this.#look());
+  }
+
+  /** One key at a time: the hand-over shares that connection. */
+  async #compare(): Promise<void> {
+    for (const [key, revision] of this.#revisions) {
+      if (this.#isStopped) return;
+      const last = revision === undefined ? undefined : await this.#p.copy.lastRevision(key);
+      if (last?.kind !== 'done' || last.value !== revision) await this.#show(key);
+    }
+  }
+
+  async #show(key: string): Promise<void> {
+    const { copy, view } = this.#p;
+    if (view.mayBeUnreadable(key)) return;
     const value = view.get(key)?.value;
-    publisher.publishWith(
-      bucketSubject(bucket, key),
-      Buffer.from(value === undefined ? '' : JSON.stringify(value)),
-      value === undefined ? [['KV-Operation', 'DEL']] : undefined,
-      (o) => {
-        const isNext = o.kind === 'done' && o.value.seq - 1 === this.#lastSeq;
-        this.#lastSeq = isNext ? o.value.seq : undefined;
-      },
-    );
+    const o = await (value === undefined
+      ? copy.remove(key)
+      : copy.put(key, Buffer.from(JSON.stringify(value))));
+    this.#revisions.set(key, o.kind === 'done' ? o.value : undefined);
+    if (o.kind !== 'done') this.#comparedSeq = undefined;
   }
 }

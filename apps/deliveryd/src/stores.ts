@@ -18,6 +18,7 @@ import { type Entries, entriesOfShard } from './shard-ports.ts';
 import { StateMarkers } from './state-markers.ts';
 import { StoreWatch } from './store-watch.ts';
 import { storedCursor } from './stored-cursor.ts';
+import { termWrites } from './term-writes.ts';
 
 /** What lies at the broker, as one engine sees it. None of them knows of a runtime; the runtimes share them. */
 export interface Stores {
@@ -101,10 +102,12 @@ export function storesOf(p: EngineParts): Stores {
     channels,
     display: new ChannelDisplay({
       api: chat,
-      publisher: connections.spaceWrites,
-      bucket: names.buckets.channels,
+      copy: new Bucket(
+        connections.space,
+        termWrites(connections.spaceWrites, p.lease),
+        names.buckets.channels,
+      ),
       view: channels.view,
-      mayWrite: () => p.lease.trusted(),
       timers: p.time.timers,
     }),
     presence: presenceOf(p),

@@ -1,5 +1,5 @@
 import { Bucket, JetStreamApi, Publisher } from '@plane3/link';
-import { bucketStream, unknown } from '@plane3/protocol';
+import { bucketStream, bucketSubject, unknown } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ChannelDisplay } from '../src/channel-display.ts';
@@ -35,16 +35,8 @@ async function displayed() {
     due.push(run);
     return () => {};
   };
-  const term = { isTrusted: true };
-  const mayWrite = () => term.isTrusted;
-  const display = new ChannelDisplay({
-    api,
-    publisher,
-    bucket: BUCKET,
-    view,
-    mayWrite,
-    timers: { ...timers, after },
-  });
+  const bucket = new Bucket(link, publisher, BUCKET);
+  const display = new ChannelDisplay({ api, copy: bucket, view, timers: { ...timers, after } });
   onTestFinished(() => {
     display.stop();
     return view.stop();
@@ -53,7 +45,6 @@ async function displayed() {
   display.start();
   await rests();
   return {
-    term,
     publisher,
     lastSeq: async () => must(await api.streamInfo(bucketStream(BUCKET))).state.last_seq,
     async look() {
@@ -79,22 +70,10 @@ test('a change is shown at once, and a copy that is right is left alone', async 
 
 test('a write that nobody took is made up for', async () => {
   const d = await displayed();
-  vi.spyOn(d.publisher, 'publishWith').mockImplementationOnce((...[, , , onAnswer]) =>
-    onAnswer(unknown('timeout')),
-  );
+  vi.spyOn(d.publisher, 'publish').mockResolvedValueOnce(unknown('timeout'));
   await d.makeLive('untaken');
   await d.look();
   expect(await shown('untaken')).toEqual(LIVE);
-});
-
-test('nothing is written while the term is not trusted, and all of it afterwards', async () => {
-  const d = await displayed();
-  d.term.isTrusted = false;
-  await d.makeLive('doubted');
-  expect(await shown('doubted')).toBeUndefined();
-  d.term.isTrusted = true;
-  await d.look();
-  expect(await shown('doubted')).toEqual(LIVE);
 });
 
 test.each(['last', 'between'])('the late write of a former daemon is undone: %s', async (when) => {
@@ -106,8 +85,24 @@ test.each(['last', 'between'])('the late write of a former daemon is undone: %s'
   expect(await shown(when)).toEqual(LIVE);
 });
 
-test('a daemon takes out a channel whose row the vault has lost', async () => {
-  must(await copy.put('lost', Buffer.from(JSON.stringify(LIVE))));
-  await world.daemon();
-  await expect.poll(() => shown('lost')).toBeUndefined();
+test('what an agent has stored there is written over, and its keys of any length are left alone', async () => {
+  const d = await displayed();
+  await d.makeLive('team');
+  const mallory = await world.link(await world.agent('mallory'));
+  const own = bucketSubject(NAMES.buckets.presence, 'local.mallory');
+  const longest = 'k'.repeat(2 ** 16 - `${own} ${bucketSubject(BUCKET, '')} 2\r\n`.length - 4);
+  const before = await d.lastSeq();
+  for (const key of [longest, 'made-up', 'team'])
+    mallory.nc.publish(own, Buffer.from('{}'), { reply: bucketSubject(BUCKET, key) });
+  await expect.poll(d.lastSeq).toBe(before + 3);
+  await d.look();
+  expect(await shown('team')).toEqual(LIVE);
+  expect(await d.lastSeq()).toBe(before + 4);
+});
+
+test('a daemon starts beside that, and shows the channels', async () => {
+  await world.channel('away', 'live');
+  const { log } = await world.daemon();
+  await expect.poll(() => shown('away')).toEqual(LIVE);
+  expect(log.filter((l) => l.event === 'link.lost')).toEqual([]);
 });
