@@ -46,10 +46,11 @@ const seenSchema = z.looseObject({
   recent: z.record(z.string(), z.number()).optional(),
   /** What showed that rights were lost. It stays until that is accepted: later writes hide the signs. */
   lost: z.string().optional(),
-  /** How often a loss was accepted. */
-  acceptances: z.number().optional(),
+  /** When lost rights, and memberships that were made anew, were last accepted: epoch ms. */
+  accepted: z.object({ rights: z.number(), members: z.number() }).optional(),
 });
 type Seen = z.infer<typeof seenSchema>;
+const NEVER = { rights: 0, members: 0 };
 
 /** Of one shard, for as long as the process lives: a power cut may take the note together with the rights. */
 export interface Recollection {
@@ -58,8 +59,8 @@ export interface Recollection {
   lost?: string | undefined;
   /** The rights ended there, with no row (ADR 63), and that is not judged yet. The next write hides it. */
   emptyAt?: number | undefined;
-  /** By the note. Once that says more, somebody has gone on with what is remembered here. */
-  acceptances?: number | undefined;
+  /** By the note. Once that says a later time, somebody has gone on with what is remembered here. */
+  accepted?: Seen['accepted'];
 }
 
 export interface WitnessParts {
@@ -90,7 +91,8 @@ export class Witness {
   #noting: Promise<void> | undefined;
   #again: NodeJS.Timeout | undefined;
   #unlisten: (() => void)[] = [];
-  #hasAccepted = false;
+  /** To be noted, where this start has gone on with a loss. */
+  #accepted: Seen['accepted'];
   #isWatching = false;
 
   constructor(p: WitnessParts) {
@@ -142,7 +144,12 @@ export class Witness {
     // Who accepts another loss has not looked at the rights, unless a refusal said so.
     if (accepts && lost === told) {
       log.warn({ event: 'bucket.loss-accepted', component: 'daemon', detail }, 'gone on with');
-      this.#hasAccepted = true;
+      const was = recollection.accepted ?? NEVER;
+      const after = (ms: number): number => Math.max(Date.now(), ms + 1);
+      this.#accepted = {
+        rights: lost === undefined ? was.rights : after(was.rights),
+        members: madeAnew === undefined ? was.members : after(was.members),
+      };
       return done(undefined);
     }
     if (lost === undefined) return refused('store-recreated', detail);
@@ -157,11 +164,19 @@ export class Witness {
   }
 
   #forgetAccepted(): void {
-    const { recollection } = this.#p;
-    const { acceptances = 0 } = this.#noted ?? {};
-    if (acceptances <= (recollection.acceptances ?? 0)) return;
-    recollection.seen = recollection.lost = recollection.emptyAt = undefined;
-    recollection.acceptances = acceptances;
+    const { recollection: known, rights } = this.#p;
+    const [was, is] = [known.accepted ?? NEVER, this.#noted?.accepted];
+    if (is === undefined) return;
+    if (is.rights > was.rights) {
+      known.seen = known.lost = undefined;
+      // A lower one is judged by the note: it may be of a later loss, and hidden by now.
+      if ((known.emptyAt ?? 0) > rights.revision) known.emptyAt = undefined;
+    }
+    if (is.members > was.members) known.seen &&= { ...known.seen, members: undefined };
+    known.accepted = {
+      rights: Math.max(is.rights, was.rights),
+      members: Math.max(is.members, was.members),
+    };
   }
 
   /** Of rows behind all that was seen. One that expires is written beside a daemon, which notes it. */
@@ -177,8 +192,8 @@ export class Witness {
   async start(): Promise<Outcome<void, string>> {
     const { rights, recollection } = this.#p;
     const now = this.#now();
-    if (this.#hasAccepted) {
-      now.acceptances = (now.acceptances ?? 0) + 1;
+    if (this.#accepted !== undefined) {
+      now.accepted = this.#accepted;
       // An acceptance that is not stored would be asked for again.
       const stored = await this.#write(now);
       if (stored.kind !== 'done') return stored;
@@ -229,8 +244,8 @@ export class Witness {
     }
     const { revision, created } = members();
     const joined = revision > 0 ? { members: created } : {};
-    const { acceptances } = recollection;
-    return { v: 1, ...joined, revision: rights.revision, updatedAt, last, recent, acceptances };
+    const { accepted } = recollection;
+    return { v: 1, ...joined, revision: rights.revision, updatedAt, last, recent, accepted };
   }
 
   #look(onLoss = this.#p.onLoss): void {

@@ -221,7 +221,9 @@ test('and to a daemon that outlives the power cut without having heard of the re
 });
 
 test('also where a write fills that end between the load of the rights and their judgement', async () => {
-  await (await world.daemon()).stop();
+  await loseRevocation();
+  await expect(world.daemon()).rejects.toMatchObject(RIGHTS_LOST);
+  await (await world.daemon({ onRecreated: 'restart' })).stop(); // that is no acceptance of the next one
   const cutPower = world.synced(ACL);
   must(await world.agents.set(mia.lifecycle, { read: [] }));
   await cutPower('newer');

@@ -1,7 +1,8 @@
 // A daemon stands between two steps for longer than its lease, and then goes on by its old picture (ADR 146).
-import { Bucket } from '@plane3/link';
+import { Bucket, Publisher } from '@plane3/link';
 import { bucketStream, refused } from '@plane3/protocol';
 import { Reader } from '@plane3/reader';
+import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually, type Relay } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { HoldList } from '../src/holds.ts';
@@ -12,6 +13,7 @@ import type { RunningDaemon } from './running-daemon.ts';
 import { must, NAMES, SHORT_LEASE_MS, World } from './world.ts';
 
 const ACL = bucketStream(NAMES.buckets.acl);
+const STATE = bucketStream(NAMES.buckets.state);
 
 let world: World;
 /** Of the daemon that is to stand. */
@@ -138,24 +140,62 @@ test('also where the process has lost that shard, and takes it again', async () 
   expect(await verdictOf(daemon)).toBe('rights-lost');
 });
 
-test.each([
-  ['one shard', {}],
-  ['two', STANDING_BY],
-])('a loss that a successor has accepted is not found again: %s', async (_, flags) => {
-  const mia = await world.agent('mia');
-  const daemon = await first(flags);
-  const cutPower = world.synced(ACL);
+/** The daemon has noted a revocation and is kept away; a power cut takes it. */
+async function loseSeenRevocation(
+  daemon: RunningDaemon,
+  mia: IssuedAgent,
+  cutPower: () => Promise<void>,
+) {
   const { revision } = must(await world.agents.set(mia.lifecycle, { read: [] }));
   await expect.poll(() => stateRow('seen')).toMatchObject({ revision });
   keepAway(daemon);
   await cutPower();
+}
+
+async function acceptLostRights(): Promise<RunningDaemon> {
   await expect(world.daemon({ shard: '0' })).rejects.toMatchObject({ code: 'rights-lost' });
-  const successor = await world.daemon({ shard: '0', onRecreated: 'restart' });
-  if (flags !== STANDING_BY) await successor.stop();
+  return world.daemon({ shard: '0', onRecreated: 'restart' });
+}
+
+test('a loss that a successor has accepted is not found again', async () => {
+  const [mia, daemon] = [await world.agent('mia'), await first()];
+  await loseSeenRevocation(daemon, mia, world.synced(ACL));
+  await (await acceptLostRights()).stop();
+  expect(await verdictOf(daemon)).toBe('serves');
+});
+
+test('nor by who takes that shard again, also where the cut has taken an acceptance of its own', async () => {
+  const mia = await world.agent('mia');
+  const state = await world.links.get('delivery-vault');
+  must(
+    await new Bucket(state, new Publisher(state), NAMES.buckets.state).put(
+      'seen',
+      Buffer.from('?'),
+    ),
+  );
+  await expect(world.daemon(STANDING_BY)).rejects.toMatchObject({ code: 'rights-lost' });
+  const cutPower = world.synced(ACL, STATE);
+  const daemon = await first({ ...STANDING_BY, onRecreated: 'restart' });
+  await loseSeenRevocation(daemon, mia, cutPower);
+  const successor = await acceptLostRights();
   const verdict = verdictOf(daemon);
-  if (flags === STANDING_BY) await eventually(() => told(daemon, 'shard.lost') > 0);
+  await eventually(() => told(daemon, 'shard.lost') > 0);
   await successor.stop();
   expect(await verdict).toBe('serves');
+});
+
+test.each([
+  ['alone', 'serves'],
+  ['beside rights that only the former one misses', 'rights-lost'],
+])('a successor accepts memberships that were made anew %s', async (_, verdict) => {
+  const [mia, daemon] = [await world.agent('mia'), await first()];
+  await world.joinAs(mia, 'team');
+  await expect.poll(() => stateRow('seen')).toHaveProperty('members');
+  if (verdict === 'serves') keepAway(daemon);
+  else await loseSeenRevocation(daemon, mia, world.synced(ACL, STATE));
+  await world.remakeStream(bucketStream(NAMES.buckets.members));
+  await (await world.daemon({ onRecreated: 'restart' })).stop();
+  expect(await verdictOf(daemon)).toBe(verdict);
 });
 
 test('a resume does not undo the hold that a successor has answered', async () => {
