@@ -349,4 +349,5 @@ export const MUTANTS_OF_STANDS = [
     'termWrites(connections.spaceWrites, p.lease)',
     'connections.spaceWrites',
   ],
+  ['apps/deliveryd/src/schedule-lodger.ts', 'who has stood arms timers', 'guard: p.guard,', ''],
 ].map(([file, what, from, to]) => ({ file, what, from, to, step: 5 }));

@@ -1,4 +1,5 @@
 import type { StatusPart } from '@plane3/endpoint';
+import type { Publisher } from '@plane3/link';
 import { bucketStream, type SpaceNames } from '@plane3/protocol';
 import { ScheduleWriter, type WriterEvent } from '@plane3/schedule-writer';
 import { natsSessions } from '@plane3/schedule-writer/nats';
@@ -46,6 +47,8 @@ export class ScheduleLodger {
     readonly log: Logger;
     readonly compareMs: number;
     readonly time: Time;
+    /** Of a publisher: it sends only while the present term is trusted. */
+    readonly guard: (publisher: Publisher) => Publisher;
   }) {
     const { links, names, log, compareMs } = p;
     const { streams, buckets } = names;
@@ -53,6 +56,7 @@ export class ScheduleLodger {
       {
         sessions: natsSessions({
           names,
+          guard: p.guard,
           openSpace: () =>
             links.open('timers-space', 'delivery', [streams.timerRequests, streams.timers], {
               echo: false,

@@ -128,8 +128,14 @@ export class ShardDaemon {
     this.#display = new LeaseDisplay(p.connections.spaceWrites, p.names, p.shard.index);
     const { mesh, names, log, settings, time } = p;
     const { standing } = p.connections;
-    const compareMs = settings.timersCompareMs;
-    this.#lodger = new ScheduleLodger({ links: standing, names, log, compareMs, time });
+    this.#lodger = new ScheduleLodger({
+      links: standing,
+      names,
+      log,
+      compareMs: settings.timersCompareMs,
+      time,
+      guard: (publisher) => termWrites(publisher, this.#lease),
+    });
     const observation = new Observation(mesh, p.observer);
     this.#observation = observation;
     this.#feed = new MembershipFeed({

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LeaseRuntime } from '@plane3/lease';
 import { JetStreamApi, type StoredMessage } from '@plane3/link';
 import { bucketStream, chatSubject } from '@plane3/protocol';
 import { eventually, startRelay } from '@plane3/testkit';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { older } from './rewriting.ts';
 import { RunHost } from './run-host.ts';
 import { RunningDaemon } from './running-daemon.ts';
@@ -55,6 +56,21 @@ test('S113 four schedules fire in due order across a restart of the broker', asy
   await world.restartBroker();
   await eventually(() => h.heard.length === 4);
   expect(ids(h)).toEqual(['a', 'b', 'c', 'd']);
+});
+
+// Seed 101063440: one that had stood armed what its successor had fired.
+test('nothing is armed while the lease is not trusted, also before that is a doubt', async () => {
+  const { delivery } = await world.daemon(SETTINGS);
+  const h = await host();
+  const writer = () => delivery.status().parts['schedule_writer'];
+  await expect.poll(writer).toMatchObject({ state: 'serving' });
+  const trusted = vi.spyOn(LeaseRuntime.prototype, 'trusted').mockReturnValue(false);
+  onTestFinished(() => trusted.mockRestore());
+  must(await h.timers.request('t', Date.now() + 60_000));
+  await eventually(() => (writer()?.counters?.['retried'] ?? 0) > 0);
+  expect(await lastOf(h.subject('t', 'armed'))).toBeUndefined();
+  trusted.mockRestore();
+  await armed(h, 't');
 });
 
 test('S113 a writer that starts arms what was asked for, has not fired and is not armed', async () => {

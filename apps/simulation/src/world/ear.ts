@@ -8,7 +8,7 @@ import type { Ledger } from './ledger.ts';
 export class Ear {
   readonly #ledger: Ledger;
   /** How the subjects begin that each message is compared with. */
-  readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease', string>>;
+  readonly #heads: Readonly<Record<'fence' | 'hand' | 'dlv' | 'lease' | 'timer', string>>;
   /** Rows that no fence guards. */
   readonly #rows: RegExp;
   /** How the subject ends of a purge of the hand-over stream. */
@@ -23,6 +23,7 @@ export class Ear {
       fence: `${prefix}.dinbox._fence.`,
       hand: `${prefix}.hand.`,
       dlv: `${prefix}.dlv.`,
+      timer: `${prefix}.ept.`,
       lease: bucketSubject(buckets.lease, ''),
     };
     // Not the notes of a crash: whoever ends in order takes its own away, also in doubt.
@@ -38,10 +39,12 @@ export class Ear {
     if (subject.startsWith('$SYS.REQ.')) ledger.saw('asked who listens after a disconnect');
     if (subject.endsWith(this.#purge)) ledger.saw('spent copies purged');
     const isDirect = subject.startsWith(heads.hand);
-    const isUnfenced = isDirect || this.#rows.test(subject);
+    const isArming = subject.startsWith(heads.timer) && subject.endsWith('.armed');
+    const isUnfenced = isDirect || isArming || this.#rows.test(subject);
     const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;
     if (line === undefined) return;
     if (isUnfenced) ledger.acted(line.process, subject, line.sentAtMs);
+    if (isArming) ledger.timers.arriving(subject, line.sentAtMs, nowMs);
     const id = headersOf(headers).get(HEADER.entry);
     if (id === undefined) return;
     ledger.sent(id, line.sentAtMs);

@@ -34,7 +34,7 @@ export class LeaseLedger {
     return (this.#oustedAtMs.get(process) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   }
 
-  /** A process sent a direct frame or a row at that moment. */
+  /** A process sent a direct frame, a schedule or a row at that moment. */
   acted(by: Process, subject: string, atMs: number): Violation | undefined {
     if (atMs <= (this.#oustedAtMs.get(by) ?? Number.POSITIVE_INFINITY)) return undefined;
     if (atMs <= this.#excusedUntilMs) return undefined;

@@ -4,8 +4,8 @@ import type { Process } from '../host/process.ts';
 import { RESTLESS_MS } from './stage.ts';
 import type { World } from './world.ts';
 
-/** A term begins with it, and has sent so many messages when it serves. */
-const TERM = { at: /\.dinbox\._fence\./, messages: 130 };
+/** A term begins with it, and has sent so many messages when it serves and has compared its timers. */
+const TERM = { at: /\.dinbox\._fence\./, messages: 170 };
 /** Behind each a daemon reads, and then writes by what it has read. */
 const WORK: readonly (typeof TERM)[] = [
   { at: /\.delivery\.(join|leave)\./, messages: 20 },
@@ -13,6 +13,7 @@ const WORK: readonly (typeof TERM)[] = [
   { at: /\.delivery\.dead-letter-|\.dead\.[^_]/, messages: 8 },
   { at: /^\$KV\.cotal_channels_/, messages: 4 },
   { at: /^\$KV\.cotal_(state|members)_/, messages: 4 },
+  { at: /\.ept\..*\.schedule$/, messages: 5 },
   { at: /\.dinbox\.[^_]|^\$JS\.ACK\.DLV_|\.hand-ack\./, messages: 12 },
 ];
 const PAUSE_MS_MAX = 3_000;

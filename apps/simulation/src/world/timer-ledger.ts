@@ -2,6 +2,9 @@ import { parseTimer } from '@plane3/protocol';
 import type { Stored } from '../broker/shelf.ts';
 import { broken, type Violation } from './violation.ts';
 
+/** No daemon is replaced sooner, nor is an unanswered arming made again. */
+const HELD_UP_MS = 2_000;
+
 interface Timer {
   /** By generation. */
   readonly deadlinesMs: Map<number, number>;
@@ -10,7 +13,7 @@ interface Timer {
   waitsIn: number | 'answered' | 'lost';
   /** Its checkpoint has gone back, perhaps behind a fire that a later one has replaced. */
   hasGoneBack: boolean;
-  /** Once for each power cut since. */
+  /** Once for each power cut since, or for an arming that was held up. */
   mayRepeat: boolean;
   /** Its schedule. */
   armed: { readonly seq: number; readonly generation: number } | undefined;
@@ -49,6 +52,12 @@ export class TimerLedger {
   answered(timerId: string): void {
     const timer = this.#timers.get(timerId);
     if (timer !== undefined) timer.waitsIn = 'answered';
+  }
+
+  /** An arming that was held up so long may find its subject empty again, behind another one and its fire: a known limit. */
+  arriving(subject: string, sentAtMs: number, nowMs: number): void {
+    const timer = this.#timers.get(parseTimer(this.#prefix, subject)?.timerId ?? '');
+    if (timer !== undefined && nowMs - sentAtMs > HELD_UP_MS) timer.mayRepeat = true;
   }
 
   /** Something came into the stream of timers. */

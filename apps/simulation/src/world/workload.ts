@@ -82,7 +82,8 @@ export class Workload {
     }
     if (this.#chance.often(0.6)) this.#run('operator', (c) => this.#narrow(actors, c));
     if (this.#chance.often(0.3)) this.#run('retirement', (c) => this.#retire(c));
-    if (this.#chance.often(0.4)) this.#run('timers', (c) => askForTimers(this.#world, c));
+    if (this.#chance.often(this.#world.hasStands ? 0.7 : 0.4))
+      this.#run('timers', (c) => askForTimers(this.#world, c));
     if (this.#chance.often(0.4) || this.#world.hasMildBlackouts)
       this.#run('classes', (c) =>
         changeClasses(this.#world, c, { isOver: () => this.#isOver, open: this.#changing }),

@@ -33,6 +33,11 @@ export interface NatsSessionOptions {
   /** The same to the vault. */
   readonly openVault: () => Promise<Link>;
   readonly ackWaitMs?: number;
+  /**
+   * Given each session's publishers, answers what it writes through. A host with several writers lets nothing pass once
+   * another may have taken over: a fire empties the armed subject, so an old compare-and-set fits again, and fires twice.
+   */
+  readonly guard?: (publisher: Publisher) => Publisher;
 }
 
 /** Sessions on a real broker. Both connections live and end with the session. */
@@ -87,8 +92,9 @@ async function build(
   const planted = new PlantedWatch(names.prefix);
   const watched = await planted.start(space);
   if (watched.kind !== 'done') return watched;
-  const publisher = new Publisher(space);
-  const vaultPublisher = new Publisher(vault);
+  const { guard = (p) => p } = o;
+  const publisher = guard(new Publisher(space));
+  const vaultPublisher = guard(new Publisher(vault));
   const stream = names.streams.timers;
   return done({
     requests: source.value,
