@@ -11,6 +11,8 @@ export interface DisplayParts {
   /** Takes nothing once the term is in doubt. */
   readonly copy: Bucket;
   readonly view: BucketView<ChannelConfig>;
+  /** Of their connection: a broker that was away may have lost writes, and end where it did. */
+  readonly onRestored: (listener: () => void) => () => void;
   readonly timers: Time['timers'];
 }
 
@@ -26,7 +28,7 @@ export class ChannelDisplay {
   /** Where the copy ended when all keys were last compared. */
   #comparedSeq: number | undefined;
   #isStopped = false;
-  #unlisten: () => void = () => {};
+  #unlisten: (() => void)[] = [];
   #cancel: () => void = () => {};
 
   constructor(p: DisplayParts) {
@@ -36,16 +38,21 @@ export class ChannelDisplay {
   /** With the view loaded. Waits for nothing. */
   start(): void {
     if (this.#isStopped) return;
-    const { view } = this.#p;
+    const { view, onRestored } = this.#p;
     for (const [key] of view.entries()) this.#revisions.set(key, undefined);
-    this.#unlisten = view.onChange((key) => void this.#show(key));
+    this.#unlisten = [
+      view.onChange((key) => void this.#show(key)),
+      onRestored(() => {
+        this.#comparedSeq = undefined;
+      }),
+    ];
     void this.#look();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancel();
-    this.#unlisten();
+    for (const unlisten of this.#unlisten.splice(0)) unlisten();
   }
 
   async #look(): Promise<void> {

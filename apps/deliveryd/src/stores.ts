@@ -108,6 +108,7 @@ export function storesOf(p: EngineParts): Stores {
         names.buckets.channels,
       ),
       view: channels.view,
+      onRestored: (listener) => connections.space.onRestored(listener),
       timers: p.time.timers,
     }),
     presence: presenceOf(p),

@@ -1,5 +1,5 @@
 import { Bucket, JetStreamApi, Publisher } from '@plane3/link';
-import { bucketStream, bucketSubject, unknown } from '@plane3/protocol';
+import { bucketStream, bucketSubject, done, unknown } from '@plane3/protocol';
 import { eventually } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ChannelDisplay } from '../src/channel-display.ts';
@@ -36,7 +36,18 @@ async function displayed() {
     return () => {};
   };
   const bucket = new Bucket(link, publisher, BUCKET);
-  const display = new ChannelDisplay({ api, copy: bucket, view, timers: { ...timers, after } });
+  const restorations = new Set<() => void>();
+  const onRestored = (tell: () => void) => {
+    restorations.add(tell);
+    return () => void restorations.delete(tell);
+  };
+  const display = new ChannelDisplay({
+    api,
+    copy: bucket,
+    view,
+    onRestored,
+    timers: { ...timers, after },
+  });
   onTestFinished(() => {
     display.stop();
     return view.stop();
@@ -46,6 +57,7 @@ async function displayed() {
   await rests();
   return {
     publisher,
+    restorations,
     lastSeq: async () => must(await api.streamInfo(bucketStream(BUCKET))).state.last_seq,
     async look() {
       due.pop()?.();
@@ -74,6 +86,17 @@ test('a write that nobody took is made up for', async () => {
   await d.makeLive('untaken');
   await d.look();
   expect(await shown('untaken')).toEqual(LIVE);
+});
+
+test('so is one that was acknowledged, and is gone when the broker is back', async () => {
+  const d = await displayed();
+  await d.look();
+  const lost = { stream: copy.stream, seq: (await d.lastSeq()) + 1, duplicate: false };
+  vi.spyOn(d.publisher, 'publish').mockResolvedValueOnce(done(lost));
+  await d.makeLive('cut');
+  for (const tell of d.restorations) tell();
+  await d.look();
+  expect(await shown('cut')).toEqual(LIVE);
 });
 
 test.each(['last', 'between'])('the late write of a former daemon is undone: %s', async (when) => {
