@@ -390,9 +390,9 @@ export class Ledger {
       const [member = '', channel = ''] = key.split(' ');
       look(member, (post) => post.channel === channel && post.seq > m.joinCursor);
     }
-    // Nobody can be told of a mention that nobody has read.
+    // Nobody can be told of a mention that nobody has read (seed 101130124).
     for (const member of this.mentions.owedTo)
-      look(member, (post) => isMentioned(member, post) && !this.losses.trimmed.has(post.seq));
+      look(member, (post) => isMentioned(member, post) && !this.losses.isUnread(post.seq));
     return missing;
   }
 

@@ -67,6 +67,11 @@ export class LossLedger {
     if (ends.length >= ENDS_AT_A_POST) this.#putAside.add(seq);
   }
 
+  /** The channel stream has dropped that post, or it was put aside. */
+  isUnread(seq: number): boolean {
+    return this.trimmed.has(seq) || this.#putAside.has(seq);
+  }
+
   joined(member: LifecycleKey, channel: string, frontier: number): void {
     this.#joinedAt.set(pair(member, channel), frontier);
   }
@@ -105,7 +110,7 @@ export class LossLedger {
   objection(member: LifecycleKey, { channel, seq }: Post, part: number): string | undefined {
     const gaps = this.#told.get(member) ?? [];
     if (!gaps.some((g) => g.channel === channel && seq >= g.from && seq <= g.to)) return 'untold';
-    if (this.trimmed.has(seq) || this.#putAside.has(seq)) return undefined;
+    if (this.isUnread(seq)) return undefined;
     // A join catches up on older posts while newer ones take room.
     const decidedAtSeq = Math.max(seq, this.#joinedAt.get(pair(member, channel)) ?? 0);
     const postedMs = this.#postedMs.get(seq) ?? 0;
