@@ -23,6 +23,8 @@ export class IntervalLedger {
   readonly #present = new Map<string, Membership>();
   /** The frontier when a leave was first asked for: what was owed through it is not owed any more. */
   readonly #leaving = new Map<string, number>();
+  /** A leave has reached the broker behind the last join, and may end it though that is answered (seed 101153745). */
+  readonly #leftBehindJoin = new Set<string>();
   readonly #leaves = new Map<string, Leave>();
   /** The frontier when it asked to leave a membership that has ended since. */
   readonly #endedAt = new Map<string, number>();
@@ -47,7 +49,7 @@ export class IntervalLedger {
   /** Whatever the member has claimed, the cursor is one that can be true. */
   joined(key: string, told: Membership, frontier: number): Violation | undefined {
     const { generation, joinCursor } = told;
-    this.stays(key);
+    if (!this.#leftBehindJoin.has(key)) this.stays(key);
     this.#present.set(key, told);
     const membership = `${key} ${generation}`;
     if (joinCursor > frontier || joinCursor < (this.#endedAt.get(key) ?? 0))
@@ -56,7 +58,12 @@ export class IntervalLedger {
     return this.#fault(membership);
   }
 
+  joining(key: string): void {
+    this.#leftBehindJoin.delete(key);
+  }
+
   leaving(key: string, frontier: number): void {
+    this.#leftBehindJoin.add(key);
     if (!this.#leaving.has(key)) this.#leaving.set(key, frontier);
   }
 

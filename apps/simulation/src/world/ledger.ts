@@ -105,6 +105,7 @@ export class Ledger {
   /** It is about to ask for that. Whoever `lies` claims an earlier place, which it may be given. */
   joining(member: LifecycleKey, channel: string, _lies = false): void {
     this.#words.asked(pair(member, channel), 'join');
+    this.#intervals.joining(pair(member, channel));
   }
   /** It has surfaced or refused the post with that text. */
   shown(_member: LifecycleKey, _text: string, _by: 'daemon' | 'broker'): void {}

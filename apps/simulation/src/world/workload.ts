@@ -144,8 +144,12 @@ export class Workload {
   behindBlackout(): void {
     if (!this.#isOver) return;
     const { channels } = this.#world.names.buckets;
-    for (const channel of CHANNELS)
-      this.#world.write(channels, channel, { deliveryClass: usualClassOf(channel) });
+    for (const channel of CHANNELS) {
+      const row = { deliveryClass: usualClassOf(channel) };
+      // As `cotal channel set`: the first daemon would take older posts for those of another class (ADR 42; seed 101185840).
+      if (`${this.#world.rowOf(channels, channel)?.body}` !== JSON.stringify(row))
+        this.#world.write(channels, channel, row);
+    }
     this.#world.grantAgain();
   }
 

@@ -14,7 +14,6 @@ import { Broker } from '../broker/broker.ts';
 import type { Connection } from '../broker/connection.ts';
 import type { Stored } from '../broker/shelf.ts';
 import type { StreamConfig } from '../broker/stream.ts';
-import { Filter } from '../broker/subjects.ts';
 import type { Message } from '../broker/wire.ts';
 import { Agenda } from '../host/agenda.ts';
 import { Chance } from '../host/chance.ts';
@@ -165,10 +164,7 @@ export class World {
 
   /** Incarnation that the lease row of a shard names. */
   holderOf(shard: number): string | undefined {
-    const bucket = this.names.buckets.lease;
-    const shelf = this.account('vault').jetstream.streams.get(bucketStream(bucket))?.stream.shelf;
-    const seq = shelf?.lastPerSubject(new Filter([bucketSubject(bucket, leaseKey(shard))])).at(-1);
-    const body = seq === undefined ? undefined : shelf?.get(seq)?.body;
+    const body = this.rowOf(this.names.buckets.lease, leaseKey(shard))?.body;
     if (body === undefined || body.length === 0) return undefined;
     return (JSON.parse(body.toString()) as { incarnation?: string }).incarnation;
   }
@@ -236,8 +232,12 @@ export class World {
 
   /** Whoever has written a row looks whether it is there: a blackout may have taken it. */
   isKept(bucket: string, key: string, revision: number): boolean {
+    return this.rowOf(bucket, key)?.seq === revision;
+  }
+
+  rowOf(bucket: string, key: string): Stored | undefined {
     const shelf = this.account('vault').jetstream.streams.get(bucketStream(bucket))?.stream.shelf;
-    return shelf?.lastOf(bucketSubject(bucket, key))?.seq === revision;
+    return shelf?.lastOf(bucketSubject(bucket, key));
   }
 
   /** An operator who is told of `rights-lost` makes all of them as they were meant. */
