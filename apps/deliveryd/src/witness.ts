@@ -57,7 +57,7 @@ export interface Recollection {
   seen?: Seen | undefined;
   /** What showed that rights were lost, in case its note was not stored. */
   lost?: string | undefined;
-  /** The rights ended there, with no row (ADR 63), and that is not judged yet. The next write hides it. */
+  /** The rights once ended there, with no row (ADR 63). The next write hides it. */
   emptyAt?: number | undefined;
   /** By the note. Once that says a later time, somebody has gone on with what is remembered here. */
   accepted?: Seen['accepted'];
