@@ -108,7 +108,7 @@ test('a shard that alone sees a lost end asks for one repair, and the one that r
   expect(await isWanted()).toBe(true);
   await repair(world);
   expect(await isWanted()).toBe(false);
-  await eventually(() => runner.log.filter((l) => l.event === 'daemon.ready').length === 2);
+  await eventually(() => runner.logged('daemon.ready') === 2);
 
   const member = await world.foreign(mia);
   await post('confirmed');

@@ -13,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.stop());
 
-const events = (event: string): number => daemon.log.filter((l) => l.event === event).length;
+const events = (event: string): number => daemon.logged(event);
 const serving = async (): Promise<string> => {
   const answer = await world.askAs('operator', 'status', {}, 5_000);
   return answer.ok ? answer.data.state : answer.code;

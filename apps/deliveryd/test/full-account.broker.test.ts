@@ -104,7 +104,7 @@ test('a daemon whose connection returns purges the junk that has filled the acco
 test('a daemon that needs a new term while the account of the agents is full waits for room', async () => {
   const daemon = await world.daemon();
   const { bob } = await owedToBob();
-  const logged = (event: string) => () => daemon.log.filter((l) => l.event === event).length;
+  const logged = (event: string) => () => daemon.logged(event);
 
   daemon.relay.refuse(true);
   daemon.relay.cut();

@@ -28,7 +28,7 @@ test('a channel stream made anew under a daemon that may take it up: its members
   const got = await (await world.foreign(mia)).take(2);
   expect(got.map((f) => f.text)).toEqual(['new 1', 'new 2']);
   expect((await world.ask('status', {})).state).toBe('serving');
-  expect(daemon.log.filter((l) => l.event === 'daemon.ready').length).toBeGreaterThan(1);
+  expect(daemon.logged('daemon.ready')).toBeGreaterThan(1);
 });
 
 test('a member can leave the membership that was made anew with its channel stream', async () => {
@@ -173,6 +173,6 @@ test('a hand-over stream whose sequences come again gets a fence that no earlier
   must(await new JetStreamApi(await world.links.get('restorer')).call(`STREAM.DELETE.${dlv}`));
   const maker = new JetStreamApi(await world.links.get('provisioner'));
   must(await maker.call(`STREAM.CREATE.${dlv}`, { ...config, first_seq: before }));
-  await eventually(() => daemon.log.filter((l) => l.event === 'daemon.ready').length > 1);
+  await eventually(() => daemon.logged('daemon.ready') > 1);
   expect(await fence()).not.toBe(before);
 });

@@ -42,7 +42,7 @@ test.each([1, 2])('what a term has counted stays counted, with %i shards', async
   await world.fannedOut(await poster.post('team', 'one'));
   await expect.poll(() => metric(daemon, 'posts_total')).toBe(shards);
   await world.remakeStream(NAMES.streams.dlv);
-  const terms = () => daemon.log.filter((l) => l.event === 'daemon.ready').length;
+  const terms = () => daemon.logged('daemon.ready');
   await expect.poll(terms).toBeGreaterThan(shards);
   await poster.post('team', 'two');
   await expect.poll(() => metric(daemon, 'posts_total')).toBeGreaterThanOrEqual(2 * shards);

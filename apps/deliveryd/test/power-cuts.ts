@@ -43,10 +43,10 @@ export function keepAway({ relay }: RunningDaemon): void {
   relay.cut();
 }
 
-export async function untilNewTerm({ relay, log }: RunningDaemon): Promise<void> {
-  const terms = () => log.filter((l) => l.event === 'daemon.ready').length;
+export async function untilNewTerm(daemon: RunningDaemon): Promise<void> {
+  const terms = () => daemon.logged('daemon.ready');
   const before = terms();
-  relay.refuse(false);
+  daemon.relay.refuse(false);
   await eventually(() => terms() > before);
 }
 

@@ -34,7 +34,7 @@ const begin = async (leaseTtlMs: number): Promise<void> => {
 };
 afterEach(() => world.stop());
 
-const events = (name: string): number => daemon.log.filter((l) => l.event === name).length;
+const events = (name: string): number => daemon.logged(name);
 
 describe('with a lease that outlives it', () => {
   beforeEach(() => begin(12_000));
@@ -122,7 +122,7 @@ describe('with a lease that does not', () => {
       );
       expect(performance.now() - fromMs).toBeLessThan(REPAIR_MAX_MS);
     }
-    expect(daemon.log.filter((l) => l.event === 'daemon.ready').length).toBeGreaterThan(0);
+    expect(daemon.logged('daemon.ready')).toBeGreaterThan(0);
     await expect.poll(() => world.footprint()).toMatchObject({ entries: 0, copies: 0 });
   });
 });

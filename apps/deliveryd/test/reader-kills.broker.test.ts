@@ -38,7 +38,7 @@ test('killed at any point of the hand-over, again and again: no post is lost, an
   const seen = members.map(() => new Set<string>());
   /** Terms that ended in the midst: by a kill, or as a slow machine did not renew in time. */
   let ends = 0;
-  const doubts = (): number => daemon.log.filter((l) => l.event === 'lease.doubt').length;
+  const doubts = (): number => daemon.logged('lease.doubt');
   const reading = Promise.all(
     members.map(async ({ agent, taker }, n) => {
       const untilMs = performance.now() + 70_000;

@@ -42,7 +42,7 @@ const reload = () => world.askAs('manager', 'reload-creds', {});
 /** Each credential is tried on a connection of its own before any other is touched. */
 const proofsOf = (relay: Relay): number =>
   relay.captured('toServer').split('"name":"deliveryd-proof"').length - 1;
-const lost = (): number => daemon.log.filter((l) => l.event === 'link.lost').length;
+const lost = (): number => daemon.logged('link.lost');
 const inForce = (name: Name) => ({ fingerprint: fingerprintOf(readFileSync(file(name))) });
 
 describe('adoption', () => {

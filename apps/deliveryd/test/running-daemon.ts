@@ -82,6 +82,11 @@ export class RunningDaemon {
     return serving.has(this);
   }
 
+  /** How often it has logged that event. */
+  logged(event: string): number {
+    return this.log.filter((l) => l.event === event).length;
+  }
+
   /** Its state, the counters that are not 0, and the end of its log. */
   told(): string {
     return [this.delivery.status(), ...this.log.slice(-LINES_TOLD_MAX)]

@@ -69,7 +69,6 @@ test('a start takes the note of a successor for no loss of rights', async () => 
   await stood;
 });
 
-const told = ({ log }: RunningDaemon, event: string) => log.filter((l) => l.event === event).length;
 /** It serves shard 0, and would take that again. */
 const STANDING_BY = { shards: 2, shard: '0', standby: '1', standbyMs: 600_000 };
 
@@ -86,13 +85,13 @@ async function loseRevocation(flags: Parameters<World['daemon']>[0] = {}) {
 
 /** Lets it in again. Answers the code with which it ends, unless it serves. */
 function verdictOf(daemon: RunningDaemon): Promise<string> {
-  const terms = told(daemon, 'daemon.ready');
+  const terms = daemon.logged('daemon.ready');
   let code: string | undefined;
   void daemon.delivery.ended.then((e) => {
     code = e.code;
   });
   relay.refuse(false);
-  return eventually(() => code ?? (told(daemon, 'daemon.ready') > terms && 'serves'));
+  return eventually(() => code ?? (daemon.logged('daemon.ready') > terms && 'serves'));
 }
 
 /** At its next judgement the daemon stands until it is in doubt and `meanwhile` has run. Behind that the sign is written over. */
@@ -100,9 +99,9 @@ function standsAtJudgement(daemon: RunningDaemon, meanwhile: () => Promise<unkno
   const { judge } = Witness.prototype;
   const spy = vi.spyOn(Witness.prototype, 'judge');
   spy.mockImplementationOnce(async function (this: Witness, byCursor) {
-    const before = told(daemon, 'lease.doubt');
+    const before = daemon.logged('lease.doubt');
     relay.hold();
-    await eventually(() => told(daemon, 'lease.doubt') > before);
+    await eventually(() => daemon.logged('lease.doubt') > before);
     await meanwhile();
     relay.release();
     return judge.call(this, byCursor).finally(() => world.agent('nora'));
@@ -136,7 +135,7 @@ test.each(['nobody', 'one that fails'])(
 
 test('also where the process has lost that shard, and takes it again', async () => {
   const daemon = await loseRevocation(STANDING_BY);
-  standsAtJudgement(daemon, () => successorThatFails(() => told(daemon, 'shard.lost') > 0));
+  standsAtJudgement(daemon, () => successorThatFails(() => daemon.logged('shard.lost') > 0));
   expect(await verdictOf(daemon)).toBe('rights-lost');
 });
 
@@ -179,7 +178,7 @@ test('nor by who takes that shard again, also where the cut has taken an accepta
   await loseSeenRevocation(daemon, mia, cutPower);
   const successor = await acceptLostRights();
   const verdict = verdictOf(daemon);
-  await eventually(() => told(daemon, 'shard.lost') > 0);
+  await eventually(() => daemon.logged('shard.lost') > 0);
   await successor.stop();
   expect(await verdict).toBe('serves');
 });

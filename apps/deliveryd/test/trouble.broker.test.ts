@@ -92,7 +92,7 @@ test('a credential of another user, as of a file that was removed and made anew,
 
 test('a lease that is mine again while another connection is still away is kept, and served when that is back', async () => {
   const daemon = await world.daemon();
-  const events = (event: string) => daemon.log.filter((l) => l.event === event).length;
+  const events = (event: string) => daemon.logged(event);
   const file = spacePaths(world.root, 'main').credential('delivery');
   renameSync(file, `${file}.away`); // the space account's, not that of the lease
   daemon.relay.refuse(true);
