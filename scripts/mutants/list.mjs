@@ -311,7 +311,7 @@ export const MUTANTS = [
   ]),
 ];
 
-/** No unit test meets these: only seeds in which daemons stand until they are replaced (every fifth). */
+/** These are put before seeds alone: those in which daemons stand until they are replaced (every fifth). */
 export const MUTANTS_OF_STANDS = [
   [
     'packages/fan-out/src/recovery-reads.ts',
