@@ -1,4 +1,4 @@
-import { causeOf, type TimerSubject } from '@plane3/protocol';
+import { causeOf, type Refused, type TimerSubject } from '@plane3/protocol';
 import { decide, mayHaveFired, OVERDUE_MS } from './decide.ts';
 import type {
   ArmedSeen,
@@ -11,11 +11,11 @@ import type {
   Refusal,
   ReviewedTimer,
 } from './model.ts';
-import { nameOf } from './model.ts';
-import type { Clock, Session } from './ports.ts';
+import { armingId, nameOf } from './model.ts';
+import type { ArmRefusal, Clock, Session } from './ports.ts';
 
-/** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one. */
-const ARM_ATTEMPTS_MAX = 4;
+/** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one, and so may a repair. */
+const ARM_ATTEMPTS_MAX = 5;
 
 /** What was done about one timer; nothing of it is left to do, except with `retry`. */
 export type Settled =
@@ -139,27 +139,21 @@ export class Arming {
     await before?.catch(() => undefined); // whoever asked for it hears of it
     let why = 'lost every compare-and-set';
     let checkpoint = known?.checkpoint;
+    let armedBefore: string | undefined;
     for (let attempt = 1; attempt <= ARM_ATTEMPTS_MAX; attempt++) {
       const armed = await this.#d.session.schedules.armed(judged.timer);
       const decision = await this.#look(judged, armed, checkpoint, known?.isLastLook ?? false);
       checkpoint = undefined; // read anew
       if (decision.kind === 'settled') return this.#disarm(judged.timer, decision.disarmSeq);
       if (decision.kind !== 'arm' && decision.kind !== 'fire-now') return decision;
-      const stored = await this.#d.session.schedules.arm(decision.order);
+      const isRepair = armingId(decision.order) === armedBefore;
+      const stored = await this.#d.session.schedules.arm({ ...decision.order, isRepair });
       if (this.#isAboutDue(armed)) this.#d.onRaced(decision.order);
       if (stored.kind === 'done') return decision.kind === 'arm' ? ARMED : { kind: 'fired-now' };
       // Unknown: perhaps it is stored. Reading it back decides, as after a lost compare-and-set.
       if (stored.kind === 'unknown') why = `arm: ${stored.cause}`;
-      else if (stored.reason !== 'wrong-sequence') {
-        const isUnavailable =
-          stored.reason === 'no-stream' || stored.reason === 'permission-denied';
-        return {
-          kind: 'retry',
-          why: `arm: ${stored.reason} ${stored.detail}`,
-          blame: stored.reason === 'rejected' ? 'request' : 'outage',
-          ...(isUnavailable ? { isUnavailable } : {}),
-        };
-      }
+      else if (stored.reason === 'armed-before') armedBefore = armingId(decision.order);
+      else if (stored.reason !== 'wrong-sequence') return notArmed(stored);
     }
     return { kind: 'retry', why, blame: 'outage' };
   }
@@ -214,6 +208,16 @@ export class Arming {
     if (o.kind === 'done') return { kind: 'settled', disarmed: true };
     return { kind: 'retry', why: `disarm: ${causeOf(o)}`, blame: 'outage' };
   }
+}
+
+function notArmed({ reason, detail }: Refused<ArmRefusal>): Settled {
+  const isUnavailable = reason === 'no-stream' || reason === 'permission-denied';
+  return {
+    kind: 'retry',
+    why: `arm: ${reason} ${detail}`,
+    blame: reason === 'rejected' ? 'request' : 'outage',
+    ...(isUnavailable ? { isUnavailable } : {}),
+  };
 }
 
 const isWaiting = (c: CheckpointSeen): c is Extract<CheckpointSeen, { kind: 'status' }> =>

@@ -118,7 +118,13 @@ export interface ArmOrder {
   /** Last sequence of the armed subject; 0: there is nothing on it. */
   readonly expectedSeq: number;
   readonly body: ArmedBody;
+  /** It was armed before, and a look since has shown that this did not last. */
+  readonly isRepair?: boolean;
 }
+
+/** Two orders for one generation and deadline of a timer have the same, whoever sends them. */
+export const armingId = ({ timer, body }: ArmOrder): string =>
+  `${nameOf(timer)}:${body.generation}:${body.deadline}`;
 
 export type Decision =
   | { readonly kind: 'arm'; readonly order: ArmOrder }

@@ -69,7 +69,13 @@ export interface Checkpoints {
 
 export type ArmRefusal =
   /** Somebody else wrote to the armed subject meanwhile: read again, decide again. */
-  'wrong-sequence' | 'store-full' | 'permission-denied' | 'no-stream' | 'rejected';
+  | 'wrong-sequence'
+  /** That generation and deadline were armed a short while ago: read again what became of it. */
+  | 'armed-before'
+  | 'store-full'
+  | 'permission-denied'
+  | 'no-stream'
+  | 'rejected';
 
 /**
  * The armed and the fire subject of a timer, in the timer stream (wire contract sections 2 and 7).
@@ -78,6 +84,9 @@ export type ArmRefusal =
  * `arm` is one compare-and-set on the armed subject: of two that name the same sequence at most
  * one is `done`, so one timer never holds two schedules. The stored message fires by itself at its
  * time, or at once if that is past; its body is the fire's body, and nothing else is read for it.
+ *
+ * A fire leaves the subject empty, so an order that was held up would pass that test and fire again.
+ * Hence, for two minutes, a second order of one generation and deadline is stored only as a repair (ADR 148).
  */
 export interface Schedules {
   armed(timer: TimerSubject): Promise<ArmedSeen>;

@@ -34,6 +34,23 @@ it.each([-2, -30])(
   },
 );
 
+it.each([
+  ['is overdue', -MINUTE],
+  ['falls due meanwhile', 5_000],
+])('an arming that is held up fires no timer again that %s', async (_, inMs) => {
+  const r = rig();
+  r.world.setStatus('flow', 't1', { ...waiting(r.timers.wallMs() + inMs), ...RUN });
+  r.world.request(request('t1'));
+  r.world.armingTakesMs.push(100_000);
+  r.writer.start();
+  await r.pass(100);
+  r.make().start();
+  await r.pass(90_000);
+  expect(firesOf(r, 't1')).toEqual([1]);
+  await r.pass(5 * MINUTE);
+  expect(firesOf(r, 't1')).toEqual([1]);
+});
+
 describe('what the broker lost is armed again', () => {
   it('at the next pass; it fires once, at its time', async () => {
     const r = await armed({ t1: 5 * MINUTE, t2: 6 * MINUTE });

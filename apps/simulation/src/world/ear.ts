@@ -44,7 +44,8 @@ export class Ear {
     const line = isUnfenced || subject.startsWith(heads.dlv) ? lineOf() : undefined;
     if (line === undefined) return;
     if (isUnfenced) ledger.acted(line.process, subject, line.sentAtMs);
-    if (isArming) ledger.timers.arriving(subject, line.sentAtMs, nowMs);
+    if (isArming && !headersOf(headers).has(HEADER.msgId))
+      ledger.timers.repairArriving(subject, line.sentAtMs, nowMs);
     const id = headersOf(headers).get(HEADER.entry);
     if (id === undefined) return;
     ledger.sent(id, line.sentAtMs);

@@ -13,7 +13,7 @@ interface Timer {
   waitsIn: number | 'answered' | 'lost';
   /** Its checkpoint has gone back, perhaps behind a fire that a later one has replaced. */
   hasGoneBack: boolean;
-  /** Once for each power cut since, or for an arming that was held up. */
+  /** Once for each power cut since, or for a repair that was held up. */
   mayRepeat: boolean;
   /** Its schedule. */
   armed: { readonly seq: number; readonly generation: number } | undefined;
@@ -54,8 +54,8 @@ export class TimerLedger {
     if (timer !== undefined) timer.waitsIn = 'answered';
   }
 
-  /** An arming that was held up so long may find its subject empty again, behind another one and its fire: a known limit. */
-  arriving(subject: string, sentAtMs: number, nowMs: number): void {
+  /** It has no id. Held up so long it may find its subject empty again, behind another one and its fire (ADR 148). */
+  repairArriving(subject: string, sentAtMs: number, nowMs: number): void {
     const timer = this.#timers.get(parseTimer(this.#prefix, subject)?.timerId ?? '');
     if (timer !== undefined && nowMs - sentAtMs > HELD_UP_MS) timer.mayRepeat = true;
   }

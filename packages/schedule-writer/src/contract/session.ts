@@ -125,7 +125,7 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     const atMs = a.wallMs() + HOUR_MS;
     const both = await Promise.all([
       a.session.schedules.arm(order('t1', 1, atMs)),
-      a.session.schedules.arm(order('t1', 1, atMs)),
+      a.session.schedules.arm(order('t1', 2, atMs)),
     ]);
     assert.deepEqual(both.map((o) => o.kind).sort(), ['done', 'refused']);
     const lost = both.find((o) => o.kind === 'refused');
@@ -148,6 +148,18 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     await nothingArmed(a, 't1');
   }),
 
+  test('an order that comes again behind its fire is stored only as a repair', async (a) => {
+    const once = order('t1', 1, a.wallMs());
+    await armed(a, once);
+    await fired(a, 't1');
+    await nothingArmed(a, 't1');
+    const late = await a.session.schedules.arm(once);
+    assert.equal(late.kind === 'refused' && late.reason, 'armed-before');
+    await armed(a, { ...once, isRepair: true });
+    await nothingArmed(a, 't1');
+    await armed(a, order('t1', 2, once.atMs));
+  }),
+
   test('a fire lies behind its schedule, and an instance without a durable has passed none', async (a) => {
     const seq = await armed(a, order('t1', 1, a.wallMs()));
     await fired(a, 't1');
@@ -167,7 +179,7 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     await a.plant(timer('t1'));
     const seen = await a.session.schedules.armed(timer('t1'));
     if (seen.kind !== 'planted') assert.fail(seen.kind);
-    await armed(a, order('t1', 1, a.wallMs() + HOUR_MS, seen.seq));
+    await armed(a, { ...order('t1', 1, a.wallMs() + HOUR_MS, seen.seq), isRepair: true });
     assert.equal((await a.session.schedules.armed(timer('t1'))).kind, 'schedule');
   }),
 

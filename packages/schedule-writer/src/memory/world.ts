@@ -15,6 +15,7 @@ import type {
   FiredSeen,
   RequestFacts,
 } from '../model.ts';
+import { armingId } from '../model.ts';
 import type {
   ArmRefusal,
   Checkpoints,
@@ -30,6 +31,8 @@ import type {
 } from '../ports.ts';
 import { MemoryInventory, type MemoryNote, type MemoryStatus } from './inventory.ts';
 import type { MemoryTimers } from './timers.ts';
+
+const DUPLICATE_WINDOW_MS = 120_000;
 
 /** What the next calls of a kind answer instead of working. */
 export interface MemoryFault {
@@ -89,6 +92,7 @@ export class MemoryWorld implements Sessions {
   /** How long each of the next orders is under way. */
   readonly armingTakesMs: number[] = [];
   readonly #armed = new Map<string, Subject>();
+  readonly #ids = new Set<string>();
   readonly #faults: { fault: MemoryFault; left: number }[] = [];
   readonly #notes = new Map<string, MemoryNote>();
   #onPlanted: (timer: TimerSubject) => void = () => {};
@@ -142,6 +146,7 @@ export class MemoryWorld implements Sessions {
     this.lose('armed and requests');
     this.#statuses.clear();
     this.#notes.clear();
+    this.#ids.clear();
     this.fires.length = 0;
     this.#seq = 0;
   }
@@ -358,8 +363,14 @@ export class MemoryWorld implements Sessions {
   #arm(order: ArmOrder): Outcome<number, ArmRefusal> {
     const subject = this.#armedSubject(order.timer);
     const last = this.#armed.get(subject);
+    const id = armingId(order);
+    if (!order.isRepair && this.#ids.has(id)) return refused('armed-before', id);
     if ((last?.seq ?? 0) !== order.expectedSeq)
       return refused('wrong-sequence', `${last?.seq ?? 0}`);
+    if (!order.isRepair) {
+      this.#ids.add(id);
+      this.timers.after(DUPLICATE_WINDOW_MS, () => this.#ids.delete(id));
+    }
     last?.cancel();
     const seq = ++this.#seq;
     const { generation, deadline } = order.body;

@@ -16,7 +16,7 @@ import {
   type TimerSubject,
   timerSubject,
 } from '@plane3/protocol';
-import type { ArmedSeen, ArmOrder, FiredSeen } from '../model.ts';
+import { type ArmedSeen, type ArmOrder, armingId, type FiredSeen } from '../model.ts';
 import type { ArmRefusal, Schedules } from '../ports.ts';
 import { at, readArmed, SCHEDULE, TARGET } from './armed-message.ts';
 import { ledDurable } from './led-durable.ts';
@@ -83,9 +83,13 @@ export class NatsSchedules implements Schedules {
         [SCHEDULE, at(order.atMs)],
         [TARGET, this.#subject(order.timer, 'fire')],
         [HEADER.expectSubjectSeq, String(order.expectedSeq)],
+        ...(order.isRepair ? [] : [[HEADER.msgId, armingId(order)] as const]),
       ],
     );
-    if (stored.kind === 'done') return done(stored.value.seq);
+    if (stored.kind === 'done') {
+      const { seq, duplicate } = stored.value;
+      return duplicate ? refused('armed-before', `at ${seq}`) : done(seq);
+    }
     // The writer stands back for a while then, and keeps the request.
     if (stored === NO_STREAM) return refused('no-stream', NO_STREAM.cause);
     if (stored.kind === 'unknown') return stored;
