@@ -135,9 +135,11 @@ export class Ledger {
     this.#intervals.leaving(key, this.#frontier);
   }
 
-  /** The leave was answered; every later membership has this generation or a higher one. */
-  left(member: LifecycleKey, channel: string, nextGeneration: number): void {
-    this.#intervals.left(pair(member, channel), { nextGeneration, frontier: this.#frontier });
+  /** It was answered. A join that waited behind it may have drawn its generation before that (seed 101213339). */
+  left(member: LifecycleKey, channel: string, generationNow: number): void {
+    const key = pair(member, channel);
+    const nextGeneration = Math.min(generationNow, this.#words.leftAt(key) ?? generationNow);
+    this.#intervals.left(key, { nextGeneration, frontier: this.#frontier });
   }
 
   /** That was granted, and nothing that it has asked for earlier may undo it. */

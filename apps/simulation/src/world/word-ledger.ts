@@ -8,6 +8,7 @@ export type Wish = 'join' | 'leave';
 /** What each member was granted last, where [nothing earlier may undo it](./last-word.ts). No row may say otherwise. */
 export class WordLedger {
   readonly #words = new Map<string, Wish>();
+  readonly #leftAt = new Map<string, number>();
 
   granted(key: string, wish: Wish): void {
     this.#words.set(key, wish);
@@ -15,15 +16,26 @@ export class WordLedger {
 
   asked(key: string, wish: Wish): void {
     if (this.#words.get(key) !== wish) this.#words.delete(key);
+    if (wish === 'leave') this.#leftAt.delete(key);
+  }
+
+  /** The revision of the last row that says so, since a leave was asked for. */
+  leftAt(key: string): number | undefined {
+    return this.#leftAt.get(key);
   }
 
   /** A row of the memberships. */
-  stored({ body }: Stored, isRetiring: (member: LifecycleKey) => boolean): Violation | undefined {
+  stored(
+    { body, seq }: Stored,
+    isRetiring: (member: LifecycleKey) => boolean,
+  ): Violation | undefined {
     if (body.length === 0) return undefined;
     const { principal, uid, channel, state } = JSON.parse(body.toString());
     const member = `${principal}.${uid}`;
-    const word = this.#words.get(pair(member, channel));
+    const key = pair(member, channel);
+    const word = this.#words.get(key);
     const says: Wish = state === 'joining' || state === 'active' ? 'join' : 'leave';
+    if (says === 'leave') this.#leftAt.set(key, seq);
     if (word === undefined || word === says || isRetiring(member)) return undefined;
     return broken(`a ${word} stands`, `${member} is ${state} on ${channel}`);
   }
