@@ -11,7 +11,7 @@ export interface DisplayParts {
   /** Takes nothing once the term is in doubt. */
   readonly copy: Bucket;
   readonly view: BucketView<ChannelConfig>;
-  /** Of their connection: a broker that was away may have lost writes, and end where it did. */
+  /** Of their connection: a broker that was away may have lost writes, and given their revisions to others. */
   readonly onRestored: (listener: () => void) => () => void;
   readonly timers: Time['timers'];
 }
@@ -44,6 +44,7 @@ export class ChannelDisplay {
       view.onChange((key) => void this.#show(key)),
       onRestored(() => {
         this.#comparedSeq = undefined;
+        for (const key of this.#revisions.keys()) this.#revisions.set(key, undefined);
       }),
     ];
     void this.#look();

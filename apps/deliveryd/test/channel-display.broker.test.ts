@@ -88,16 +88,20 @@ test('a write that nobody took is made up for', async () => {
   expect(await shown('untaken')).toEqual(LIVE);
 });
 
-test('so is one that was acknowledged, and is gone when the broker is back', async () => {
-  const d = await displayed();
-  await d.look();
-  const lost = { stream: copy.stream, seq: (await d.lastSeq()) + 1, duplicate: false };
-  vi.spyOn(d.publisher, 'publish').mockResolvedValueOnce(done(lost));
-  await d.makeLive('cut');
-  for (const tell of d.restorations) tell();
-  await d.look();
-  expect(await shown('cut')).toEqual(LIVE);
-});
+test.each(['unused', 'taken'])(
+  'so is one that was acknowledged, and is gone when the broker is back: its revision %s',
+  async (key) => {
+    const d = await displayed();
+    await d.look();
+    const lost = { stream: copy.stream, seq: (await d.lastSeq()) + 1, duplicate: false };
+    vi.spyOn(d.publisher, 'publish').mockResolvedValueOnce(done(lost));
+    await d.makeLive(key);
+    if (key === 'taken') expect(must(await copy.put(key, Buffer.from('{}')))).toBe(lost.seq);
+    for (const tell of d.restorations) tell();
+    await d.look();
+    expect(await shown(key)).toEqual(LIVE);
+  },
+);
 
 test.each(['last', 'between'])('the late write of a former daemon is undone: %s', async (when) => {
   const d = await displayed();
