@@ -1,7 +1,8 @@
 import type { Answer } from '@plane3/fan-out';
 import type { NatsCopyStore, NatsCopyStoreOptions } from '@plane3/fan-out/nats';
-import { entryId } from '@plane3/protocol';
-import { afterAll, beforeEach, expect, test } from 'vitest';
+import { JetStreamApi } from '@plane3/link';
+import { entryId, HEADER } from '@plane3/protocol';
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { Mesh, NAMES } from './broker.ts';
 
 const MEMBER = `local.bob.${'u'.repeat(26)}`;
@@ -56,3 +57,31 @@ test('nor does a copy that is too large for a batch overtake the smaller ones be
   await Promise.all(upTo(200).map((seq) => put(store, seq, seq % 10 < 2 ? 70_000 : 10)));
   expect(await posts()).toEqual(upTo(200));
 });
+
+test.each([
+  [1, true],
+  [3, false],
+])(
+  'with %i replicas copies go in runs: %s; one that broke would stop a cluster’s stream',
+  async (replicas, inRuns) => {
+    await mesh.remake(NAMES.streams.inbox, { allow_atomic: false });
+    const { streamInfo } = JetStreamApi.prototype;
+    const said = vi.spyOn(JetStreamApi.prototype, 'streamInfo');
+    onTestFinished(() => said.mockRestore());
+    said.mockImplementation(async function (this: JetStreamApi, ...of) {
+      const info = await streamInfo.apply(this, of);
+      if (info.kind === 'done') Object.assign(info.value.config, { num_replicas: replicas });
+      return info;
+    });
+    const store = await storeOf({});
+    const answers = await Promise.all(upTo(8).map((seq) => put(store, seq, 10)));
+    const { api } = await mesh.access();
+    const last = await api.atSeq(
+      NAMES.streams.inbox,
+      (answers.at(-1) as { storeSeq: number }).storeSeq,
+    );
+    expect(last.kind === 'done' && last.value?.header(HEADER.expectLastId) !== undefined).toBe(
+      inRuns,
+    );
+  },
+);

@@ -4,7 +4,7 @@ import type { Facts } from './facts.ts';
 import { type Finding, fault, NEW_DAEMON, warning } from './finding.ts';
 
 export const NO_MAJORITY =
-  'on a cluster a stream answers only while most of its replicas run: start the brokers that are down';
+  'on a cluster a stream answers only while most of its replicas run: start the brokers that are down; if all run, see “A stream of a cluster has stopped” in docs/operating.md';
 const FOR_A_LEADER =
   'a durable that was made while one broker was away may need both others; once it has a leader its timers come by themselves, late';
 /** Parts that are judged by themselves; the faults of lodgers are none of delivery. */

@@ -217,6 +217,7 @@ export class NatsCopyStore implements CopyStore {
   private useAbilities(config: StreamInfo['config']): void {
     this.cursorTtl = config.allow_msg_ttl === true ? [[HEADER.ttl, 'never']] : [];
     this.groups.batchFrom = batchFromOf(config, this.batchFrom);
+    // A run that breaks would stop a replicated stream for good (docs/operating.md, "A stream of a cluster has stopped").
     this.inRuns = !this.groups.hasBatches && config.num_replicas <= 1 && !this.isShared;
   }
 
