@@ -174,8 +174,8 @@ export class JetStreamApi implements LeaderReads, ReplySink<Call> {
   }
 
   /** The first message that was stored at that moment or later, ms since the epoch; the broker takes times to be in order. */
-  firstSince(stream: string, atMs: number): Promise<Read> {
-    return this.#read(stream, { start_time: new Date(atMs).toISOString(), next_by_subj: '>' });
+  firstSince(stream: string, atMs: number, subject = '>'): Promise<Read> {
+    return this.#read(stream, { start_time: new Date(atMs).toISOString(), next_by_subj: subject });
   }
 
   /**

@@ -1,6 +1,7 @@
-import { causeOf, type Refused, type TimerSubject } from '@plane3/protocol';
+import { type CheckpointStatus, causeOf, type Refused, type TimerSubject } from '@plane3/protocol';
 import { decide, mayHaveFired, OVERDUE_MS } from './decide.ts';
 import type {
+  Armed,
   ArmedSeen,
   ArmOrder,
   CheckpointSeen,
@@ -173,8 +174,8 @@ export class Arming {
     const checkpoint = known ?? (await checkpoints.status(timer.endpoint, timer.timerId));
     // Whatever our clock says where nothing stands: one that is behind would arm it again at each review.
     const isInDoubt =
-      armed.kind === 'nothing' ? isWaiting(checkpoint) : this.#mayHaveFired(checkpoint);
-    const fired = isInDoubt ? await schedules.lastFire(timer) : NONE;
+      isWaiting(checkpoint) && (armed.kind === 'nothing' || this.#mayHaveFired(checkpoint));
+    const fired = isInDoubt ? await schedules.lastFire(timer, awaitedBy(checkpoint.status)) : NONE;
     return this.#decide(judged, { checkpoint, isLastLook }, armed, fired);
   }
 
@@ -219,6 +220,11 @@ function notArmed({ reason, detail }: Refused<ArmRefusal>): Settled {
     ...(isUnavailable ? { isUnavailable } : {}),
   };
 }
+
+const awaitedBy = (status: Readonly<CheckpointStatus>): Armed => ({
+  generation: status.deadlineGeneration,
+  deadlineMs: status.deadline,
+});
 
 const isWaiting = (c: CheckpointSeen): c is Extract<CheckpointSeen, { kind: 'status' }> =>
   c.kind === 'status' && c.status.state === 'waiting';

@@ -90,7 +90,8 @@ export type ArmRefusal =
  */
 export interface Schedules {
   armed(timer: TimerSubject): Promise<ArmedSeen>;
-  lastFire(timer: TimerSubject): Promise<FiredSeen>;
+  /** Where a few late ones of older generations have followed the fire of `awaited`, that one. */
+  lastFire(timer: TimerSubject, awaited?: Armed): Promise<FiredSeen>;
   /**
    * The sequence up to which the durable of this instance gives out no fire any more; 0 if it has none.
    * One that stands beyond the end of the stream is set back first, so that it gets the next fire.

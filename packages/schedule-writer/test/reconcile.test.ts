@@ -51,6 +51,17 @@ it.each([
   expect(firesOf(r, 't1')).toEqual([1]);
 });
 
+it('the late fire of an older generation does not hide that the current one has fired', async () => {
+  const r = await armed({ t1: 5_000 }, RUN);
+  r.world.setStatus('flow', 't1', { ...waiting(r.timers.wallMs() + 1_000, 2), ...RUN });
+  r.world.request(request('t1', 2));
+  await r.pass(2_000);
+  r.world.fire(timer('t1'), 1, 0);
+  r.world.request(request('t1', 2));
+  await r.pass(5 * MINUTE);
+  expect(firesOf(r, 't1')).toEqual([2, 1]);
+});
+
 describe('what the broker lost is armed again', () => {
   it('at the next pass; it fires once, at its time', async () => {
     const r = await armed({ t1: 5 * MINUTE, t2: 6 * MINUTE });

@@ -181,9 +181,12 @@ function find({ stream }: Kept, q: Query): Stored | undefined {
     return seq === undefined ? undefined : stream.shelf.get(seq);
   }
   const since = text(q['start_time']);
-  if (since !== undefined) return stream.shelf.all().find((m) => m.ms >= Date.parse(since));
   const next = text(q['next_by_subj']);
-  const seq = number(q['seq']) ?? 1;
+  const seq =
+    since === undefined
+      ? (number(q['seq']) ?? 1)
+      : stream.shelf.all().find((m) => m.ms >= Date.parse(since))?.seq;
+  if (seq === undefined) return undefined;
   return next === undefined ? stream.shelf.get(seq) : stream.shelf.next(new Filter([next]), seq);
 }
 

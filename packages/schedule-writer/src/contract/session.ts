@@ -160,6 +160,23 @@ export const SESSION_CONTRACT: readonly ContractCase[] = [
     await armed(a, order('t1', 2, once.atMs));
   }),
 
+  test('the late fire of an older generation does not hide the awaited one', async (a) => {
+    const deadlineMs = a.wallMs() - HOUR_MS;
+    for (const [id, generation] of [
+      ['t2', 3],
+      ['t1', 2],
+      ['t1', 1],
+    ] as const) {
+      await armed(a, order(id, generation, deadlineMs));
+      await nothingArmed(a, id);
+    }
+    const last = async (generation: number) => {
+      const seen = await a.session.schedules.lastFire(timer('t1'), { generation, deadlineMs });
+      return seen.kind === 'fired' && seen.generation;
+    };
+    assert.deepEqual([await last(1), await last(2), await last(3)], [1, 2, 1]);
+  }),
+
   test('a fire lies behind its schedule, and an instance without a durable has passed none', async (a) => {
     const seq = await armed(a, order('t1', 1, a.wallMs()));
     await fired(a, 't1');

@@ -328,10 +328,15 @@ export class MemoryWorld implements Sessions {
         if (s.armed === 'planted') return { kind: 'planted', seq: s.seq };
         return { kind: 'schedule', seq: s.seq, armed: s.armed };
       },
-      lastFire: async (timer): Promise<FiredSeen> => {
+      lastFire: async (timer, awaited): Promise<FiredSeen> => {
         if (this.#fault('lastFire') !== undefined) return { kind: 'unknown', cause: 'planted' };
         const subject = timerSubject(this.prefix, { ...timer, verb: 'fire' });
-        const last = this.fires.findLast((f) => f.subject === subject);
+        const all = this.fires.filter((f) => f.subject === subject);
+        const current = all.findLast((f) => f.generation >= (awaited?.generation ?? 0));
+        const isAwaited =
+          current?.generation === awaited?.generation &&
+          current?.deadlineMs === awaited?.deadlineMs;
+        const last = isAwaited ? current : all.at(-1);
         if (last === undefined) return { kind: 'none' };
         const { seq, generation, deadlineMs } = last;
         return { kind: 'fired', seq, generation, deadlineMs };

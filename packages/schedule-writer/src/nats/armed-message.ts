@@ -14,7 +14,7 @@ export const TARGET = 'Nats-Schedule-Target';
 export const at = (ms: number): string => `@at ${new Date(ms).toISOString()}`;
 
 const DATE_MS_MAX = 8.64e15;
-const isDate = (ms: number): boolean => ms >= 0 && ms <= DATE_MS_MAX;
+export const isDate = (ms: number): boolean => ms >= 0 && ms <= DATE_MS_MAX;
 
 type Header = (name: string) => string | undefined;
 

@@ -4,6 +4,7 @@ import {
   NO_STREAM,
   type Publisher,
   provedLastOf,
+  type StoredMessage,
 } from '@plane3/link';
 import {
   causeOf,
@@ -16,10 +17,13 @@ import {
   type TimerSubject,
   timerSubject,
 } from '@plane3/protocol';
-import { type ArmedSeen, type ArmOrder, armingId, type FiredSeen } from '../model.ts';
+import { type Armed, type ArmedSeen, type ArmOrder, armingId, type FiredSeen } from '../model.ts';
 import type { ArmRefusal, Schedules } from '../ports.ts';
-import { at, readArmed, SCHEDULE, TARGET } from './armed-message.ts';
+import { at, isDate, readArmed, SCHEDULE, TARGET } from './armed-message.ts';
 import { ledDurable } from './led-durable.ts';
+
+/** Any agent can plant more on a fire subject: the timer then fires again. */
+const HIDDEN_READS_MAX = 8;
 
 /** The armed and fire subjects of a space, in its timer stream. */
 export class NatsSchedules implements Schedules {
@@ -51,11 +55,39 @@ export class NatsSchedules implements Schedules {
       : { kind: 'schedule', seq: m.seq, armed };
   }
 
-  async lastFire(timer: TimerSubject): Promise<FiredSeen> {
+  async lastFire(timer: TimerSubject, awaited?: Armed): Promise<FiredSeen> {
     const last = await provedLastOf(this.#api, this.#stream, this.#subject(timer, 'fire'));
     if (last.kind !== 'done') return { kind: 'unknown', cause: causeOf(last) };
     const m = last.value;
     if (m === undefined) return { kind: 'none' };
+    const seen = this.#firedBy(timer, m);
+    if (awaited === undefined || !isDate(awaited.deadlineMs)) return seen;
+    const isOlder = seen.kind !== 'fired' || seen.generation < awaited.generation;
+    const mayHide = isOlder && Date.parse(m.time) >= awaited.deadlineMs;
+    return mayHide ? ((await this.#hiddenFire(timer, awaited, m.seq)) ?? seen) : seen;
+  }
+
+  /** The last fire of `awaited` below that sequence. None is stored before its deadline. */
+  async #hiddenFire(
+    timer: TimerSubject,
+    { generation, deadlineMs }: Armed,
+    belowSeq: number,
+  ): Promise<FiredSeen | undefined> {
+    const subject = this.#subject(timer, 'fire');
+    let found: FiredSeen | undefined;
+    let next = await this.#api.firstSince(this.#stream, deadlineMs, subject);
+    for (let n = 0; n < HIDDEN_READS_MAX; n++) {
+      if (next.kind !== 'done') return { kind: 'unknown', cause: causeOf(next) };
+      if (next.value === undefined || next.value.seq >= belowSeq) break;
+      const seen = this.#firedBy(timer, next.value);
+      if (seen.kind === 'fired' && seen.generation === generation && seen.deadlineMs === deadlineMs)
+        found = seen;
+      next = await this.#api.nextOf(this.#stream, subject, next.value.seq + 1);
+    }
+    return found;
+  }
+
+  #firedBy(timer: TimerSubject, m: StoredMessage): FiredSeen {
     const fire = readFire(this.#prefix, timer, (name) => m.header(name), m.body);
     return fire === undefined ? { kind: 'none' } : { kind: 'fired', seq: m.seq, ...fire };
   }
