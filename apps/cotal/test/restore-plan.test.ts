@@ -2,6 +2,7 @@ import type { Cursor } from '@plane3/deliveryd';
 import { KEPT_ROLES, RESTORING, type StreamCopy } from '@plane3/space';
 import { expect, test } from 'vitest';
 import { forkMark, forksOf, sharedSeq } from '../src/backup/forks.ts';
+import { lackedPosts, requirePostsKept } from '../src/backup/lacked-posts.ts';
 import {
   olderThanPosts,
   placeOf,
@@ -216,4 +217,26 @@ test("the daemon's fence among the dead letters is not taken for one that has go
   });
   const head = { config: {}, state: { messages: 1, last_seq: 10 } };
   expect(warningsOf({ keep: keep.map((c) => ({ ...c, head })), replace }, found)).toEqual([]);
+});
+
+test.each([
+  { cursor: { incarnation: 'i1', seq: 11 }, now: standing(), lacks: true, refuses: true },
+  { cursor: { incarnation: 'i1', seq: 10 }, now: standing(), lacks: false, refuses: false },
+  { cursor: { incarnation: 'i0', seq: 11 }, now: standing(), lacks: false, refuses: false },
+  { cursor: null, now: standing(), lacks: false, refuses: false },
+  ...[undefined, standing({ lastSeq: 10 }), standing({ incarnation: RESTORING })].map((now) => ({
+    cursor: { incarnation: 'i1', seq: 11 },
+    now,
+    lacks: true,
+    refuses: false,
+  })),
+])('a backup that lacks posts replaces no stream that has them: %j', (c) => {
+  const base64 = Buffer.from(JSON.stringify(c.cursor)).toString('base64');
+  const cursors = [{ subject: 's', headers: [], base64 }];
+  const replace = COPIES.map((s) => (s.role === 'inbox' ? { ...s, cursors } : s));
+  const found = { streams: new Map(c.now && [['space chat', c.now]]), cursors: [] };
+  expect(lackedPosts(replace) !== undefined).toBe(c.lacks);
+  const require = expect(() => requirePostsKept({ keep: [], replace }, found));
+  if (c.refuses) require.toThrow(expect.objectContaining({ code: 'failed-precondition' }));
+  else require.not.toThrow();
 });

@@ -10,6 +10,7 @@ import { ensureDurables } from '../missing-durables.ts';
 import { isListed, namesIn } from '../names-in.ts';
 import { roomBeside } from '../store-room.ts';
 import { copyAll } from './copy.ts';
+import { lackedPosts } from './lacked-posts.ts';
 
 const DRAFT_KEY_CHARACTERS = 8;
 /** A file has a number behind its name until it is whole, and is gone under that name a moment later. */
@@ -57,6 +58,9 @@ export async function backup(mesh: MeshContext, folder: string): Promise<void> {
     freePlace(target);
     renameSync(draft, target);
     syncFolder(path.dirname(target));
+    const lacked = lackedPosts(streams);
+    if (lacked !== undefined)
+      mesh.out.warn(`${lacked}. Keep the older ones, and see: cotal doctor`);
     const value = {
       folder: target,
       taken_at: new Date(takenAt).toISOString(),

@@ -63,6 +63,7 @@ import {
   requireSameKeys,
   storedAccounts,
 } from './keys.ts';
+import { requirePostsKept } from './lacked-posts.ts';
 import { type Needs, payloadBytesFor, readNeeds, requireFinished, requireTaken } from './needs.ts';
 import { recordFor, recordMove, requireOfMesh, withWayToBrokers } from './place.ts';
 import {
@@ -187,6 +188,7 @@ async function bringBack(
       detail: plan,
       help: 'if that is what you want, and all of the older state: cotal restore DIR --older',
     });
+  requirePostsKept(plan, found);
   const { replace } = plan;
   const doubted = olderThanPosts(plan, found).map((s) => s.name);
   if (doubted.length > 0 && f.keepPosts !== true)
