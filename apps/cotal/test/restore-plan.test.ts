@@ -220,11 +220,16 @@ test("the daemon's fence among the dead letters is not taken for one that has go
 });
 
 test.each([
-  { cursor: { incarnation: 'i1', seq: 11 }, now: standing(), lacks: true, refuses: true },
+  {
+    cursor: { incarnation: 'i1', seq: 11 },
+    now: standing({ lastSeq: 10 }),
+    lacks: true,
+    refuses: true,
+  },
   { cursor: { incarnation: 'i1', seq: 10 }, now: standing(), lacks: false, refuses: false },
   { cursor: { incarnation: 'i0', seq: 11 }, now: standing(), lacks: false, refuses: false },
   { cursor: null, now: standing(), lacks: false, refuses: false },
-  ...[undefined, standing({ lastSeq: 10 }), standing({ incarnation: RESTORING })].map((now) => ({
+  ...[undefined, standing({ lastSeq: 9 }), standing({ incarnation: RESTORING })].map((now) => ({
     cursor: { incarnation: 'i1', seq: 11 },
     now,
     lacks: true,

@@ -20,12 +20,12 @@ export function lackedPosts(copies: readonly StreamCopy[]): string | undefined {
   return undefined;
 }
 
-/** Before anything is deleted: such a backup takes the place of no channel stream that goes further. */
+/** Before anything is deleted: such a backup takes the place of no channel stream that goes as far. Another replica of that may have them. */
 export function requirePostsKept({ keep, replace }: Plan, { streams }: Found): void {
   const chat = replace.find((c) => c.role === 'chat');
   const now = chat && streams.get(placeOf(chat));
   if (chat === undefined || now === undefined || now.incarnation === RESTORING) return;
   const detail = lackedPosts([...keep, ...replace]);
-  if (detail !== undefined && now.lastSeq > chat.head.state.last_seq)
+  if (detail !== undefined && now.lastSeq >= chat.head.state.last_seq)
     throw new Plane3Error('failed-precondition', { detail, help: 'take another backup' });
 }
