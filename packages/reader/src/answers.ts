@@ -130,7 +130,8 @@ function settle(
     leave(s, storeSeq, h.facts, h.handOver, 'confirmed', h.copySeq, out);
     return;
   }
-  out.push({ kind: 'remove-refused', copySeq: h.copySeq });
+  const { copySeq, facts, handOver } = h;
+  out.push({ kind: 'remove-refused', copySeq, facts, storedNs, handOver });
   chargeRefusal(s, h, said.detail ?? '', nowMs, out);
 }
 

@@ -88,6 +88,7 @@ interface KnownCharges {
   get(facts: EntryFacts): Charge | undefined;
   /** That copy ended by its member's refusal: it is charged already. */
   isRefused(copy: { member: LifecycleKey; entryId: string; copySeq: number }): boolean;
+  refusedWhileGone(facts: EntryFacts, detail: string): void;
 }
 
 /** Entries on their way out of the store. */
@@ -256,9 +257,11 @@ export interface LateCopy {
   readonly facts: EntryFacts;
   readonly storedNs: string;
   readonly handOver: number;
+  /** A copy is refused once. It may still be confirmed, as by another process that has it too. */
+  isRefused?: boolean;
 }
 
-/** Copies that were taken back, for acks that come late: bounded in time and number. */
+/** Copies that were taken back or refused, for acks that come late: bounded in time and number. */
 export class LateAcks {
   readonly #byCopy = new Map<number, LateCopy & { readonly untilMs: number }>();
   readonly #copySeqs = new SeqsBy<LifecycleKey>();
@@ -272,9 +275,15 @@ export class LateAcks {
   }
 
   remember(copySeq: number, copy: LateCopy, nowMs: number): void {
-    const { facts, storedNs, handOver } = copy;
+    const { facts, storedNs, handOver, isRefused = false } = copy;
     this.delete(copySeq); // a stream that lost its end gives a sequence anew
-    this.#byCopy.set(copySeq, { facts, storedNs, handOver, untilMs: nowMs + this.#forMs });
+    this.#byCopy.set(copySeq, {
+      facts,
+      storedNs,
+      handOver,
+      isRefused,
+      untilMs: nowMs + this.#forMs,
+    });
     this.#copySeqs.add(facts.entry.member, copySeq);
     this.#ofEntry.add(facts.storeSeq, copySeq);
     this.forget(nowMs);

@@ -1,15 +1,7 @@
 import type { LifecycleKey } from '@plane3/protocol';
 import { type AckSeen, meaningOf } from './confirmation.ts';
 import { add } from './counters.ts';
-import {
-  type Desk,
-  type LateAcks,
-  type LateCopy,
-  pause,
-  readCopyOf,
-  repeatDelayMs,
-  type Term,
-} from './desk.ts';
+import { type Desk, type LateAcks, pause, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
@@ -24,8 +16,6 @@ export class Listener {
   readonly #leaver: Leaver;
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
-  /** A copy is refused once. It may still be confirmed. */
-  readonly #refusedLate = new WeakSet<LateCopy>();
   #before: AckSeen[] | undefined = [];
   #keptBefore: (() => void)[] = [];
 
@@ -134,10 +124,12 @@ export class Listener {
     }
     const desk = this.#term.desks.get(member);
     if (meaningOf(ack) === 'refuse') {
-      if (desk === undefined || this.#refusedLate.has(copy)) return;
-      this.#refusedLate.add(copy);
-      const refusal = { storeSeq: copy.facts.storeSeq, detail: ack.detail ?? '' };
-      this.#term.tell(desk, { kind: 'refused-late', ...refusal });
+      if (copy.isRefused) return;
+      copy.isRefused = true;
+      const [{ storeSeq }, detail] = [copy.facts, ack.detail ?? ''];
+      if (desk !== undefined) this.#term.tell(desk, { kind: 'refused-late', storeSeq, detail });
+      else if (this.#term.leaver.causeOf(storeSeq) === undefined)
+        this.#term.charges.refusedWhileGone(copy.facts, detail);
       return;
     }
     this.#late.delete(ack.seq);

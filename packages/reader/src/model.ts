@@ -356,7 +356,13 @@ export type Decision =
   /** The copy has no use any more, its entry stays. */
   | { readonly kind: 'drop-copy'; readonly copySeq: number }
   /** The member refused it: a copy that still lies there would look like a taken one at a start. */
-  | { readonly kind: 'remove-refused'; readonly copySeq: number }
+  | {
+      readonly kind: 'remove-refused';
+      readonly copySeq: number;
+      readonly facts: EntryFacts;
+      readonly storedNs: string;
+      readonly handOver: number;
+    }
   | {
       readonly kind: 'recall';
       readonly storeSeqs: readonly number[];

@@ -113,7 +113,7 @@ const QUEUE_WINDOWS = 2;
 /** What waits to leave the store takes room too. */
 const LEAVING_WINDOWS = 3;
 /** The row of a member's failures stays below half a MiB with so many. */
-const REFUSED_MAX = 1_024;
+export const REFUSED_MAX = 1_024;
 
 /** A copy is renewed so many sweeps before its end: one may come late. */
 const SWEEPS_AHEAD = 2;

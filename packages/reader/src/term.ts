@@ -346,7 +346,9 @@ export class ReaderTerm implements Term {
         if (isStored(d.copySeq)) this.leaver.dropCopy(desk, d.copySeq);
         break;
       case 'remove-refused':
-        if (isStored(d.copySeq)) this.leaver.dropRefusedCopy(desk, d.copySeq);
+        if (!isStored(d.copySeq)) break;
+        this.leaver.dropRefusedCopy(desk, d.copySeq);
+        this.late.remember(d.copySeq, { ...d, isRefused: true }, this.nowMs());
         break;
       case 'recall':
         if (d.cause === 'expired') void this.recaller.renew(desk, d.storeSeqs);

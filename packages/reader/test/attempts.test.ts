@@ -469,3 +469,38 @@ test('a late refusal that is sent again and again counts once', async () => {
   }
   expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
 });
+
+test('refusals that come when their member counts as gone are charged, each copy once', async () => {
+  await start({ attemptsMax: 2, windowEntries: 1 });
+  const [bad, good] = [w.post(bob), w.post(bob)];
+  for (let attempts = 1; attempts <= 2; attempts++) {
+    await w.attach(bob, 5_000);
+    const [copy] = w.handOver.of(bob);
+    expect(copy?.entryId).toBe(bad.entryId);
+    await w.time.advance(70_000);
+    expect(ids(bob)).toEqual([]);
+    for (const c of [copy, copy]) if (c) w.handOver.ack(c, { payload: 'term', detail: 'slowly' });
+    await w.time.advance(5_000);
+    expect(w.charges.rows.get(bob)).toMatchObject([{ attempts }]);
+  }
+  await w.attach(bob, 5_000);
+  await w.time.advance(1_000);
+  expect(w.dead.of(bob)).toMatchObject([{ entry: bad, charge: { detail: 'slowly' } }]);
+  expect(ids(bob)).toEqual([good.entryId]);
+});
+
+test.each([
+  ['at once', 0],
+  ['when the next copy is out', 2_000],
+])('the confirm of a copy that another process has refused counts: %s', async (_, afterMs) => {
+  w.post(bob);
+  await w.attach(bob);
+  const copies = w.handOver.of(bob);
+  for (const c of [...copies, ...copies]) w.handOver.ack(c, { payload: 'term' });
+  await w.time.advance(afterMs);
+  expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
+  for (const c of copies) w.handOver.ack(c);
+  await w.time.advance(5_000);
+  expect([ids(bob), w.store.of(bob), w.charges.rows.size]).toEqual([[], [], 0]);
+  expect(counters().confirmed).toBe(1);
+});
