@@ -4,7 +4,6 @@ import { pause, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import type { Decision, EntryFacts, FailureReason, MemberState } from './model.ts';
 import type { Charge, StoreRefusal } from './ports.ts';
-import { REFUSED_MAX } from './settings.ts';
 import { isOfOlderEntry } from './stored-since.ts';
 
 /** A row of so many failures is written at most once in as many ms: a member may refuse everything. */
@@ -110,18 +109,6 @@ export class Charges {
       ...(isStored ? { copySeq: d.copySeq } : {}),
     });
     void this.stored(entry.member);
-  }
-
-  /** Of a member without a machine, which the next one finds. Else a slow refuser would meet this entry first for ever. */
-  refusedWhileGone(facts: EntryFacts, detail: string): void {
-    const { settings, counters } = this.#term;
-    const known = this.get(facts);
-    const hasPlace = this.of(facts.entry.member).size < REFUSED_MAX;
-    if (known === undefined ? !hasPlace : this.isCondemned(known)) return;
-    const attempts = (known?.attempts ?? 0) + 1;
-    const isLast = attempts >= settings.attemptsMax;
-    counters.refusedByMember++;
-    this.record({ kind: 'charge', facts, attempts, isLast, reason: 'refused', detail });
   }
 
   /** The daemon ended while it handled the entry, or soon after. */

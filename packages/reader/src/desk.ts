@@ -88,7 +88,6 @@ interface KnownCharges {
   get(facts: EntryFacts): Charge | undefined;
   /** That copy ended by its member's refusal: it is charged already. */
   isRefused(copy: { member: LifecycleKey; entryId: string; copySeq: number }): boolean;
-  refusedWhileGone(facts: EntryFacts, detail: string): void;
 }
 
 /** Entries on their way out of the store. */
@@ -311,6 +310,14 @@ export class LateAcks {
     this.#byCopy.delete(copySeq);
     this.#copySeqs.delete(facts.entry.member, copySeq);
     this.#ofEntry.delete(facts.storeSeq, copySeq);
+  }
+
+  /** One refusal may name every copy that a client has had of the entry, as ours does. */
+  refuseAll(storeSeq: number): void {
+    for (const copySeq of this.#ofEntry.of(storeSeq)) {
+      const copy = this.#byCopy.get(copySeq);
+      if (copy !== undefined) copy.isRefused = true;
+    }
   }
 
   /** The entry is out of the store: an ack would have it leave, and be counted, once more. */

@@ -1,4 +1,5 @@
 import type { LifecycleKey } from '@plane3/protocol';
+import type { Charges } from './charges.ts';
 import { type AckSeen, meaningOf } from './confirmation.ts';
 import { add } from './counters.ts';
 import { type Desk, type LateAcks, pause, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
@@ -6,6 +7,7 @@ import { isDirectCopy } from './direct/tokens.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
 import type { Recaller } from './recalling.ts';
+import { chargeWhileGone } from './reckoning.ts';
 
 /** Acks that came before the copies of an earlier daemon were adopted. */
 const ACKS_BEFORE_READY_MAX = 65_536;
@@ -16,17 +18,24 @@ export class Listener {
   readonly #leaver: Leaver;
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
+  readonly #charges: Charges;
   #before: AckSeen[] | undefined = [];
   #keptBefore: (() => void)[] = [];
 
   constructor(
     term: Term,
-    parts: { readonly leaver: Leaver; readonly late: LateAcks; readonly recaller: Recaller },
+    parts: {
+      readonly leaver: Leaver;
+      readonly late: LateAcks;
+      readonly recaller: Recaller;
+      readonly charges: Charges;
+    },
   ) {
     this.#term = term;
     this.#leaver = parts.leaver;
     this.#late = parts.late;
     this.#recaller = parts.recaller;
+    this.#charges = parts.charges;
   }
 
   /**
@@ -128,8 +137,10 @@ export class Listener {
       copy.isRefused = true;
       const [{ storeSeq }, detail] = [copy.facts, ack.detail ?? ''];
       if (desk !== undefined) this.#term.tell(desk, { kind: 'refused-late', storeSeq, detail });
-      else if (this.#term.leaver.causeOf(storeSeq) === undefined)
-        this.#term.charges.refusedWhileGone(copy.facts, detail);
+      else {
+        this.#late.refuseAll(storeSeq);
+        chargeWhileGone(this.#term, this.#charges, this.#leaver, { facts: copy.facts, detail });
+      }
       return;
     }
     this.#late.delete(ack.seq);

@@ -4,6 +4,7 @@ import type { Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
 import { readEntry } from './reading.ts';
+import { REFUSED_MAX } from './settings.ts';
 import { isOfOlderEntry } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
@@ -37,11 +38,8 @@ async function reckonMember(
     return missing.size === 0 ? 'stop' : 'go-on';
   });
   if (walked.kind !== 'done') return; // the machine looks at each entry too, before it is tried
+  for (const facts of condemned) bury(term, leaver, facts);
   const desk = term.desks.get(member);
-  for (const facts of condemned) {
-    if (desk !== undefined) term.tell(desk, { kind: 'condemn', facts });
-    else leaver.leave({ facts, cause: 'dead-letter', copySeq: undefined });
-  }
   for (const entryId of missing.keys()) {
     charges.forget(member, entryId);
     if (desk !== undefined) term.tell(desk, { kind: 'acquit', entryId });
@@ -52,12 +50,37 @@ async function reckonMember(
 export async function lookAtRefused(
   term: Term,
   charges: Charges,
+  leaver: Leaver,
   facts: EntryFacts,
 ): Promise<void> {
   const isFrame = term.ports.isFrame ?? ((body) => decodeFrame(body) !== undefined);
   const read = await readEntry(term, facts);
   if (read.kind !== 'done' || read.value === undefined || isFrame(read.value.body)) return;
   await charges.condemn(facts, 'malformed');
+  bury(term, leaver, facts);
+}
+
+/** Of a member without a machine; the next one finds it. Else a slow refuser would meet this entry first for ever. */
+export function chargeWhileGone(
+  term: Term,
+  charges: Charges,
+  leaver: Leaver,
+  { facts, detail }: { readonly facts: EntryFacts; readonly detail: string },
+): void {
+  const known = charges.get(facts);
+  const hasPlace = known !== undefined || charges.of(facts.entry.member).size < REFUSED_MAX;
+  if (!hasPlace || leaver.causeOf(facts.storeSeq) !== undefined) return;
+  const attempts = (known?.attempts ?? 0) + 1;
+  const isLast = attempts >= term.settings.attemptsMax || known?.condemned === true;
+  term.counters.refusedByMember++;
+  charges.record({ kind: 'charge', facts, attempts, isLast, reason: 'refused', detail });
+  if (isLast) bury(term, leaver, facts);
+  else if (attempts === 1) void lookAtRefused(term, charges, leaver, facts);
+}
+
+function bury(term: Term, leaver: Leaver, facts: EntryFacts): void {
   const desk = term.desks.get(facts.entry.member);
   if (desk !== undefined) term.tell(desk, { kind: 'condemn', facts });
+  else if (leaver.causeOf(facts.storeSeq) === undefined)
+    leaver.leave({ facts, cause: 'dead-letter', copySeq: undefined });
 }

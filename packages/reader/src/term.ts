@@ -119,7 +119,7 @@ export class ReaderTerm implements Term {
       this.#reconciler.hearOfRemoved(...of),
     );
     const { leaver, late, recaller } = this;
-    this.listener = new Listener(this, { leaver, late, recaller });
+    this.listener = new Listener(this, { leaver, late, recaller, charges: this.charges });
     this.modes = o.modes;
     this.attacher = new Attacher(this, {
       modes: o.modes,
@@ -337,7 +337,8 @@ export class ReaderTerm implements Term {
         break;
       case 'charge':
         this.charges.record(d);
-        if (d.attempts === 1 && !d.isLast) void lookAtRefused(this, this.charges, d.facts);
+        if (d.attempts === 1 && !d.isLast)
+          void lookAtRefused(this, this.charges, this.leaver, d.facts);
         break;
       case 'acquit':
         this.charges.forget(desk.member, d.entryId);

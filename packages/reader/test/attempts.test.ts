@@ -470,23 +470,44 @@ test('a late refusal that is sent again and again counts once', async () => {
   expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
 });
 
-test('refusals that come when their member counts as gone are charged, each copy once', async () => {
+/** Bob pulls, and says nothing until all is taken back. Answers what he had. */
+async function pullAndGo(): Promise<ReturnType<World['handOver']['of']>> {
+  await w.attach(bob, 5_000);
+  const copies = w.handOver.of(bob);
+  await w.time.advance(70_000);
+  expect(ids(bob)).toEqual([]);
+  return copies;
+}
+
+async function refuseAll(copies: ReturnType<World['handOver']['of']>): Promise<void> {
+  for (const c of copies) w.handOver.ack(c, { payload: 'term', detail: 'slowly' });
+  await w.time.advance(5_000);
+}
+
+test('refusals that come when their member counts as gone are charged, and end in a dead letter without it', async () => {
   await start({ attemptsMax: 2, windowEntries: 1 });
   const [bad, good] = [w.post(bob), w.post(bob)];
-  for (let attempts = 1; attempts <= 2; attempts++) {
-    await w.attach(bob, 5_000);
-    const [copy] = w.handOver.of(bob);
-    expect(copy?.entryId).toBe(bad.entryId);
-    await w.time.advance(70_000);
-    expect(ids(bob)).toEqual([]);
-    for (const c of [copy, copy]) if (c) w.handOver.ack(c, { payload: 'term', detail: 'slowly' });
-    await w.time.advance(5_000);
-    expect(w.charges.rows.get(bob)).toMatchObject([{ attempts }]);
-  }
-  await w.attach(bob, 5_000);
-  await w.time.advance(1_000);
+  const first = await pullAndGo();
+  await refuseAll([...first, ...first]);
+  expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
+  await refuseAll(await pullAndGo());
   expect(w.dead.of(bob)).toMatchObject([{ entry: bad, charge: { detail: 'slowly' } }]);
+  await w.attach(bob, 5_000);
   expect(ids(bob)).toEqual([good.entryId]);
+});
+
+test('absences cost nothing by that: one refusal of all copies that it has had is one attempt', async () => {
+  await start({ attemptsMax: 3 });
+  w.post(bob);
+  await refuseAll([...(await pullAndGo()), ...(await pullAndGo()), ...(await pullAndGo())]);
+  expect(w.charges.rows.get(bob)).toMatchObject([{ attempts: 1 }]);
+  expect(w.dead.of(bob)).toEqual([]);
+});
+
+test('what is no frame is a dead letter after such a refusal too', async () => {
+  w.post(bob).body[0] = 0xff;
+  await refuseAll(await pullAndGo());
+  expect(w.dead.of(bob)).toMatchObject([{ charge: { reason: 'malformed', attempts: 1 } }]);
 });
 
 test.each([
