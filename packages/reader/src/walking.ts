@@ -192,8 +192,9 @@ export function stateOf(term: Term, e: EntryFacts): EntryState {
   const desk = term.desks.get(e.entry.member);
   const held = desk?.state.held.get(e.storeSeq);
   const charge = term.charges.get(e);
-  // A member that is away has no machine.
-  const cause = held?.state === 'leaving' ? held.cause : term.leaver.causeOf(e.storeSeq);
+  // A member that is away has no machine, and that does not know of a confirm which came too late for a letter.
+  const cause =
+    term.leaver.causeOf(e.storeSeq) ?? (held?.state === 'leaving' ? held.cause : undefined);
   if (cause === 'confirmed') return { kind: 'confirmed' };
   if (cause !== undefined && cause !== 'dead-letter') return { kind: 'disposing', reason: cause };
   if (charge?.condemned === true || cause === 'dead-letter')

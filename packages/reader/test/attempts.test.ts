@@ -525,3 +525,16 @@ test.each([
   expect([ids(bob), w.store.of(bob), w.charges.rows.size]).toEqual([[], [], 0]);
   expect(counters().confirmed).toBe(1);
 });
+
+test('one that comes behind the letter changes nothing, also while the entry waits for the cursor', async () => {
+  await start({ attemptsMax: 1 });
+  w.mayLeave = () => false;
+  w.post(bob);
+  await w.attach(bob);
+  const copies = w.handOver.of(bob);
+  await refuseAll(copies);
+  for (const c of copies) w.handOver.ack(c);
+  const asked = w.reader.explain(bob, () => true);
+  await w.time.advance(100);
+  expect(await asked).toMatchObject({ value: { state: { kind: 'dead-lettered' } } });
+});
