@@ -1,7 +1,6 @@
-import { type CheckpointStatus, causeOf, type Refused, type TimerSubject } from '@plane3/protocol';
+import { causeOf, type Refused, type TimerSubject } from '@plane3/protocol';
 import { decide, mayHaveFired, OVERDUE_MS } from './decide.ts';
 import type {
-  Armed,
   ArmedSeen,
   ArmOrder,
   CheckpointSeen,
@@ -12,7 +11,7 @@ import type {
   Refusal,
   ReviewedTimer,
 } from './model.ts';
-import { armingId, nameOf } from './model.ts';
+import { armingId, awaitedBy, nameOf } from './model.ts';
 import type { ArmRefusal, Clock, Session } from './ports.ts';
 
 /** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one, and so may a repair. */
@@ -220,11 +219,6 @@ function notArmed({ reason, detail }: Refused<ArmRefusal>): Settled {
     ...(isUnavailable ? { isUnavailable } : {}),
   };
 }
-
-const awaitedBy = (status: Readonly<CheckpointStatus>): Armed => ({
-  generation: status.deadlineGeneration,
-  deadlineMs: status.deadline,
-});
 
 const isWaiting = (c: CheckpointSeen): c is Extract<CheckpointSeen, { kind: 'status' }> =>
   c.kind === 'status' && c.status.state === 'waiting';

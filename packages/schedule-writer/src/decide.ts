@@ -1,5 +1,6 @@
 import { type CheckpointStatus, isId, isUid, type TimerSubject } from '@plane3/protocol';
-import type { Armed, ArmedSeen, ArmOrder, DecideInput, Decision, ReviewedTimer } from './model.ts';
+import type { ArmedSeen, ArmOrder, DecideInput, Decision, ReviewedTimer } from './model.ts';
+import { awaitedBy, isFor } from './model.ts';
 
 /**
  * Between our clock and the broker's at most this is assumed. Further before its deadline a timer
@@ -68,18 +69,19 @@ function decideCurrent(
     return { kind: 'refuse', reason: 'deadline-beyond-limit', detail: String(deadlineMs) };
   // No fire of it would be known as one.
   if (status.deadlineGeneration < 1) return { kind: 'settled', disarmSeq: seqOf(armed) };
+  const awaited = awaitedBy(status);
   if (armed.kind === 'schedule') {
     // The checkpoint of a request was read before. That of a review is the truth: if it is behind
     // what is armed, it was taken back, by a restored backup.
     if (judged.kind === 'request' && armed.armed.generation > status.deadlineGeneration)
       return { kind: 'stale' };
-    const isSame = isFor(armed.armed, status);
+    const isSame = isFor(armed.armed, awaited);
     // Written once more a stuck one fires; the compare-and-set keeps it from firing twice.
     const isStuck = judged.kind === 'review' && deadlineMs < nowMs - OVERDUE_MS;
     if (isSame && !isStuck) return { kind: 'already-armed' };
   }
   if (fired.kind === 'unknown') return outage(`stored fire unknown: ${fired.cause}`);
-  if (fired.kind === 'fired' && isFor(fired, status) && !isPassedOver(judged, fired.seq))
+  if (fired.kind === 'fired' && isFor(fired, awaited) && !isPassedOver(judged, fired.seq))
     return { kind: 'already-fired', fireSeq: fired.seq };
   const order: ArmOrder = {
     timer: judged.timer,
@@ -94,9 +96,6 @@ function decideCurrent(
   };
   return { kind: deadlineMs <= nowMs ? 'fire-now' : 'arm', order };
 }
-
-const isFor = (a: Armed, status: Readonly<CheckpointStatus>): boolean =>
-  a.generation === status.deadlineGeneration && a.deadlineMs === status.deadline;
 
 /** A run settles its checkpoint before it acknowledges a fire: one that still waits has not heard it. */
 const isPassedOver = (judged: DecideInput['judged'], fireSeq: number): boolean =>

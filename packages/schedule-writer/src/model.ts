@@ -102,6 +102,14 @@ export interface Armed {
   readonly deadlineMs: number;
 }
 
+export const awaitedBy = (status: Readonly<CheckpointStatus>): Armed => ({
+  generation: status.deadlineGeneration,
+  deadlineMs: status.deadline,
+});
+
+export const isFor = (a: Armed, awaited: Armed): boolean =>
+  a.generation === awaited.generation && a.deadlineMs === awaited.deadlineMs;
+
 /** An armed schedule is self-contained: nothing else is needed to fire it, or to read the fire. */
 export interface ArmedBody {
   readonly v: 1;

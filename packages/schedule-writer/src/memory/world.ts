@@ -15,7 +15,7 @@ import type {
   FiredSeen,
   RequestFacts,
 } from '../model.ts';
-import { armingId } from '../model.ts';
+import { armingId, isFor } from '../model.ts';
 import type {
   ArmRefusal,
   Checkpoints,
@@ -332,11 +332,8 @@ export class MemoryWorld implements Sessions {
         if (this.#fault('lastFire') !== undefined) return { kind: 'unknown', cause: 'planted' };
         const subject = timerSubject(this.prefix, { ...timer, verb: 'fire' });
         const all = this.fires.filter((f) => f.subject === subject);
-        const current = all.findLast((f) => f.generation >= (awaited?.generation ?? 0));
-        const isAwaited =
-          current?.generation === awaited?.generation &&
-          current?.deadlineMs === awaited?.deadlineMs;
-        const last = isAwaited ? current : all.at(-1);
+        const current = awaited && all.findLast((f) => f.generation >= awaited.generation);
+        const last = awaited && current && isFor(current, awaited) ? current : all.at(-1);
         if (last === undefined) return { kind: 'none' };
         const { seq, generation, deadlineMs } = last;
         return { kind: 'fired', seq, generation, deadlineMs };

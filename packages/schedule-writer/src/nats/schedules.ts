@@ -17,7 +17,14 @@ import {
   type TimerSubject,
   timerSubject,
 } from '@plane3/protocol';
-import { type Armed, type ArmedSeen, type ArmOrder, armingId, type FiredSeen } from '../model.ts';
+import {
+  type Armed,
+  type ArmedSeen,
+  type ArmOrder,
+  armingId,
+  type FiredSeen,
+  isFor,
+} from '../model.ts';
 import type { ArmRefusal, Schedules } from '../ports.ts';
 import { at, isDate, readArmed, SCHEDULE, TARGET } from './armed-message.ts';
 import { ledDurable } from './led-durable.ts';
@@ -70,18 +77,17 @@ export class NatsSchedules implements Schedules {
   /** The last fire of `awaited` below that sequence. None is stored before its deadline. */
   async #hiddenFire(
     timer: TimerSubject,
-    { generation, deadlineMs }: Armed,
+    awaited: Armed,
     belowSeq: number,
   ): Promise<FiredSeen | undefined> {
     const subject = this.#subject(timer, 'fire');
     let found: FiredSeen | undefined;
-    let next = await this.#api.firstSince(this.#stream, deadlineMs, subject);
+    let next = await this.#api.firstSince(this.#stream, awaited.deadlineMs, subject);
     for (let n = 0; n < HIDDEN_READS_MAX; n++) {
       if (next.kind !== 'done') return { kind: 'unknown', cause: causeOf(next) };
       if (next.value === undefined || next.value.seq >= belowSeq) break;
       const seen = this.#firedBy(timer, next.value);
-      if (seen.kind === 'fired' && seen.generation === generation && seen.deadlineMs === deadlineMs)
-        found = seen;
+      if (seen.kind === 'fired' && isFor(seen, awaited)) found = seen;
       next = await this.#api.nextOf(this.#stream, subject, next.value.seq + 1);
     }
     return found;
