@@ -242,7 +242,7 @@ export const MUTANTS = [
   ...of('schedule-writer', 'decide.ts', [
     ['a settled checkpoint is armed', "status.state !== 'waiting'", 'false'],
     ['an older generation is armed', 'generation < status.deadlineGeneration', 'false'],
-    ['a timer fires again', "fired.kind === 'fired' && isFor(fired, status)", 'false'],
+    ['a timer fires again', "fired.kind === 'fired' && isFor(fired, awaited)", 'false'],
     ['the fire at which a durable stands is waited for', 'fireSeq <= (', 'fireSeq < ('],
   ]),
   ...of('reader', 'nats/end-guard.ts', [
