@@ -24,10 +24,11 @@ export default defineConfig({
   test: {
     include: [`packages/${mutant.pkg}/test/**/*.test.ts`],
     exclude: ['**/*.{broker,crash,e2e}.test.ts'],
+    fsModuleCache: false, // it goes by the source on the disk, and would answer for the plugin
     pool: 'threads',
     isolate: false,
     testTimeout: 60_000,
     bail: 1,
-    reporters: ['json'],
+    reporters: [['json', { stdout: true }]],
   },
 });
