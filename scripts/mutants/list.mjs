@@ -57,7 +57,12 @@ export const MUTANTS = [
       'Math.min(s.oldestSinceMs, sinceMs)',
       's.oldestSinceMs',
     ],
+  ]),
+  ...of('reader', 'attempts.ts', [
     ['silence costs an attempt', ' || h.refusedLate === undefined', ''],
+  ]),
+  ...of('reader', 'late-acks.ts', [
+    ['one member takes the places of all', 'room / (all.length - i)', 'i === 0 ? 0 : room'],
   ]),
   ...of('reader', 'issuing.ts', [
     ['a refused repeat of a direct copy is waited for', 'hasId && ', ''],

@@ -1,13 +1,7 @@
 import { done, type LifecycleKey, type Outcome } from '@plane3/protocol';
 import type { AckSeen } from './confirmation.ts';
-import {
-  answerOf,
-  type Desk,
-  eachUntilFailure,
-  type LateAcks,
-  MEMBERS_AT_ONCE,
-  type Term,
-} from './desk.ts';
+import { answerOf, type Desk, eachUntilFailure, MEMBERS_AT_ONCE, type Term } from './desk.ts';
+import type { LateAcks } from './late-acks.ts';
 import type { Leaver } from './leaving.ts';
 import type { Listener } from './listening.ts';
 import type { Marker } from './marking.ts';

@@ -1,7 +1,5 @@
-import { chargeRefusal } from './attempts.ts';
 import type { Decision, HandedOver, MemberState } from './model.ts';
 import { copyTtlMs } from './settings.ts';
-import { release, takenBack } from './window.ts';
 
 /** Copies that stay unanswered for long are taken back, for new ones. Part of the machine. */
 
@@ -37,25 +35,4 @@ export function aged(s: MemberState, storeSeqs: readonly number[], nowMs: number
 export function givenBack(s: MemberState, copySeq: number): void {
   const h = s.held.get(s.byCopy.get(copySeq) ?? 0);
   if (h?.state === 'handed-over' && h.firstMs !== undefined) backdate(s, h, h.firstMs);
-}
-
-/** Not charged yet: the member may have the newer copy in hand, and its answer to that one decides. */
-export function refusedLate(s: MemberState, storeSeq: number, detail: string): void {
-  const h = s.held.get(storeSeq);
-  if (h?.state === 'handed-over') s.held.set(storeSeq, { ...h, refusedLate: detail });
-}
-
-export function expired(
-  s: MemberState,
-  storeSeqs: readonly number[],
-  nowMs: number,
-  out: Decision[],
-): void {
-  for (const storeSeq of storeSeqs) {
-    const h = s.held.get(storeSeq);
-    if (h?.state !== 'handed-over' || h.refusedLate === undefined) continue;
-    release(s, h);
-    chargeRefusal(s, h, h.refusedLate, nowMs, out);
-  }
-  takenBack(s, storeSeqs);
 }

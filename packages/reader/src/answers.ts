@@ -20,7 +20,7 @@ export function published(
 ): void {
   const h = s.held.get(e.storeSeq);
   if (h?.state !== 'issuing') return;
-  const { facts, bytes, handOver } = h;
+  const { facts, bytes, handOver, refusedLate } = h;
   release(s, h);
   if (s.retryAtMs === undefined) s.retries = 0;
   if (h.confirmed) {
@@ -29,7 +29,7 @@ export function published(
   }
   const early = s.early.get(e.copySeq);
   s.early.delete(e.copySeq);
-  hold(s, {
+  const copy: HandedOver = {
     state: 'handed-over',
     facts,
     bytes,
@@ -38,7 +38,8 @@ export function published(
     sinceMs: e.nowMs,
     storedNs: e.storedNs,
     claim: undefined,
-  });
+  };
+  hold(s, refusedLate === undefined ? copy : { ...copy, refusedLate });
   if (early !== undefined)
     acked(s, { kind: 'ack', copySeq: e.copySeq, nowMs: e.nowMs, ...early }, out);
   if (s.issuing === 0) flushEarly(s, out);
@@ -132,7 +133,7 @@ function settle(
   }
   const { copySeq, facts, handOver } = h;
   out.push({ kind: 'remove-refused', copySeq, facts, storedNs, handOver });
-  chargeRefusal(s, h, said.detail ?? '', nowMs, out);
+  chargeRefusal(s, h, { detail: said.detail ?? '', copySeq }, nowMs, out);
 }
 
 const saidOf = ({ storedNs, meaning, detail }: AckSaid): AckSaid => ({

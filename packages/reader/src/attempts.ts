@@ -2,13 +2,14 @@ import { passOver, restart, unqueue } from './backlog.ts';
 import type {
   Decision,
   EntryFacts,
+  Event,
   FailureReason,
   HandedOver,
   Limits,
   MemberState,
 } from './model.ts';
 import { isOfOlderEntry } from './stored-since.ts';
-import { isPassing, leave } from './window.ts';
+import { isPassing, leave, release } from './window.ts';
 
 /**
  * An entry's own failures. Each is charged to it, waits longer than the last, and at `attemptsMax`
@@ -52,17 +53,50 @@ export function charge(
   if (storeSeq < s.cursor) wait(s, storeSeq, dueMs, 'refused'); // else the pass comes to it by itself
 }
 
-/** Its copy has left the window already. */
+/** No copy of the entry is in the window any more. */
 export function chargeRefusal(
   s: MemberState,
-  { facts, copySeq, handOver }: HandedOver,
-  detail: string,
+  { facts, handOver }: Pick<HandedOver, 'facts' | 'handOver'>,
+  said: { readonly detail: string; readonly copySeq?: number },
   nowMs: number,
   out: Decision[],
 ): void {
   s.held.delete(facts.storeSeq);
   out.push({ kind: 'count', what: 'refused-by-member' });
-  charge(s, facts, { reason: 'refused', detail, copySeq }, handOver, nowMs, out);
+  charge(s, facts, { reason: 'refused', ...said }, handOver, nowMs, out);
+}
+
+/**
+ * Of a copy that had been taken back. It counts, or a slow member would meet the same entry for ever. Not yet
+ * where a newer copy is out: the member may have that in hand, and its answer to that one decides.
+ */
+export function refusedLate(
+  s: MemberState,
+  e: Extract<Event, { kind: 'refused-late' }>,
+  out: Decision[],
+): void {
+  const { storeSeq, entryId } = e.facts;
+  const h = s.held.get(storeSeq);
+  if (h === undefined) {
+    if (hasNoPlace(s) && !s.charges.has(entryId)) return;
+    restart(s, storeSeq); // it may be queued, or passed over for another reason
+    chargeRefusal(s, e, { detail: e.detail }, e.nowMs, out);
+  } else if (h.state !== 'leaving') s.held.set(storeSeq, { ...h, refusedLate: e.detail });
+}
+
+/** These copies are gone unanswered, so what was said of earlier ones stands. */
+export function chargeRefusedLate(
+  s: MemberState,
+  storeSeqs: readonly number[],
+  nowMs: number,
+  out: Decision[],
+): void {
+  for (const storeSeq of storeSeqs) {
+    const h = s.held.get(storeSeq);
+    if (h?.state !== 'handed-over' || h.refusedLate === undefined) continue;
+    release(s, h);
+    chargeRefusal(s, h, { detail: h.refusedLate, copySeq: h.copySeq }, nowMs, out);
+  }
 }
 
 /** So many wait for their next try that no other is tried: its failure could not be written down. */

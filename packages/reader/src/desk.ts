@@ -9,7 +9,6 @@ import {
 import type { Counters } from './counters.ts';
 import type { EntryFacts, Event, Judge, LeaveCause, MemberState } from './model.ts';
 import type { Charge, ReaderPorts, StoredCopy, StoreRefusal } from './ports.ts';
-import { SeqsBy } from './seqs-by.ts';
 import type { ReaderSettings } from './settings.ts';
 
 /** One attached or lingering member: its machine and what the runtime keeps beside it. */
@@ -250,85 +249,4 @@ export async function eachUntilFailure<T, R extends string>(
     if (o.kind !== 'done') failed ??= o;
   });
   return failed ?? (term.ended ? unknown('the term has ended') : done(undefined));
-}
-
-export interface LateCopy {
-  readonly facts: EntryFacts;
-  readonly storedNs: string;
-  readonly handOver: number;
-  /** A copy is refused once. It may still be confirmed, as by another process that has it too. */
-  isRefused?: boolean;
-}
-
-/** Copies that were taken back or refused, for acks that come late: bounded in time and number. */
-export class LateAcks {
-  readonly #byCopy = new Map<number, LateCopy & { readonly untilMs: number }>();
-  readonly #copySeqs = new SeqsBy<LifecycleKey>();
-  readonly #ofEntry = new SeqsBy<number>();
-  readonly #maxEntries: number;
-  readonly #forMs: number;
-
-  constructor(maxEntries: number, forMs: number) {
-    this.#maxEntries = maxEntries;
-    this.#forMs = forMs;
-  }
-
-  remember(copySeq: number, copy: LateCopy, nowMs: number): void {
-    const { facts, storedNs, handOver, isRefused = false } = copy;
-    this.delete(copySeq); // a stream that lost its end gives a sequence anew
-    this.#byCopy.set(copySeq, {
-      facts,
-      storedNs,
-      handOver,
-      isRefused,
-      untilMs: nowMs + this.#forMs,
-    });
-    this.#copySeqs.add(facts.entry.member, copySeq);
-    this.#ofEntry.add(facts.storeSeq, copySeq);
-    this.forget(nowMs);
-  }
-
-  get(copySeq: number): LateCopy | undefined {
-    return this.#byCopy.get(copySeq);
-  }
-
-  /** How often the member's entries were handed over, by store sequence. */
-  handOversOf(member: LifecycleKey): ReadonlyMap<number, number> {
-    const counts = new Map<number, number>();
-    for (const copySeq of this.#copySeqs.of(member)) {
-      const c = this.#byCopy.get(copySeq);
-      if (c === undefined) continue;
-      const { storeSeq } = c.facts;
-      counts.set(storeSeq, Math.max(counts.get(storeSeq) ?? 0, c.handOver));
-    }
-    return counts;
-  }
-
-  delete(copySeq: number): void {
-    const facts = this.#byCopy.get(copySeq)?.facts;
-    if (facts === undefined) return;
-    this.#byCopy.delete(copySeq);
-    this.#copySeqs.delete(facts.entry.member, copySeq);
-    this.#ofEntry.delete(facts.storeSeq, copySeq);
-  }
-
-  /** One refusal may name every copy that a client has had of the entry, as ours does. */
-  refuseAll(storeSeq: number): void {
-    for (const copySeq of this.#ofEntry.of(storeSeq)) {
-      const copy = this.#byCopy.get(copySeq);
-      if (copy !== undefined) copy.isRefused = true;
-    }
-  }
-
-  /** The entry is out of the store: an ack would have it leave, and be counted, once more. */
-  left(storeSeq: number): void {
-    for (const copySeq of this.#ofEntry.of(storeSeq)) this.delete(copySeq);
-  }
-
-  forget(nowMs: number): void {
-    for (const [copySeq, c] of this.#byCopy) {
-      if (c.untilMs > nowMs && this.#byCopy.size <= this.#maxEntries) return;
-      this.delete(copySeq);
-    }
-  }
 }

@@ -1,13 +1,12 @@
 import type { LifecycleKey } from '@plane3/protocol';
-import type { Charges } from './charges.ts';
 import { type AckSeen, meaningOf } from './confirmation.ts';
 import { add } from './counters.ts';
-import { type Desk, type LateAcks, pause, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
+import { type Desk, pause, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
+import type { LateAcks } from './late-acks.ts';
 import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
 import type { Recaller } from './recalling.ts';
-import { chargeWhileGone } from './reckoning.ts';
 
 /** Acks that came before the copies of an earlier daemon were adopted. */
 const ACKS_BEFORE_READY_MAX = 65_536;
@@ -18,7 +17,7 @@ export class Listener {
   readonly #leaver: Leaver;
   readonly #late: LateAcks;
   readonly #recaller: Recaller;
-  readonly #charges: Charges;
+  readonly #deskOf: (member: LifecycleKey) => Desk;
   #before: AckSeen[] | undefined = [];
   #keptBefore: (() => void)[] = [];
 
@@ -28,14 +27,15 @@ export class Listener {
       readonly leaver: Leaver;
       readonly late: LateAcks;
       readonly recaller: Recaller;
-      readonly charges: Charges;
+      /** Makes one where there is none. */
+      readonly deskOf: (member: LifecycleKey) => Desk;
     },
   ) {
     this.#term = term;
     this.#leaver = parts.leaver;
     this.#late = parts.late;
     this.#recaller = parts.recaller;
-    this.#charges = parts.charges;
+    this.#deskOf = parts.deskOf;
   }
 
   /**
@@ -131,23 +131,20 @@ export class Listener {
       add(this.#term.counters.acksIgnored, 'another-copy');
       return;
     }
-    const desk = this.#term.desks.get(member);
+    const { facts, handOver } = copy;
+    const nowMs = this.#term.nowMs();
     if (meaningOf(ack) === 'refuse') {
-      if (copy.isRefused) return;
-      copy.isRefused = true;
-      const [{ storeSeq }, detail] = [copy.facts, ack.detail ?? ''];
-      if (desk !== undefined) this.#term.tell(desk, { kind: 'refused-late', storeSeq, detail });
-      else {
-        this.#late.refuseAll(storeSeq);
-        chargeWhileGone(this.#term, this.#charges, this.#leaver, { facts: copy.facts, detail });
-      }
+      if (copy.isRefused || this.#leaver.causeOf(facts.storeSeq) !== undefined) return;
+      this.#late.refuseAll(facts.storeSeq);
+      const said = { facts, handOver, detail: ack.detail ?? '', nowMs };
+      this.#term.tell(this.#deskOf(member), { kind: 'refused-late', ...said });
       return;
     }
     this.#late.delete(ack.seq);
     this.#term.counters.pulledBefore++;
-    if (desk !== undefined)
-      this.#term.tell(desk, { kind: 'late', facts: copy.facts, nowMs: this.#term.nowMs() });
-    else this.#leaver.leave({ facts: copy.facts, cause: 'confirmed', copySeq: undefined });
+    const desk = this.#term.desks.get(member);
+    if (desk !== undefined) this.#term.tell(desk, { kind: 'late', facts, nowMs });
+    else this.#leaver.leave({ facts, cause: 'confirmed', copySeq: undefined });
   }
 
   /** The stored time of an acked copy, asked for until it is known or the copy is let go. */

@@ -1,7 +1,15 @@
 import { type LifecycleKey, SeqMap } from '@plane3/protocol';
-import { aged, expired, givenBack, recallOld, refusedLate } from './ageing.ts';
+import { aged, givenBack, recallOld } from './ageing.ts';
 import { acked, burnt, late, learnt, leaving, left, notPublished, published } from './answers.ts';
-import { condemn, makeRoomAmongRefused, mayTry, released, wakeAtMs } from './attempts.ts';
+import {
+  chargeRefusedLate,
+  condemn,
+  makeRoomAmongRefused,
+  mayTry,
+  refusedLate,
+  released,
+  wakeAtMs,
+} from './attempts.ts';
 import {
   dequeue,
   dropReadAhead,
@@ -185,7 +193,8 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       late(s, e.facts, out);
       return;
     case 'refused-late':
-      refusedLate(s, e.storeSeq, e.detail);
+      lingerIfAbsent(s, e.nowMs);
+      refusedLate(s, e, out);
       return;
     case 'leaving':
       leaving(s, e.facts, e.cause);
@@ -209,10 +218,8 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       s.holds--;
       return;
     case 'taken-back':
+      chargeRefusedLate(s, e.storeSeqs, e.nowMs, out);
       takenBack(s, e.storeSeqs);
-      return;
-    case 'expired':
-      expired(s, e.storeSeqs, e.nowMs, out);
       return;
     case 'aged':
       aged(s, e.storeSeqs, e.nowMs);
@@ -259,11 +266,15 @@ function working(s: MemberState, e: Extract<Event, { kind: 'working' }>, out: De
   if (!s.detaching) attach(s, e.nowMs, e.nowMs + s.limits.copyAgeMs);
 }
 
+/** A machine that was made for a member which is not there ends with the grace. */
+function lingerIfAbsent(s: MemberState, nowMs: number): void {
+  if (s.attachment !== 'absent') return;
+  s.attachment = 'lingering';
+  s.lingerUntilMs = nowMs + s.limits.detachGraceMs;
+}
+
 function adopt(s: MemberState, e: Extract<Event, { kind: 'adopt' }>): void {
-  if (s.attachment === 'absent') {
-    s.attachment = 'lingering';
-    s.lingerUntilMs = e.nowMs + s.limits.detachGraceMs;
-  }
+  lingerIfAbsent(s, e.nowMs);
   for (const c of e.copies) {
     const { facts, bytes, handOver, copySeq, storedNs } = c;
     // The stream lets it go by that age, not by when this daemon found it.

@@ -46,6 +46,8 @@ interface HeldBase {
   readonly bytes: number;
   /** How often this entry was handed over, this time included; 1 is the first. */
   readonly handOver: number;
+  /** Why its member has refused an earlier copy meanwhile. That is charged if this one is taken back unanswered. */
+  readonly refusedLate?: string;
 }
 
 /** The publish is not answered yet: the copy may lie in the hand-over stream or not. */
@@ -85,8 +87,6 @@ export interface HandedOver extends HeldBase {
   readonly storedNs: string | undefined;
   /** What an ack said the timestamp is, while it is being learnt. */
   readonly claim: AckSaid | undefined;
-  /** Why its member has refused an earlier copy meanwhile. That is charged if this one expires unanswered. */
-  readonly refusedLate?: string;
 }
 
 /** Confirmed or to be disposed of, and still in the store until it may leave it. */
@@ -301,7 +301,13 @@ export type Event =
   /** A copy that was taken back was confirmed all the same. */
   | { readonly kind: 'late'; readonly facts: EntryFacts; readonly nowMs: number }
   /** Or refused. */
-  | { readonly kind: 'refused-late'; readonly storeSeq: number; readonly detail: string }
+  | {
+      readonly kind: 'refused-late';
+      readonly facts: EntryFacts;
+      readonly handOver: number;
+      readonly detail: string;
+      readonly nowMs: number;
+    }
   /** On its way out of the store already, by a decision of before this machine. */
   | { readonly kind: 'leaving'; readonly facts: EntryFacts; readonly cause: LeaveCause }
   /** No further try can end otherwise. What the member has in hand is left to it. */
@@ -313,12 +319,8 @@ export type Event =
   | { readonly kind: 'left'; readonly storeSeq: number; readonly entryId: string }
   | { readonly kind: 'hold' }
   | { readonly kind: 'resume' }
-  /** These copies are proved gone from the hand-over stream; `expired`: for their age. */
-  | {
-      readonly kind: 'taken-back' | 'expired';
-      readonly storeSeqs: readonly number[];
-      readonly nowMs: number;
-    }
+  /** These copies are proved gone from the hand-over stream. */
+  | { readonly kind: 'taken-back'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
   /** Their renewal has failed: they may be gone, so they count as old. */
   | { readonly kind: 'aged'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
   /** Rights or memberships changed. `isRoutine`: nobody has said so. */

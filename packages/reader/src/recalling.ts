@@ -3,13 +3,13 @@ import { add } from './counters.ts';
 import {
   allResolved,
   type Desk,
-  type LateAcks,
   orWithoutStream,
   readCopyOf,
   type Term,
   untilAnswered,
 } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
+import type { LateAcks } from './late-acks.ts';
 import type { EntryFacts, HandedOver } from './model.ts';
 import type { Strays } from './strays.ts';
 
@@ -175,7 +175,7 @@ export class Recaller {
       if (storedNs !== undefined && desk.state.byCopy.has(copySeq))
         this.#late.remember(copySeq, { facts, storedNs, handOver }, nowMs);
     }
-    term.tell(desk, { kind: cause === 'expired' ? cause : 'taken-back', storeSeqs, nowMs });
+    term.tell(desk, { kind: 'taken-back', storeSeqs, nowMs });
     add(term.counters.takenBack, cause, targets.length);
     desk.recallOwed = false;
     return done(targets.length);

@@ -4,7 +4,6 @@ import type { Term } from './desk.ts';
 import type { Leaver } from './leaving.ts';
 import type { EntryFacts } from './model.ts';
 import { readEntry } from './reading.ts';
-import { REFUSED_MAX } from './settings.ts';
 import { isOfOlderEntry } from './stored-since.ts';
 import { walk } from './walking.ts';
 import { factsOf } from './window.ts';
@@ -58,24 +57,6 @@ export async function lookAtRefused(
   if (read.kind !== 'done' || read.value === undefined || isFrame(read.value.body)) return;
   await charges.condemn(facts, 'malformed');
   bury(term, leaver, facts);
-}
-
-/** Of a member without a machine; the next one finds it. Else a slow refuser would meet this entry first for ever. */
-export function chargeWhileGone(
-  term: Term,
-  charges: Charges,
-  leaver: Leaver,
-  { facts, detail }: { readonly facts: EntryFacts; readonly detail: string },
-): void {
-  const known = charges.get(facts);
-  const hasPlace = known !== undefined || charges.of(facts.entry.member).size < REFUSED_MAX;
-  if (!hasPlace || leaver.causeOf(facts.storeSeq) !== undefined) return;
-  const attempts = (known?.attempts ?? 0) + 1;
-  const isLast = attempts >= term.settings.attemptsMax || known?.condemned === true;
-  term.counters.refusedByMember++;
-  charges.record({ kind: 'charge', facts, attempts, isLast, reason: 'refused', detail });
-  if (isLast) bury(term, leaver, facts);
-  else if (attempts === 1) void lookAtRefused(term, charges, leaver, facts);
 }
 
 function bury(term: Term, leaver: Leaver, facts: EntryFacts): void {

@@ -8,6 +8,11 @@ export class SeqsBy<Key> {
     return this.#seqs.get(key) ?? [];
   }
 
+  /** Each key's, the oldest first. None is empty. */
+  sets(): Iterable<SeqSet> {
+    return this.#seqs.values();
+  }
+
   add(key: Key, seq: number): void {
     const of = this.#seqs.get(key) ?? new SeqSet();
     if (of.size === 0) this.#seqs.set(key, of);

@@ -80,7 +80,7 @@ const READER_DEFAULTS: ReaderSettings = {
   turnEntries: 16,
   retractWaitMs: 10_000,
   disposeWaitMs: 5_000,
-  lateAckMs: 3_600_000,
+  lateAckMs: 86_400_000,
   lateAcksMax: 65_536,
   stopMs: 900,
 };
@@ -113,7 +113,7 @@ const QUEUE_WINDOWS = 2;
 /** What waits to leave the store takes room too. */
 const LEAVING_WINDOWS = 3;
 /** The row of a member's failures stays below half a MiB with so many. */
-export const REFUSED_MAX = 1_024;
+const REFUSED_MAX = 1_024;
 
 /** A copy is renewed so many sweeps before its end: one may come late. */
 const SWEEPS_AHEAD = 2;

@@ -6,11 +6,12 @@ import { Charges } from './charges.ts';
 import type { AckSeen } from './confirmation.ts';
 import { add, type Counters, count } from './counters.ts';
 import { CrashWatch } from './crashes.ts';
-import { type Desk, LateAcks, newDesk, type ReaderEvent, type Term } from './desk.ts';
+import { type Desk, newDesk, type ReaderEvent, type Term } from './desk.ts';
 import type { ModalHandOver } from './direct/modal.ts';
 import { isDirectCopy } from './direct/tokens.ts';
 import { DurableKeeper } from './durables.ts';
 import { Issuer } from './issuing.ts';
+import { LateAcks } from './late-acks.ts';
 import { Layouts } from './layouts.ts';
 import { Leaver } from './leaving.ts';
 import { Listener } from './listening.ts';
@@ -119,13 +120,13 @@ export class ReaderTerm implements Term {
       this.#reconciler.hearOfRemoved(...of),
     );
     const { leaver, late, recaller } = this;
-    this.listener = new Listener(this, { leaver, late, recaller, charges: this.charges });
+    this.listener = new Listener(this, { leaver, late, recaller, deskOf: this.#deskOf });
     this.modes = o.modes;
     this.attacher = new Attacher(this, {
       modes: o.modes,
       recaller: this.recaller,
       direct: o.ports.direct,
-      deskOf: (member) => this.#deskOf(member),
+      deskOf: this.#deskOf,
       forget: (desk) => this.#detach(desk),
       ensureDurable: (member) => void this.keeper.ensure(member),
       unheard: (member) => this.keeper.unheard(member),
@@ -183,8 +184,7 @@ export class ReaderTerm implements Term {
     const marked = await this.#marker.load();
     if (marked.kind !== 'done') return marked;
     const { leaver, recaller, late, listener } = this;
-    const deskOf = (member: LifecycleKey): Desk => this.#deskOf(member);
-    const parts = { leaver, recaller, late, listener, marker: this.#marker, deskOf };
+    const parts = { leaver, recaller, late, listener, marker: this.#marker, deskOf: this.#deskOf };
     const adopted = await adoptAll(this, parts, copies.value);
     if (adopted.kind !== 'done') return adopted;
     const confirmed = await this.#marker.adopt();
@@ -298,7 +298,7 @@ export class ReaderTerm implements Term {
     if (this.ready) this.attacher.hear(n);
   }
 
-  #deskOf(member: LifecycleKey): Desk {
+  readonly #deskOf = (member: LifecycleKey): Desk => {
     const known = this.desks.get(member);
     if (known !== undefined) return known;
     const state = initial(
@@ -313,7 +313,7 @@ export class ReaderTerm implements Term {
     for (const { facts, cause } of this.leaver.of(member))
       this.tell(desk, { kind: 'leaving', facts, cause });
     return desk;
-  }
+  };
 
   async #clear(member: LifecycleKey): Promise<boolean> {
     const desk = this.desks.get(member);
@@ -347,6 +347,7 @@ export class ReaderTerm implements Term {
         if (isStored(d.copySeq)) this.leaver.dropCopy(desk, d.copySeq);
         break;
       case 'remove-refused':
+        this.late.refuseAll(d.facts.storeSeq);
         if (!isStored(d.copySeq)) break;
         this.leaver.dropRefusedCopy(desk, d.copySeq);
         this.late.remember(d.copySeq, { ...d, isRefused: true }, this.nowMs());

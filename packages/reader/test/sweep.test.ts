@@ -62,7 +62,7 @@ function attached() {
 test('copies are not gone through while none can be old, also once an old one has gone', () => {
   const { s, adopt } = attached();
   for (const ageMs of [LIMITS.copyAgeMs, 0]) step(s, adopt(0, ageMs), allow);
-  step(s, { kind: 'expired', storeSeqs: [...s.held.keys()].slice(0, 1), nowMs: 0 }, allow);
+  step(s, { kind: 'taken-back', storeSeqs: [...s.held.keys()].slice(0, 1), nowMs: 0 }, allow);
   step(s, { kind: 'tick', nowMs: 0 }, allow);
   const walks = vi.spyOn(s.held, 'values');
   step(s, { kind: 'tick', nowMs: LIMITS.copyAgeMs - 1 }, allow);
@@ -71,7 +71,7 @@ test('copies are not gone through while none can be old, also once an old one ha
 
 test('whatever makes a copy older or younger, a tick recalls exactly those that are old', async () => {
   const happening = fc.record({
-    kind: fc.constantFrom('adopt', 'working', 'given-back', 'aged', 'expired'),
+    kind: fc.constantFrom('adopt', 'working', 'given-back', 'aged', 'taken-back'),
     which: fc.nat(2),
     ms: fc.nat(LIMITS.copyAgeMs / 2),
   });
