@@ -1,7 +1,7 @@
 import { done, type LifecycleKey, type Outcome, refused, unknown } from '@plane3/protocol';
 import {
-  type Acknowledged,
   acknowledge,
+  acknowledgedIn,
   channelKey,
   channelsOf,
   decodeGapRow,
@@ -9,7 +9,6 @@ import {
   encodeGapRow,
   type GapRow,
   highestOf,
-  isAcknowledged,
   isSameRow,
   keyOf,
   memberKey,
@@ -208,7 +207,9 @@ export class GapLedger implements LossNotes {
       concerning.map((c) => c.notice),
       numbers,
     );
-    kept.row = { notices: kept.row.notices.filter(isOpen(after)), acknowledged: after };
+    const isAcknowledged = acknowledgedIn(after);
+    const notices = kept.row.notices.filter((n) => !isAcknowledged(n.number));
+    kept.row = { notices, acknowledged: after };
     const answer = await this.#save(key);
     // Merged with a write that landed late, a row says only what both did.
     if (answer.kind === 'stored')
@@ -251,9 +252,8 @@ export class GapLedger implements LossNotes {
   }
 
   #open(member: LifecycleKey, memberships: readonly Concerned[]) {
-    const { acknowledged } = this.#row(memberKey(member));
-    const concerned = this.#concerning(member, memberships);
-    return concerned.filter((c) => !isAcknowledged(acknowledged, c.notice.number));
+    const isAcknowledged = acknowledgedIn(this.#row(memberKey(member)).acknowledged);
+    return this.#concerning(member, memberships).filter((c) => !isAcknowledged(c.notice.number));
   }
 
   #concerning(
@@ -372,8 +372,3 @@ const refusal = (reason: GapWriteRefusal, detail: string): Answer => ({
   reason: reason === 'conflict' ? 'rejected' : reason,
   detail,
 });
-
-const isOpen =
-  (a: Acknowledged) =>
-  (n: Notice): boolean =>
-    !isAcknowledged(a, n.number);

@@ -38,6 +38,11 @@ export const EMPTY_ROW: GapRow = { notices: [], acknowledged: NOTHING_ACKNOWLEDG
 
 /** Notices of one row; beyond it the two that lie nearest to each other become one. */
 export const NOTICES_PER_ROW_MAX = 32;
+/**
+ * Acknowledged numbers behind one that is not; what lies beyond them is told again. A member chooses
+ * what it leaves open, and a row that is too large to be stored holds up fan-out for everybody.
+ */
+export const ACKNOWLEDGED_APART_MAX = 8_192;
 /** Losses of one kind that follow each other within this become one notice. */
 export const MERGE_WITHIN_MS = 60_000;
 
@@ -58,8 +63,11 @@ export function keyOf(loss: Loss): string {
   return loss.channel === undefined ? SPACE_KEY : channelKey(loss.channel);
 }
 
-export const isAcknowledged = (a: Acknowledged, number: number): boolean =>
-  number <= a.through || a.also.includes(number);
+/** Says whether a number is. Made once for many: both can be thousands. */
+export function acknowledgedIn({ through, also }: Acknowledged): (number: number) => boolean {
+  const apart = new Set(also);
+  return (number) => number <= through || apart.has(number);
+}
 
 const sameKind = (a: Notice, b: Notice): boolean =>
   a.incarnation === b.incarnation && a.channel === b.channel && a.reason === b.reason;
@@ -108,10 +116,11 @@ export function withLoss(
   const { incarnation, channel, from, to, reason } = loss;
   const own = loss.member !== undefined && channel !== undefined ? { channel } : {};
   const notice: Notice = { number, incarnation, ...own, from, to, reason, at };
+  const isAcknowledged = acknowledgedIn(row.acknowledged);
   const alike = row.notices.filter(
     (n) =>
       sameKind(n, notice) &&
-      !isAcknowledged(row.acknowledged, n.number) &&
+      !isAcknowledged(n.number) &&
       // Under a new number it would say the places behind this loss.
       (n.number > doubtedNumber || n.to <= to),
   );
@@ -140,7 +149,8 @@ export function merged(mine: GapRow, stored: GapRow, lastNumber: number): GapRow
   const a = mine.acknowledged;
   const b = stored.acknowledged;
   const through = Math.min(a.through, b.through);
-  const both = (n: number): boolean => n > through && isAcknowledged(a, n) && isAcknowledged(b, n);
+  const [isInA, isInB] = [acknowledgedIn(a), acknowledgedIn(b)];
+  const both = (n: number): boolean => n > through && isInA(n) && isInB(n);
   const also = notices.map((n) => n.number).filter(both);
   return { notices: bounded(notices, highest), acknowledged: { through, also } };
 }
@@ -199,13 +209,17 @@ export function acknowledge(
   concerned: readonly Notice[],
   numbers: ReadonlySet<number>,
 ): Acknowledged {
-  const done = (n: number): boolean => numbers.has(n) || isAcknowledged(before, n);
-  const all = concerned.map((n) => n.number);
-  const open = all.filter((n) => !done(n));
-  const highest = Math.max(before.through, ...all);
-  const through = open.length === 0 ? highest : Math.max(before.through, Math.min(...open) - 1);
-  const also = [...new Set([...before.also, ...numbers])].filter((n) => n > through).sort(byNumber);
-  return { through, also };
+  const apart = [...new Set([...before.also, ...numbers])];
+  const isDone = acknowledgedIn({ through: before.through, also: apart });
+  const all = concerned.map((n) => n.number).sort(byNumber);
+  const firstOpen = all.find((n) => !isDone(n));
+  const through = Math.max(
+    before.through,
+    firstOpen === undefined ? (all.at(-1) ?? 0) : firstOpen - 1,
+  );
+  // A notice that has grown has another number, and its former one says nothing any more.
+  const kept = all.length === 0 ? apart.sort(byNumber) : [...new Set(all)].filter(isDone);
+  return { through, also: kept.filter((n) => n > through).slice(0, ACKNOWLEDGED_APART_MAX) };
 }
 
 const byNumber = (a: number, b: number): number => a - b;

@@ -1,7 +1,13 @@
 import { type Concerned, GapLedger, type Loss } from '@plane3/fan-out';
 import { ManualTime, MemoryGapStore } from '@plane3/fan-out/memory';
 import { describe, expect, test } from 'vitest';
-import { decodeGapRow, MERGE_WITHIN_MS, memberKey, NOTICES_PER_ROW_MAX } from '../src/gap-row.ts';
+import {
+  ACKNOWLEDGED_APART_MAX,
+  decodeGapRow,
+  MERGE_WITHIN_MS,
+  memberKey,
+  NOTICES_PER_ROW_MAX,
+} from '../src/gap-row.ts';
 import { key } from './world.ts';
 
 const BOB = key('bob');
@@ -188,6 +194,40 @@ describe('the book of lost posts', () => {
     }
     const row = decodeGapRow(s.rows.get(memberKey(BOB))?.value ?? new Uint8Array());
     expect(row?.acknowledged.also).toEqual([]);
+  });
+
+  describe('behind a notice that a member leaves open', () => {
+    const OPEN_TO = 1_000_000;
+    const alsoIn = (s: MemoryGapStore) =>
+      decodeGapRow(s.rows.get(memberKey(BOB))?.value ?? new Uint8Array())?.acknowledged.also;
+
+    test('I20 its row keeps no numbers of notices that are gone', async () => {
+      const { s, l } = await ledgerOn();
+      const mine = [joined('team'), joined('ops')];
+      await note(l, loss({ member: BOB, to: OPEN_TO, reason: 'joined-late' }));
+      for (let seq = 20; seq < 30; seq++) {
+        await note(l, ...mine.map(({ channel }) => loss({ channel, from: seq, to: seq })));
+        l.gapsOf(BOB, mine);
+        expect(await l.acknowledge(BOB, mine, seq)).toMatchObject({ value: 2 });
+      }
+      expect(alsoIn(s)).toHaveLength(2);
+      expect(l.gapsOf(BOB, mine)).toMatchObject([{ reason: 'joined-late' }]);
+    });
+
+    test('I20 nor more than its bound of those that are there, and who acknowledges all is rid of all', async () => {
+      const { s, l } = await ledgerOn();
+      const mine = Array.from({ length: ACKNOWLEDGED_APART_MAX + 10 }, (_, i) => joined(`c${i}`));
+      await note(l, loss({ member: BOB, to: OPEN_TO, reason: 'joined-late' }));
+      await note(l, ...mine.map(({ channel }) => loss({ channel })));
+      const acknowledge = async (upTo: number): Promise<void> => {
+        for (let round = 0; round < 10 && l.gapsOf(BOB, mine).length > 0; round++)
+          await l.acknowledge(BOB, mine, upTo);
+      };
+      await acknowledge(OPEN_TO - 1);
+      expect([alsoIn(s)?.length, l.countOf(BOB, mine)]).toEqual([ACKNOWLEDGED_APART_MAX, 11]);
+      await acknowledge(OPEN_TO);
+      expect([alsoIn(s), l.countOf(BOB, mine)]).toEqual([[], 0]);
+    });
   });
 
   test('a loss is called noted only when its row is stored, whatever becomes of single answers', async () => {

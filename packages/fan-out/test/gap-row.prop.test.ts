@@ -2,11 +2,11 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   acknowledge,
+  acknowledgedIn,
   decodeGapRow,
   EMPTY_ROW,
   encodeGapRow,
   type GapRow,
-  isAcknowledged,
   MERGE_WITHIN_MS,
   merged,
   NOTICES_PER_ROW_MAX,
@@ -110,8 +110,8 @@ describe('the row of lost posts', () => {
           const open = new Set(numbers.filter((x) => notices.some((n) => n.number === x)));
           for (const n of open) meant.add(n);
           a = acknowledge(a, notices, open);
-          for (const n of notices) expect(isAcknowledged(a, n.number)).toBe(meant.has(n.number));
-          expect(isAcknowledged(a, Math.max(0, ...notices.map((n) => n.number)) + 1)).toBe(false);
+          for (const n of notices) expect(acknowledgedIn(a)(n.number)).toBe(meant.has(n.number));
+          expect(acknowledgedIn(a)(Math.max(0, ...notices.map((n) => n.number)) + 1)).toBe(false);
         }
       }),
     );

@@ -8,8 +8,11 @@ import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 
-/** Acks that came before the copies of an earlier daemon were adopted. */
+/** Acks that came before the copies of an earlier daemon were adopted: of all members, and of one (I20). */
 const ACKS_BEFORE_READY_MAX = 65_536;
+const ACKS_OF_ONE_BEFORE_READY_MAX = 1_024;
+/** Anybody can have the broker write in any member's name, so that has one share for all. */
+const NOBODY = '';
 
 /** Brings each ack to the copy that it names, of a member that is there or of one that went. */
 export class Listener {
@@ -19,6 +22,8 @@ export class Listener {
   readonly #recaller: Recaller;
   readonly #deskOf: (member: LifecycleKey) => Desk;
   #before: AckSeen[] | undefined = [];
+  /** How many of them, by durable. */
+  readonly #sharesBefore = new Map<string, number>();
   #keptBefore: (() => void)[] = [];
 
   constructor(
@@ -70,6 +75,7 @@ export class Listener {
   begin(): void {
     const before = this.#before ?? [];
     this.#before = undefined;
+    this.#sharesBefore.clear();
     for (const a of before) this.hear(a);
     for (const tell of this.#keptBefore.splice(0)) tell();
   }
@@ -77,13 +83,14 @@ export class Listener {
   hear(ack: AckSeen): void {
     const term = this.#term;
     if (term.ended) return;
+    const meaning = meaningOf(ack);
+    const isNoWord = meaning === 'foreign' || meaning === 'forged';
     if (this.#before !== undefined) {
-      if (this.#before.length < ACKS_BEFORE_READY_MAX) this.#before.push(ack);
+      this.#keep(this.#before, ack, isNoWord ? NOBODY : ack.durable);
       return;
     }
-    const meaning = meaningOf(ack);
     const member = this.#term.ports.confirmations.memberOf(ack.durable);
-    if (meaning === 'foreign' || meaning === 'forged' || member === undefined) {
+    if (isNoWord || member === undefined) {
       add(this.#term.counters.acksIgnored, 'foreign');
       if (meaning === 'forged' && member !== undefined) this.#handOverAnew(member, ack.seq);
       return;
@@ -114,6 +121,13 @@ export class Listener {
       const said = { kind: 'ack', meaning, copySeq, storedNs, nowMs } as const;
       this.#term.tell(desk, detail === undefined ? said : { detail, ...said });
     }
+  }
+
+  #keep(before: AckSeen[], ack: AckSeen, sender: string): void {
+    const share = this.#sharesBefore.get(sender) ?? 0;
+    if (share >= ACKS_OF_ONE_BEFORE_READY_MAX || before.length >= ACKS_BEFORE_READY_MAX) return;
+    this.#sharesBefore.set(sender, share + 1);
+    before.push(ack);
   }
 
   #handOverAnew(member: LifecycleKey, copySeq: number): void {

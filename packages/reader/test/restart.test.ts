@@ -30,6 +30,36 @@ test('S7, S169: kill at hand-over: the next daemon adopts, a late ack counts, no
   expect(w.store.of(bob)).toEqual([]);
 });
 
+test.each(['tokens', 'broker', 'other'] as const)(
+  'I20 a confirm during a start counts behind a flood of made-up acks: %s',
+  async (kind) => {
+    const eve = w.member('eve');
+    await w.attach(bob, 5_000);
+    w.post(bob);
+    await w.time.settle();
+    const [copy] = w.handOver.of(bob);
+    if (copy === undefined) throw new Error('no copy');
+    await w.reader.stop({ retract: false });
+    // The last step of a start: it listens, and has looked at the durables.
+    const forDaemon = w.dead.forDaemon.bind(w.dead);
+    w.dead.forDaemon = (...of) => {
+      const port = forDaemon(...of);
+      const open = port.open.bind(port);
+      port.open = () => {
+        for (let i = 0; i < 65_536; i++)
+          if (kind === 'tokens') w.direct.confirm(eve, ['x']);
+          else w.handOver.ack({ ...copy, copySeq: 0, storedNs: '1' }, { payload: kind });
+        w.handOver.ack(copy);
+        return open();
+      };
+      return port;
+    };
+    await w.boot();
+    await w.time.advance(100);
+    expect(w.store.of(bob)).toEqual([]);
+  },
+);
+
 test('I17: what was confirmed while no daemon listened is confirmed by the floor, the rest stays', async () => {
   w.handOver.makeDurable(bob);
   await w.attach(bob);
