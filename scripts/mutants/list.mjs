@@ -60,6 +60,7 @@ export const MUTANTS = [
   ]),
   ...of('reader', 'attempts.ts', [
     ['silence costs an attempt', ' || h.refusedLate === undefined', ''],
+    ['one refusal of several copies costs as many attempts', 'known.dueMs > e.nowMs', 'false'],
   ]),
   ...of('reader', 'late-acks.ts', [
     ['one member takes the places of all', 'room / (all.length - i)', 'i === 0 ? 0 : room'],

@@ -78,7 +78,9 @@ export function refusedLate(
   const { storeSeq, entryId } = e.facts;
   const h = s.held.get(storeSeq);
   if (h === undefined) {
-    if (hasNoPlace(s) && !s.charges.has(entryId)) return;
+    const known = s.charges.get(entryId);
+    // One refusal may name every copy that a client has had, as ours does: while the entry waits it is the same.
+    if (known === undefined ? hasNoPlace(s) : known.dueMs > e.nowMs) return;
     restart(s, storeSeq); // it may be queued, or passed over for another reason
     chargeRefusal(s, e, { detail: e.detail }, e.nowMs, out);
   } else if (h.state !== 'leaving') s.held.set(storeSeq, { ...h, refusedLate: e.detail });

@@ -4,6 +4,8 @@ import { SeqsBy } from './seqs-by.ts';
 
 /** So much of the room stays taken when it is made: all members are looked at for that, so not for each copy. */
 const KEPT_PART = 15 / 16;
+/** Nobody has to give way for having so much of it, four windows: among very many members a share is less than one. */
+const MODEST_PART = 1 / 256;
 
 export interface LateCopy {
   readonly facts: EntryFacts;
@@ -44,17 +46,26 @@ export class LateAcks {
     if (this.#byCopy.size > this.#maxEntries) this.#makeRoom();
   }
 
-  /** The oldest copies go, of each member that has more than all may keep. */
+  /** The oldest copies go: of each member that has more than all may keep, and then of anybody. */
   #makeRoom(): void {
     const all = [...this.#copySeqs.sets()].sort((a, b) => a.size - b.size);
-    let room = Math.ceil(this.#maxEntries * KEPT_PART);
+    const keptMax = Math.ceil(this.#maxEntries * KEPT_PART);
+    let room = keptMax;
     for (const [i, copySeqs] of all.entries()) {
-      const share = Math.floor(room / (all.length - i));
-      for (const copySeq of copySeqs) {
-        if (copySeqs.size <= share) break;
-        this.delete(copySeq);
-      }
+      this.#trim(
+        copySeqs,
+        copySeqs,
+        Math.max(room / (all.length - i), this.#maxEntries * MODEST_PART),
+      );
       room -= copySeqs.size;
+    }
+    this.#trim(this.#byCopy, this.#byCopy.keys(), keptMax);
+  }
+
+  #trim(of: { readonly size: number }, oldestFirst: Iterable<number>, sizeMax: number): void {
+    for (const copySeq of oldestFirst) {
+      if (of.size <= sizeMax) return;
+      this.delete(copySeq);
     }
   }
 
@@ -80,14 +91,6 @@ export class LateAcks {
     this.#byCopy.delete(copySeq);
     this.#copySeqs.delete(facts.entry.member, copySeq);
     this.#ofEntry.delete(facts.storeSeq, copySeq);
-  }
-
-  /** One refusal may name every copy that a client has had of the entry, as ours does. */
-  refuseAll(storeSeq: number): void {
-    for (const copySeq of this.#ofEntry.of(storeSeq)) {
-      const copy = this.#byCopy.get(copySeq);
-      if (copy !== undefined) copy.isRefused = true;
-    }
   }
 
   /** The entry is out of the store: an ack would have it leave, and be counted, once more. */

@@ -8,7 +8,7 @@ import type { Leaver } from './leaving.ts';
 import type { StoredCopy } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 
-/** Acks that came before the copies of an earlier daemon were adopted: of all members, and of one (I20). */
+/** Acks that came before the copies of an earlier daemon were adopted: of all members, and of one word of one (I20). */
 const ACKS_BEFORE_READY_MAX = 65_536;
 const ACKS_OF_ONE_BEFORE_READY_MAX = 1_024;
 /** Anybody can have the broker write in any member's name, so that has one share for all. */
@@ -22,7 +22,7 @@ export class Listener {
   readonly #recaller: Recaller;
   readonly #deskOf: (member: LifecycleKey) => Desk;
   #before: AckSeen[] | undefined = [];
-  /** How many of them, by durable. */
+  /** How many of them, by word and durable. */
   readonly #sharesBefore = new Map<string, number>();
   #keptBefore: (() => void)[] = [];
 
@@ -86,7 +86,7 @@ export class Listener {
     const meaning = meaningOf(ack);
     const isNoWord = meaning === 'foreign' || meaning === 'forged';
     if (this.#before !== undefined) {
-      this.#keep(this.#before, ack, isNoWord ? NOBODY : ack.durable);
+      this.#keep(this.#before, ack, isNoWord ? NOBODY : `${meaning} ${ack.durable}`);
       return;
     }
     const member = this.#term.ports.confirmations.memberOf(ack.durable);
@@ -148,8 +148,9 @@ export class Listener {
     const { facts, handOver } = copy;
     const nowMs = this.#term.nowMs();
     if (meaningOf(ack) === 'refuse') {
-      if (copy.isRefused || this.#leaver.causeOf(facts.storeSeq) !== undefined) return;
-      this.#late.refuseAll(facts.storeSeq);
+      const isLeaving = this.#leaver.causeOf(facts.storeSeq) !== undefined;
+      if (copy.isRefused || isLeaving || this.#term.judge(facts).kind === 'refuse') return;
+      copy.isRefused = true;
       const said = { facts, handOver, detail: ack.detail ?? '', nowMs };
       this.#term.tell(this.#deskOf(member), { kind: 'refused-late', ...said });
       return;

@@ -218,6 +218,9 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       s.holds--;
       return;
     case 'taken-back':
+      takenBack(s, e.storeSeqs);
+      return;
+    case 'unanswered':
       chargeRefusedLate(s, e.storeSeqs, e.nowMs, out);
       takenBack(s, e.storeSeqs);
       return;

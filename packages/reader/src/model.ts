@@ -46,7 +46,7 @@ interface HeldBase {
   readonly bytes: number;
   /** How often this entry was handed over, this time included; 1 is the first. */
   readonly handOver: number;
-  /** Why its member has refused an earlier copy meanwhile. That is charged if this one is taken back unanswered. */
+  /** Why its member has refused an earlier copy meanwhile. That is charged if it leaves this one unanswered. */
   readonly refusedLate?: string;
 }
 
@@ -319,8 +319,12 @@ export type Event =
   | { readonly kind: 'left'; readonly storeSeq: number; readonly entryId: string }
   | { readonly kind: 'hold' }
   | { readonly kind: 'resume' }
-  /** These copies are proved gone from the hand-over stream. */
-  | { readonly kind: 'taken-back'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
+  /** These copies are proved gone from the hand-over stream; `unanswered`: for their member's silence, not for a reason of ours. */
+  | {
+      readonly kind: 'taken-back' | 'unanswered';
+      readonly storeSeqs: readonly number[];
+      readonly nowMs: number;
+    }
   /** Their renewal has failed: they may be gone, so they count as old. */
   | { readonly kind: 'aged'; readonly storeSeqs: readonly number[]; readonly nowMs: number }
   /** Rights or memberships changed. `isRoutine`: nobody has said so. */

@@ -175,7 +175,8 @@ export class Recaller {
       if (storedNs !== undefined && desk.state.byCopy.has(copySeq))
         this.#late.remember(copySeq, { facts, storedNs, handOver }, nowMs);
     }
-    term.tell(desk, { kind: 'taken-back', storeSeqs, nowMs });
+    const isUnanswered = cause === 'expired' || cause === 'detached';
+    term.tell(desk, { kind: isUnanswered ? 'unanswered' : 'taken-back', storeSeqs, nowMs });
     add(term.counters.takenBack, cause, targets.length);
     desk.recallOwed = false;
     return done(targets.length);

@@ -347,7 +347,6 @@ export class ReaderTerm implements Term {
         if (isStored(d.copySeq)) this.leaver.dropCopy(desk, d.copySeq);
         break;
       case 'remove-refused':
-        this.late.refuseAll(d.facts.storeSeq);
         if (!isStored(d.copySeq)) break;
         this.leaver.dropRefusedCopy(desk, d.copySeq);
         this.late.remember(d.copySeq, { ...d, isRefused: true }, this.nowMs());

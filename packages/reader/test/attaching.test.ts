@@ -359,7 +359,7 @@ test('a flood of tokens while a term begins is bounded and confirms nothing', as
   await boot;
   const { counters, phase } = w.reader.status();
   expect(phase).toBe('serving');
-  expect(counters.acksIgnored['unknown-copy']).toBe(65_536);
+  expect(counters.acksIgnored['unknown-copy']).toBe(1_024);
   await attach(w, bob);
   w.direct.confirm(bob, tokens(w, bob));
   await w.time.settle();

@@ -1,5 +1,7 @@
 import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
+import { LateAcks } from '../src/late-acks.ts';
+import { factsOf } from '../src/window.ts';
 import { World } from './world.ts';
 
 let w: World;
@@ -225,3 +227,87 @@ test.each(['refuses', 'comes and goes'])(
     expect(w.store.of(bob)).toEqual([]);
   },
 );
+
+test('nor do many that went long ago, with a few copies each, from one whose window was just taken back', () => {
+  const late = new LateAcks(65_536, Number.POSITIVE_INFINITY);
+  const facts = factsOf(w.put(bob));
+  let copySeq = 0;
+  const takeBack = (member: string, copies: number): number[] =>
+    Array.from({ length: copies }, () => {
+      const its = { ...facts, storeSeq: ++copySeq, entry: { ...facts.entry, member } };
+      late.remember(copySeq, { facts: its, storedNs: '1', handOver: 1 }, 0);
+      return copySeq;
+    });
+  for (let i = 0; i < 10_920; i++) takeBack(`gone${i}`, 6);
+  const window = takeBack(bob, 64);
+  takeBack('eve', 100_000);
+  expect(window.filter((seq) => late.get(seq) === undefined)).toEqual([]);
+  const all = Array.from({ length: copySeq }, (_, i) => late.get(i + 1)).filter(Boolean);
+  expect(all.length).toBeLessThanOrEqual(65_536);
+});
+
+test('a client that refuses its buffered copies one by one, minutes apart, pays for each', async () => {
+  await start({ attemptsMax: 3 });
+  w.post(bob);
+  await w.attach(bob, 86_400_000);
+  await w.time.advance(1_200_000);
+  for (const c of w.handOver.history.slice(0, 3)) {
+    w.handOver.ack(c, { payload: 'term' });
+    await w.time.advance(240_000);
+  }
+  expect(w.dead.of(bob)).toMatchObject([{ charge: { attempts: 3 } }]);
+});
+
+/** Bob has refused a copy that was renewed, and has the newer one. */
+async function refuseRenewed(settings: World['settings']) {
+  await start(settings);
+  const { entryId } = w.post(bob);
+  await w.attach(bob, 3_600_000);
+  await refuseLate();
+  return { entryId, newer: w.handOver.of(bob) };
+}
+
+test('one refusal is one attempt also where a detachment falls between its words', async () => {
+  const { newer } = await refuseRenewed({});
+  void w.reader.detach(bob);
+  await w.time.settle();
+  await refuseAll(newer);
+  expect(attempts()).toBe(1);
+});
+
+const LEFT = { reason: 'left', channel: 'general', generation: 1 } as const;
+
+test.each<[string, (entryId: string) => unknown]>([
+  ['an operator', (entryId) => w.reader.release({ member: bob, entryId }, 500)],
+  ['a stop', () => w.reader.stop()],
+  ['a change of the way', () => w.reader.attach(bob, { mode: 'direct', forMs: 60_000 })],
+  ['a leave', () => w.reader.dispose({ member: bob, ...LEFT })],
+  ['a retirement', () => w.reader.dispose({ member: bob, reason: 'retired' })],
+  [
+    'narrowed rights',
+    () => {
+      w.rights.set(bob, []);
+      return w.reader.rightsChanged(bob);
+    },
+  ],
+])('a late refusal is not charged because %s takes the newer copy back', async (_, takeBack) => {
+  const { entryId, newer } = await refuseRenewed({ attemptsMax: 1 });
+  takeBack(entryId);
+  await w.time.advance(2_000);
+  expect(w.handOver.of(bob)).not.toEqual(newer);
+  expect([w.dead.of(bob), attempts()]).toEqual([[], 0]);
+});
+
+test('nor does it make a dead letter of what a leave is about to dispose of', async () => {
+  await start({ attemptsMax: 1 });
+  w.post(bob);
+  const copies = await pullAndGo();
+  w.mayLeave = () => false;
+  const disposed = w.reader.dispose({ member: bob, ...LEFT });
+  await w.time.advance(500);
+  for (const c of copies) w.handOver.ack(c, { payload: 'term' });
+  await w.time.advance(500);
+  w.mayLeave = () => true;
+  await w.time.advance(7_000);
+  expect([await disposed, w.dead.of(bob)]).toMatchObject([{ value: 1 }, []]);
+});

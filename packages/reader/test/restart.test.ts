@@ -30,8 +30,8 @@ test('S7, S169: kill at hand-over: the next daemon adopts, a late ack counts, no
   expect(w.store.of(bob)).toEqual([]);
 });
 
-test.each(['tokens', 'broker', 'other'] as const)(
-  'I20 a confirm during a start counts behind a flood of made-up acks: %s',
+test.each(['tokens', 'broker', 'other', 'nak', 'progress'] as const)(
+  'I20 a confirm during a start counts behind a flood of other acks: %s',
   async (kind) => {
     const eve = w.member('eve');
     await w.attach(bob, 5_000);
