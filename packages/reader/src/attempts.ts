@@ -75,14 +75,15 @@ export function refusedLate(
   e: Extract<Event, { kind: 'refused-late' }>,
   out: Decision[],
 ): void {
-  const { storeSeq, entryId } = e.facts;
+  const { storeSeq } = e.facts;
   const h = s.held.get(storeSeq);
   if (h === undefined) {
-    const known = s.charges.get(entryId);
+    const known = chargeOf(s, e.facts);
     // One refusal may name every copy that a client has had, as ours does: while the entry waits it is the same.
     if (known === undefined ? hasNoPlace(s) : known.dueMs > e.nowMs) return;
     restart(s, storeSeq); // it may be queued, or passed over for another reason
-    chargeRefusal(s, e, { detail: e.detail }, e.nowMs, out);
+    const handOver = Math.max(e.handOver, known?.handOver ?? 0);
+    chargeRefusal(s, { facts: e.facts, handOver }, { detail: e.detail }, e.nowMs, out);
   } else if (h.state !== 'leaving') s.held.set(storeSeq, { ...h, refusedLate: e.detail });
 }
 
@@ -101,13 +102,18 @@ export function chargeRefusedLate(
   }
 }
 
+/** That of an older entry with the same id is forgotten. */
+function chargeOf(s: MemberState, facts: EntryFacts) {
+  if (isOfOlderEntry(s.charges.get(facts.entryId), facts)) s.charges.delete(facts.entryId);
+  return s.charges.get(facts.entryId);
+}
+
 /** So many wait for their next try that no other is tried: its failure could not be written down. */
 export const hasNoPlace = (s: MemberState): boolean => s.charges.size >= s.limits.refusedMax;
 
 /** Whether the entry may be tried now, as far as its own failures go; if not it is dealt with. */
 export function mayTry(s: MemberState, facts: EntryFacts, nowMs: number, out: Decision[]): boolean {
-  if (isOfOlderEntry(s.charges.get(facts.entryId), facts)) s.charges.delete(facts.entryId);
-  const known = s.charges.get(facts.entryId);
+  const known = chargeOf(s, facts);
   if (known === undefined) {
     if (!hasNoPlace(s)) return true;
     passOver(s, facts.storeSeq, 'behind-refusals');

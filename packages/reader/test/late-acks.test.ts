@@ -311,3 +311,24 @@ test('nor does it make a dead letter of what a leave is about to dispose of', as
   await w.time.advance(7_000);
   expect([await disposed, w.dead.of(bob)]).toMatchObject([{ value: 1 }, []]);
 });
+
+test('a late refusal of an early copy does not set the count of hand-overs back', async () => {
+  w.post(bob);
+  const first = await pullAndGo();
+  await pullAndGo();
+  await w.attach(bob, 500);
+  await refuseAll(w.handOver.of(bob));
+  await refuseAll(first);
+  await w.attach(bob);
+  expect([w.handOver.of(bob)[0]?.handOver, counters().burnt]).toEqual([4, 0]);
+});
+
+test('nor is it added to the failures of an older entry that had the same id', async () => {
+  const older = w.post(bob, { seq: 5 });
+  await refuseAll(await pullAndGo());
+  await w.time.advance(70_000);
+  w.store.entries.delete(older.storeSeq); // as by a power cut
+  w.post(bob, { seq: 5 });
+  await refuseAll(await pullAndGo());
+  expect(attempts()).toBe(1);
+});
