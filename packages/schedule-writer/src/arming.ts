@@ -140,6 +140,7 @@ export class Arming {
     let why = 'lost every compare-and-set';
     let checkpoint = known?.checkpoint;
     let armedBefore: string | undefined;
+    const lostBehindSeqs = new Set<number>();
     for (let attempt = 1; attempt <= ARM_ATTEMPTS_MAX; attempt++) {
       const armed = await this.#d.session.schedules.armed(judged.timer);
       const decision = await this.#look(judged, armed, checkpoint, known?.isLastLook ?? false);
@@ -153,9 +154,12 @@ export class Arming {
       // Unknown: perhaps it is stored. Reading it back decides, as after a lost compare-and-set.
       if (stored.kind === 'unknown') why = `arm: ${stored.cause}`;
       else if (stored.reason === 'armed-before') armedBefore = armingId(decision.order);
-      else if (stored.reason !== 'wrong-sequence') return notArmed(stored);
+      else if (stored.reason === 'wrong-sequence') lostBehindSeqs.add(decision.order.expectedSeq);
+      else return notArmed(stored);
     }
-    return { kind: 'retry', why, blame: 'outage' };
+    // Somebody wrote there between the tries. That is no outage, and must not end the session for other timers.
+    const isContested = lostBehindSeqs.size > 1;
+    return { kind: 'retry', why, blame: isContested ? 'request' : 'outage' };
   }
 
   /**

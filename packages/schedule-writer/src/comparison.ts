@@ -11,6 +11,7 @@ import type {
   NoteRow,
 } from './model.ts';
 import { nameOf } from './model.ts';
+import { Room } from './room.ts';
 
 /** Timers that one pass looks at closely; if there are more, the next one follows within a minute. */
 const SUSPECTS_MAX = 20_000;
@@ -126,8 +127,6 @@ export class Comparison {
   armedCount = 0;
   /** Of the armed ones, milliseconds since the epoch. */
   nextDueMs: number | undefined;
-  /** Something was left out for want of room. */
-  isCut = false;
   /** Below the first checkpoint that waits and may still fire. */
   settledBelow: number | undefined;
   /** The last checkpoint that is too old to be lost. */
@@ -144,9 +143,18 @@ export class Comparison {
   readonly #noted = new Map<number, number>();
   /** Those that no request may tell of any more, and no note has named yet. */
   readonly #unnamed = new Map<number, TimerSubject>();
+  readonly #roomForSuspects = new Room(SUSPECTS_MAX);
+  readonly #roomForNotes = new Room(NOTES_MAX);
+  /** Endpoints of which something was left out. */
+  readonly #cut = new Set<string>();
 
   constructor(input: ComparisonInput) {
     this.#i = input;
+  }
+
+  /** Something was left out for want of room. */
+  get isCut(): boolean {
+    return this.#cut.size > 0;
   }
 
   fired(r: FireRow): void {
@@ -230,7 +238,8 @@ export class Comparison {
   notesEnd(): void {
     for (const [key, timer] of this.#unnamed) {
       const waiting = this.#waiting.get(this.#checkpointKey(timer));
-      if (waiting === undefined || this.isCut || this.#isSuperseded(timer, 0)) continue;
+      if (waiting === undefined || this.#cut.has(timer.endpoint) || this.#isSuperseded(timer, 0))
+        continue;
       this.#expect(timer, key, waiting);
       this.#note(timer, key, waiting);
     }
@@ -238,10 +247,13 @@ export class Comparison {
   }
 
   asked(r: AskedRow): void {
-    const request = this.isCut ? undefined : this.#i.judge(r);
-    if (this.isCut) this.askedUpTo ??= r.seq - 1;
+    const request = this.#i.judge(r);
     if (request === undefined) return;
     const { timer } = request;
+    if (this.#cut.has(timer.endpoint)) {
+      this.askedUpTo ??= r.seq - 1;
+      return;
+    }
     const waiting = this.#waiting.get(this.#checkpointKey(timer));
     if (waiting === undefined || this.#isSuperseded(timer, request.request.generation)) return;
     const key = this.keyOf(timer);
@@ -279,9 +291,9 @@ export class Comparison {
     const deadlineMs = Math.floor(waiting / GENERATIONS);
     const inMs = deadlineMs - this.#i.beganMs;
     if (inMs > 0 && inMs < SOON_MS) return false;
+    if (!this.#takes(this.#roomForNotes, timer)) return false;
     this.#noted.set(key, waiting);
     this.toNote.push({ timer, deadlineMs, generation: waiting % GENERATIONS || GENERATIONS });
-    if (this.toNote.length >= NOTES_MAX) this.isCut = true;
     return true;
   }
 
@@ -292,8 +304,13 @@ export class Comparison {
   }
 
   #suspect(suspect: Suspect): void {
-    if (this.suspects.length >= SUSPECTS_MAX) this.isCut = true;
-    else this.suspects.push(suspect);
+    if (this.#takes(this.#roomForSuspects, suspect.timer)) this.suspects.push(suspect);
+  }
+
+  #takes(room: Room, { endpoint }: TimerSubject): boolean {
+    const isTaken = room.take(endpoint);
+    if (!isTaken) this.#cut.add(endpoint);
+    return isTaken;
   }
 }
 
