@@ -58,10 +58,9 @@ export class Issuer {
   }
 
   get hasRoom(): boolean {
-    return (
-      this.open - this.#aside.size < this.#term.settings.publishesOpenMax &&
-      this.#bytes < this.#congestion.bytesMax
-    );
+    // A careful daemon's go one by one, and a leave waits for its member's: so no more than one turn's are open.
+    const openMax = this.#crashes.isCareful ? 1 : this.#term.settings.publishesOpenMax;
+    return this.open - this.#aside.size < openMax && this.#bytes < this.#congestion.bytesMax;
   }
 
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {
