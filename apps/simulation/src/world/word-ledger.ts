@@ -3,6 +3,8 @@ import type { Stored } from '../broker/shelf.ts';
 import { pair } from './rights-ledger.ts';
 import { broken, type Violation } from './violation.ts';
 
+const ROW_SUBJECT = /^\$KV\.[^.]+\.([^/]+)\/(.+)$/;
+
 export type Wish = 'join' | 'leave';
 
 /** What each member was granted last, where [nothing earlier may undo it](./last-word.ts). No row may say otherwise. */
@@ -26,10 +28,15 @@ export class WordLedger {
 
   /** A row of the memberships. */
   stored(
-    { body, seq }: Stored,
+    { body, seq, subject }: Stored,
     isRetiring: (member: LifecycleKey) => boolean,
   ): Violation | undefined {
-    if (body.length === 0) return undefined;
+    if (body.length === 0) {
+      // So a leave that finds no membership seals its key.
+      const [, channel = '', member = ''] = ROW_SUBJECT.exec(subject) ?? [];
+      this.#leftAt.set(pair(member, channel), seq);
+      return undefined;
+    }
     const { principal, uid, channel, state } = JSON.parse(body.toString());
     const member = `${principal}.${uid}`;
     const key = pair(member, channel);
