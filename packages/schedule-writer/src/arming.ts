@@ -17,6 +17,9 @@ import type { ArmRefusal, Clock, Session } from './ports.ts';
 /** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one, and so may a repair. */
 const ARM_ATTEMPTS_MAX = 5;
 
+/** `rival`: somebody else writes the armed subject. That is no outage, and must not end the session for other timers. */
+export type Blame = 'outage' | 'request' | 'rival';
+
 /** What was done about one timer; nothing of it is left to do, except with `retry`. */
 export type Settled =
   | { readonly kind: 'armed' | 'fired-now' | 'already-armed' | 'stale' }
@@ -28,7 +31,7 @@ export type Settled =
   | {
       readonly kind: 'retry';
       readonly why: string;
-      readonly blame: 'outage' | 'request';
+      readonly blame: Blame;
       /** Somebody has to act before any timer can be armed. */
       readonly isUnavailable?: true;
     };
@@ -157,9 +160,7 @@ export class Arming {
       else if (stored.reason === 'wrong-sequence') lostBehindSeqs.add(decision.order.expectedSeq);
       else return notArmed(stored);
     }
-    // Somebody wrote there between the tries. That is no outage, and must not end the session for other timers.
-    const isContested = lostBehindSeqs.size > 1;
-    return { kind: 'retry', why, blame: isContested ? 'request' : 'outage' };
+    return { kind: 'retry', why, blame: lostBehindSeqs.size > 1 ? 'rival' : 'outage' };
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { TimerSubject } from '@plane3/protocol';
-import type { Arming, Settled } from './arming.ts';
+import type { Arming, Blame, Settled } from './arming.ts';
 import type { Counters } from './counters.ts';
 import { judge } from './judge.ts';
 import type { FailureKind } from './machine.ts';
@@ -244,12 +244,12 @@ export class Pump {
     d.done();
   }
 
-  #putBack(d: Delivery, blame: 'outage' | 'request', why: string): void {
+  #putBack(d: Delivery, blame: Blame, why: string): void {
     const { counters, settings } = this.#d;
     counters.add('retried');
     const doublings = Math.min(d.deliveries - 1, 30);
     d.retry(Math.min(settings.retryMsMax, settings.retryMsMin * 2 ** doublings));
-    if (blame === 'request') return;
+    if (blame !== 'outage') return;
     this.#outages++;
     if (this.#outages >= OUTAGES_MAX) this.#fail('fault', why);
   }

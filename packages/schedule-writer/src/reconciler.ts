@@ -263,8 +263,8 @@ export class Reconciler {
       const seen = await this.#look(s);
       const fireSeq = seen.kind === 'already-fired' ? seen.fireSeq : undefined;
       const settled = fireSeq === undefined ? seen : await this.#follow(s, fireSeq, positions);
-      if (settled.kind === 'retry' && settled.blame === 'outage') {
-        outages++;
+      if (settled.kind === 'retry' && settled.blame !== 'request') {
+        if (settled.blame === 'outage') outages++;
         this.#fail(settled.why);
       } else if (isArmed(seen)) rearmed++;
       else if (isArmed(settled) || settled.kind === 'already-fired') {

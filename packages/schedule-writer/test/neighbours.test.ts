@@ -43,6 +43,32 @@ test('timers that are planted over faster than they can be armed end no session 
   await r.writer.stop();
 });
 
+test('nor do they use up the patience for a request that comes before its checkpoint', async () => {
+  const r = rig();
+  beforeArming(r, ({ timer }) => (timer.timerId === 't1' ? undefined : void r.world.plant(timer)));
+  r.writer.start();
+  for (let i = 0; i < 1_000; i++) {
+    r.world.setStatus('flow', `x${i}`, waiting(r.timers.wallMs() + DAY_MS));
+    r.world.request(request(`x${i}`));
+  }
+  await r.pass(2_000);
+  r.world.request(request('t1'));
+  await r.pass(500);
+  expect(r.writer.status().counts.refused['no-checkpoint']).toBeFalsy();
+  await r.writer.stop();
+});
+
+test('a pass that could not arm such a timer says so', async () => {
+  const r = rig();
+  beforeArming(r, ({ timer }) => void r.world.plant(timer));
+  r.world.setStatus('flow', 't1', { ...waiting(r.timers.wallMs() + DAY_MS), ...RUN });
+  await r.pass(MINUTE_MS);
+  r.writer.start();
+  await r.pass(1_000);
+  expect(r.events).toContainEqual({ event: 'timers.not-compared', why: expect.any(String) });
+  await r.writer.stop();
+});
+
 test('armings that are refused although nobody else writes do', async () => {
   const r = rig();
   beforeArming(r, async () => refused('wrong-sequence', '7'));
