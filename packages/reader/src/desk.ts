@@ -106,7 +106,7 @@ export interface Term {
   readonly desks: Map<LifecycleKey, Desk>;
   readonly charges: KnownCharges;
   readonly leaver: KnownDepartures;
-  readonly issuer: { readonly openFromSeq: number; readonly hasRoom: boolean };
+  readonly issuer: { readonly openFromSeq: number; readonly takesTurn: boolean };
   readonly modes: { modeOf(member: LifecycleKey): 'dlv' | 'direct' };
   readonly keeper: { readonly counted: number };
   /** Who leaves many channels at once has its whole store read for each: never side by side. */

@@ -58,9 +58,15 @@ export class Issuer {
   }
 
   get hasRoom(): boolean {
-    // A careful daemon's go one by one, and a leave waits for its member's: so no more than one turn's are open.
-    const openMax = this.#crashes.isCareful ? 1 : this.#term.settings.publishesOpenMax;
-    return this.open - this.#aside.size < openMax && this.#bytes < this.#congestion.bytesMax;
+    return (
+      this.open - this.#aside.size < this.#term.settings.publishesOpenMax &&
+      this.#bytes < this.#congestion.bytesMax
+    );
+  }
+
+  /** A careful daemon's go one by one, and a leave waits for its member's: so no more than one turn's are open. */
+  get takesTurn(): boolean {
+    return this.#crashes.isCareful ? this.open === this.#aside.size : this.hasRoom;
   }
 
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {

@@ -153,6 +153,7 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       return;
     case 'stored':
       s.repairs = 0;
+      s.watching &&= !s.atEnd; // its look is over, and has found nothing
       noteStored(s, e.entry);
       return;
     case 'untold':

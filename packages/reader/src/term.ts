@@ -402,6 +402,7 @@ export class ReaderTerm implements Term {
     const nowMs = this.nowMs();
     this.late.forget(nowMs);
     this.crashes.sweep();
+    this.#turns.wake(); // it may be careful no more
     this.keeper.sweep();
     this.#reconciler.sweep();
     this.missing.sweep();

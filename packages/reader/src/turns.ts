@@ -22,7 +22,7 @@ export class Turns {
   /** At once where nobody else waits for one, unless the member has just had it. */
   ask(desk: Desk, hasJustHad: boolean): void {
     if (this.#waiting.has(desk)) return;
-    if (!hasJustHad && !this.isBehind && this.#term.issuer.hasRoom) this.#give(desk);
+    if (!hasJustHad && !this.isBehind && this.#term.issuer.takesTurn) this.#give(desk);
     else {
       this.#waiting.add(desk);
       this.wake();
@@ -38,11 +38,11 @@ export class Turns {
       this.#isAwake = false;
       let turns = 0;
       for (const desk of this.#waiting) {
-        if (!term.issuer.hasRoom || turns++ >= TURNS_AT_ONCE) break;
+        if (!term.issuer.takesTurn || turns++ >= TURNS_AT_ONCE) break;
         this.#waiting.delete(desk);
         this.#give(desk);
       }
-      if (term.issuer.hasRoom) this.wake();
+      if (term.issuer.takesTurn) this.wake();
       this.#afterSome();
     });
   }

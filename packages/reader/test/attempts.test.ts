@@ -331,6 +331,21 @@ test('I20 after crashes, on a slow disk, neither a retraction nor a newcomer wai
   expect(crowd.map((member) => ids(member).length)).toEqual(crowd.map(() => 64));
 });
 
+test('after crashes a hand-over that stays open keeps nobody waiting behind the calm', async () => {
+  for (let i = 0; i < 3; i++) await w.boot();
+  const eve = w.member('eve');
+  const publish = w.handOver.publish.bind(w.handOver);
+  w.handOver.publish = (copy, ...rest) => {
+    if (copy.entry.entry.member !== eve) publish(copy, ...rest);
+  };
+  w.post(eve);
+  await w.attach(eve, 3_600_000);
+  w.post(bob);
+  await w.attach(bob, 3_600_000);
+  await w.time.advance(70_000);
+  expect(ids(bob)).toHaveLength(1);
+});
+
 test('an entry that was put back and dies again at once, by what was written of it before, is another letter', async () => {
   await start({ attemptsMax: 1 });
   const bad = w.post(bob);

@@ -844,6 +844,14 @@ test('a copy that stays unconfirmed past its age is handed over again, marked, o
   expect(w.handOver.of(bob)).toHaveLength(1);
 });
 
+test('a post that is told of behind a look of the watchdog is no repair of it', async () => {
+  await w.attach(bob, 3_600_000);
+  await w.time.advance(130_000);
+  w.post(bob);
+  await w.time.advance(100);
+  expect([w.handOver.of(bob).length, counters().watchdogRepairs]).toEqual([1, 0]);
+});
+
 test('I21: entries that nobody told of are found by the watchdog, and it is counted', async () => {
   await w.attach(bob, 10 * ACK_WAIT_MS);
   await w.time.settle();
