@@ -6,6 +6,8 @@ import { WordLedger } from '../src/world/word-ledger.ts';
 const [PRINCIPAL, UID, CHANNEL] = ['local.cyd', 'c'.repeat(26), 'ops.deep'];
 const MEMBER = `${PRINCIPAL}.${UID}`;
 const closed = { principal: PRINCIPAL, uid: UID, channel: CHANNEL, state: 'closed' };
+const subject = `$KV.cotal_members_main.${CHANNEL}/${MEMBER}`;
+const rowOf = (body: string) => ({ seq: 46, subject, body: Buffer.from(body) }) as Stored;
 
 // A join that waits behind the leave takes its generation from there, before the leave's answer has arrived.
 test.each([
@@ -14,7 +16,15 @@ test.each([
 ])('a leave is placed at its own write where it %s', (_, body) => {
   const words = new WordLedger();
   words.asked(pair(MEMBER, CHANNEL), 'leave');
-  const subject = `$KV.cotal_members_main.${CHANNEL}/${MEMBER}`;
-  words.stored({ seq: 46, subject, body: Buffer.from(body) } as Stored, () => false);
+  words.stored(rowOf(body), () => false);
   expect(words.leftAt(pair(MEMBER, CHANNEL))).toBe(46);
+});
+
+test.each([
+  ['a closed row does', JSON.stringify(closed), 'a join stands'],
+  ['an empty one does not', '', undefined],
+])('what undoes a join that was granted: %s', (_, body, law) => {
+  const words = new WordLedger();
+  words.granted(pair(MEMBER, CHANNEL), 'join');
+  expect(words.stored(rowOf(body), () => false)?.law).toBe(law);
 });

@@ -31,18 +31,14 @@ export class WordLedger {
     { body, seq, subject }: Stored,
     isRetiring: (member: LifecycleKey) => boolean,
   ): Violation | undefined {
-    if (body.length === 0) {
-      // So a leave that finds no membership seals its key.
-      const [, channel = '', member = ''] = ROW_SUBJECT.exec(subject) ?? [];
-      this.#leftAt.set(pair(member, channel), seq);
-      return undefined;
-    }
-    const { principal, uid, channel, state } = JSON.parse(body.toString());
-    const member = `${principal}.${uid}`;
+    const [, channel = '', member = ''] = ROW_SUBJECT.exec(subject) ?? [];
     const key = pair(member, channel);
-    const word = this.#words.get(key);
+    // A leave that finds no membership seals its key with an empty row.
+    const isEmpty = body.length === 0;
+    const state = isEmpty ? undefined : JSON.parse(body.toString()).state;
     const says: Wish = state === 'joining' || state === 'active' ? 'join' : 'leave';
     if (says === 'leave') this.#leftAt.set(key, seq);
+    const word = isEmpty ? undefined : this.#words.get(key);
     if (word === undefined || word === says || isRetiring(member)) return undefined;
     return broken(`a ${word} stands`, `${member} is ${state} on ${channel}`);
   }
