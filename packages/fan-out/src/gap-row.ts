@@ -209,7 +209,7 @@ export function acknowledge(
   concerned: readonly Notice[],
   numbers: ReadonlySet<number>,
 ): Acknowledged {
-  const apart = [...new Set([...before.also, ...numbers])];
+  const apart = [...before.also, ...numbers];
   const isDone = acknowledgedIn({ through: before.through, also: apart });
   const all = concerned.map((n) => n.number).sort(byNumber);
   const firstOpen = all.find((n) => !isDone(n));
@@ -218,8 +218,8 @@ export function acknowledge(
     firstOpen === undefined ? (all.at(-1) ?? 0) : firstOpen - 1,
   );
   // A notice that has grown has another number, and its former one says nothing any more.
-  const kept = all.length === 0 ? apart.sort(byNumber) : [...new Set(all)].filter(isDone);
-  return { through, also: kept.filter((n) => n > through).slice(0, ACKNOWLEDGED_APART_MAX) };
+  const kept = new Set(all.length === 0 ? apart.sort(byNumber) : all.filter(isDone));
+  return { through, also: [...kept].filter((n) => n > through).slice(0, ACKNOWLEDGED_APART_MAX) };
 }
 
 const byNumber = (a: number, b: number): number => a - b;
