@@ -366,6 +366,18 @@ test('a flood of tokens while a term begins is bounded and confirms nothing', as
   expect(w.store.of(bob)).toEqual([]);
 });
 
+test('so is that of many members together', async () => {
+  const { w } = await world();
+  const all = w.members(70);
+  w.direct = new MemoryDirect('next');
+  const boot = w.boot();
+  for (let i = 0; i < 5; i++) await Promise.resolve();
+  const madeUp = Array.from({ length: 1_000 }, (_, n) => `${n.toString(36)}.${'g'.repeat(22)}`);
+  for (const member of all) w.direct.confirm(member, madeUp);
+  await boot;
+  expect(w.reader.status().counters.acksIgnored['unknown-copy']).toBe(65_536);
+});
+
 test('a process that may not write any more ends its term and hands nothing over', async () => {
   const { w, bob } = await world();
   await attach(w, bob);

@@ -69,7 +69,7 @@ test('a pass that could not arm such a timer says so', async () => {
   await r.writer.stop();
 });
 
-test('armings that are refused although nobody else writes do', async () => {
+test('armings that are refused although nobody else writes end the session', async () => {
   const r = rig();
   beforeArming(r, async () => refused('wrong-sequence', '7'));
   await askOften(r);
