@@ -339,9 +339,12 @@ async function removeOne(
   };
   return leaver.watching(facts.entry.member, async (leftSeqs) => {
     const o = await untilAnswered(term, deadlineMs, remove);
-    if (o.kind !== 'done' || term.ended) return o;
-    // Not there, and nobody else has taken it: the unanswered try has.
-    const gone = o.value || (wasUnanswered && !leftSeqs.has(facts.storeSeq));
-    return done(leaver.takenOut(facts, reason, gone));
+    if (term.ended) return o;
+    // If it is not there, and nobody else has taken it, the unanswered try has.
+    const mayBeTaken = wasUnanswered && !leftSeqs.has(facts.storeSeq);
+    if (o.kind === 'done') return done(leaver.takenOut(facts, reason, o.value || mayBeTaken));
+    // No later walk would find it then, to give back its room and forget its failures.
+    if (mayBeTaken) leaver.leave({ facts, cause: reason, copySeq: undefined, unanswered: true });
+    return o;
   });
 }

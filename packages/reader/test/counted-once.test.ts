@@ -97,6 +97,38 @@ describe('a removal of a disposal that goes unanswered', () => {
     await w.time.settle();
     expect(await disposeUnanswered(bob, () => after(2_000))).toEqual([done(0), 1]);
   });
+
+  // Asked again, the disposal finds nothing of an entry that one of those tries has taken.
+  test.each(
+    (['before', 'after'] as const).flatMap((lost) =>
+      (['left', 'retired'] as const).flatMap((reason) =>
+        [true, false].map((isAway) => ({ lost, reason, isAway })),
+      ),
+    ),
+  )(
+    'until it is given up leaves no room taken and no failure noted: $reason, lost $lost it, away $isAway',
+    async ({ lost, reason, isAway }) => {
+      w.handOver.ack(copyInHand(), { payload: 'term' });
+      await w.time.settle();
+      if (isAway) await w.attach(bob, 1);
+      await w.time.advance(500);
+      expect(w.charges.rows.size).toBe(1);
+      w.store.fault = (call) => (call === 'remove' ? lost : undefined);
+      const givenUp = w.reader.dispose({ member: bob, reason });
+      await w.time.advance(30_000);
+      expect(await givenUp).toMatchObject({ kind: 'unknown' });
+      w.store.fault = () => undefined;
+      const again = w.reader.dispose({ member: bob, reason });
+      await w.time.advance(30_000);
+      expect(await again).toMatchObject({ kind: 'done' });
+      expect([w.store.of(bob), w.removed.length, w.missed, w.charges.rows.size]).toEqual([
+        [],
+        1,
+        [],
+        0,
+      ]);
+    },
+  );
 });
 
 test('an entry is counted once although it is found malformed after it was confirmed and gone', async () => {
