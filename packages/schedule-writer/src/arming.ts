@@ -17,7 +17,7 @@ import type { ArmRefusal, Clock, Session } from './ports.ts';
 /** Reads and writes of one timer before it is left for later: each lost compare-and-set costs one, and so may a repair. */
 const ARM_ATTEMPTS_MAX = 5;
 
-/** `rival`: somebody else writes the armed subject. That is no outage, and must not end the session for other timers. */
+/** `rival`: somebody keeps writing the armed subject or the checkpoint. That is no outage, and must not end the session for other timers. */
 export type Blame = 'outage' | 'request' | 'rival';
 
 /** What was done about one timer; nothing of it is left to do, except with `retry`. */
@@ -142,7 +142,7 @@ export class Arming {
     await before?.catch(() => undefined); // whoever asked for it hears of it
     let why = 'lost every compare-and-set';
     let checkpoint = known?.checkpoint;
-    let armedBefore: string | undefined;
+    const idsArmedBefore = new Set<string>();
     const lostBehindSeqs = new Set<number>();
     for (let attempt = 1; attempt <= ARM_ATTEMPTS_MAX; attempt++) {
       const armed = await this.#d.session.schedules.armed(judged.timer);
@@ -150,17 +150,18 @@ export class Arming {
       checkpoint = undefined; // read anew
       if (decision.kind === 'settled') return this.#disarm(judged.timer, decision.disarmSeq);
       if (decision.kind !== 'arm' && decision.kind !== 'fire-now') return decision;
-      const isRepair = armingId(decision.order) === armedBefore;
+      const isRepair = idsArmedBefore.has(armingId(decision.order));
       const stored = await this.#d.session.schedules.arm({ ...decision.order, isRepair });
       if (this.#isAboutDue(armed)) this.#d.onRaced(decision.order);
       if (stored.kind === 'done') return decision.kind === 'arm' ? ARMED : { kind: 'fired-now' };
       // Unknown: perhaps it is stored. Reading it back decides, as after a lost compare-and-set.
       if (stored.kind === 'unknown') why = `arm: ${stored.cause}`;
-      else if (stored.reason === 'armed-before') armedBefore = armingId(decision.order);
+      else if (stored.reason === 'armed-before') idsArmedBefore.add(armingId(decision.order));
       else if (stored.reason === 'wrong-sequence') lostBehindSeqs.add(decision.order.expectedSeq);
       else return notArmed(stored);
     }
-    return { kind: 'retry', why, blame: lostBehindSeqs.size > 1 ? 'rival' : 'outage' };
+    const isContested = lostBehindSeqs.size > 1 || idsArmedBefore.size > 1;
+    return { kind: 'retry', why, blame: isContested ? 'rival' : 'outage' };
   }
 
   /**

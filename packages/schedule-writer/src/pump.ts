@@ -257,6 +257,7 @@ export class Pump {
 
 /** What became of the same request once more. */
 function again(s: Settled): Settled {
+  if (s.kind === 'retry') return { ...s, blame: 'request' }; // an outage counts with the first
   if (s.kind === 'armed') return { kind: 'already-armed' };
   return s.kind === 'fired-now' ? { kind: 'already-fired' } : s;
 }

@@ -69,6 +69,52 @@ test('a pass that could not arm such a timer says so', async () => {
   await r.writer.stop();
 });
 
+/** The checkpoints of `eve` go round so many deadlines, one step at each arming, and each was armed before. */
+function goRound(r: ReturnType<typeof rig>, deadlines: number): void {
+  const firstMs = r.timers.wallMs() + DAY_MS;
+  const steps = new Map<string, number>();
+  beforeArming(r, ({ timer: { endpoint, timerId }, isRepair }) => {
+    if (endpoint !== 'eve') return undefined;
+    const step = (steps.get(timerId) ?? 0) + 1;
+    steps.set(timerId, step);
+    r.world.setStatus(endpoint, timerId, { ...waiting(firstMs + (step % deadlines)), ...RUN });
+    return isRepair ? undefined : Promise.resolve(refused('armed-before'));
+  });
+}
+
+test.each([2, 30])('nor do checkpoints that go round %i deadlines end it', async (deadlines) => {
+  const r = rig();
+  goRound(r, deadlines);
+  await askOften(r);
+  expect([r.world.opens, r.writer.status().state]).toEqual([1, 'serving']);
+  await r.writer.stop();
+});
+
+test('nor do those end a pass before it has found the lost timer of another', async () => {
+  const r = rig();
+  const status = { ...waiting(r.timers.wallMs() + DAY_MS), ...RUN };
+  goRound(r, 30);
+  for (let i = 0; i < 64; i++) r.world.setStatus('eve', `e${i}`, status);
+  r.world.setStatus('flow', 't1', status);
+  await r.pass(MINUTE_MS);
+  r.writer.start();
+  await r.pass(1_000);
+  expect(r.writer.status().counts.rearmed).toBe(1);
+  await r.writer.stop();
+});
+
+test('one request that comes many times at once meets one outage', async () => {
+  const r = rig();
+  beforeArming(r, async () => refused('wrong-sequence', '7'));
+  r.world.setStatus('flow', 't1', waiting(r.timers.wallMs() + DAY_MS));
+  for (let i = 0; i < 32; i++) r.world.request(request('t1'));
+  r.writer.start();
+  await r.pass(10_000);
+  expect(r.writer.status().counts.retried).toBeGreaterThan(32);
+  expect([r.world.opens, r.writer.status().state]).toEqual([1, 'serving']);
+  await r.writer.stop();
+});
+
 test('armings that are refused although nobody else writes end the session', async () => {
   const r = rig();
   beforeArming(r, async () => refused('wrong-sequence', '7'));
