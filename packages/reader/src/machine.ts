@@ -126,6 +126,10 @@ export function initial(
 export function step(s: MemberState, event: Event, judge: Judge): Stepped {
   const out: Decision[] = [];
   apply(s, event, judge, out);
+  if (s.watching && s.atEnd && s.queue.length === 0) {
+    s.watching = false; // the look is over, and has found nothing
+    s.repairs = 0;
+  }
   wantRead(s, out);
   return { state: s, decisions: out };
 }
@@ -153,7 +157,6 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       return;
     case 'stored':
       s.repairs = 0;
-      s.watching &&= !s.atEnd; // its look is over, and has found nothing
       noteStored(s, e.entry);
       return;
     case 'untold':
@@ -315,7 +318,6 @@ function tick(s: MemberState, nowMs: number, out: Decision[]): void {
   const idle = s.openEntries === 0 && s.queue.length === 0 && s.reading === undefined;
   if (s.attachment === 'attached' && idle && nowMs - s.progressAtMs >= 2 * s.limits.ackWaitMs) {
     s.progressAtMs = nowMs;
-    if (s.watching) s.repairs = 0; // the last one has found nothing
     s.watching = s.atEnd;
     restart(s, 1);
   }

@@ -222,7 +222,7 @@ export interface MemberState {
   /** Acks that overtook the answer to their own publish. */
   readonly early: Map<number, AckSaid>;
   progressAtMs: number;
-  /** The watchdog re-reads: the next hand-over is its doing. */
+  /** The watchdog re-reads: a hand-over before it is through is its doing. */
   watching: boolean;
   /** Re-reads of the watchdog in a row that found what nobody had told of. */
   repairs: number;

@@ -844,10 +844,31 @@ test('a copy that stays unconfirmed past its age is handed over again, marked, o
   expect(w.handOver.of(bob)).toHaveLength(1);
 });
 
-test('a post that is told of behind a look of the watchdog is no repair of it', async () => {
+test.each<[string, () => unknown]>([
+  ['a post', () => w.post(bob)],
+  ['word of an untold one', () => w.reader.noteUntold(bob, w.put(bob).storeSeq)],
+  [
+    'a right that comes back',
+    async () => {
+      w.rights.set(bob, []);
+      w.post(bob);
+      await w.time.advance(130_000);
+      w.rights.set(bob, ['general']);
+      void w.reader.rightsChanged(bob);
+    },
+  ],
+  [
+    'a return',
+    () => {
+      w.reader.detached(bob);
+      w.post(bob);
+      return w.attach(bob);
+    },
+  ],
+])('what %s brings behind a look of the watchdog is no repair of it', async (_, bring) => {
   await w.attach(bob, 3_600_000);
   await w.time.advance(130_000);
-  w.post(bob);
+  await bring();
   await w.time.advance(100);
   expect([w.handOver.of(bob).length, counters().watchdogRepairs]).toEqual([1, 0]);
 });
