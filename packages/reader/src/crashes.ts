@@ -41,7 +41,7 @@ export class CrashWatch {
 
   /** Resolves when it is written down that this entry comes next. */
   async before({ entry, entryId }: EntryFacts): Promise<void> {
-    if (this.#note === undefined) return;
+    if (!this.isCareful || this.#note === undefined) return;
     await this.#write({ ...this.#note, handling: { member: entry.member, entryId } });
   }
 
@@ -54,6 +54,7 @@ export class CrashWatch {
 
   /** An orderly end. */
   async end(): Promise<void> {
+    this.#note = undefined;
     await this.#term.ports.journal?.write(undefined);
   }
 
@@ -61,10 +62,11 @@ export class CrashWatch {
     this.#note = note;
     const deadlineMs = this.#term.nowMs() + WRITE_WAIT_MS + repeatDelayMs(0);
     const { journal } = this.#term.ports;
+    // A repeat writes what holds by then: it may follow the calm, or the end.
     return untilAnswered(
       this.#term,
       deadlineMs,
-      async () => journal?.write(note) ?? done(undefined),
+      async () => journal?.write(this.#note) ?? done(undefined),
     );
   }
 }

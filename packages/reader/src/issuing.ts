@@ -1,4 +1,4 @@
-import { CongestionWindow, SeqMap, SeqSet } from '@plane3/protocol';
+import { CongestionWindow, Fifo, SeqMap, SeqSet } from '@plane3/protocol';
 import type { CrashWatch } from './crashes.ts';
 import { type Desk, readCopyOf, repeatDelayMs, type Term } from './desk.ts';
 import { isDirectCopy } from './direct/tokens.ts';
@@ -19,6 +19,13 @@ interface Tries {
 const NONE: Tries = { count: 0, lateUntilMs: Number.NEGATIVE_INFINITY };
 const never = (): boolean => false;
 
+/** A hand-over of a careful daemon that has not begun. */
+interface Waiting {
+  readonly desk: Desk;
+  readonly entry: StoredEntry;
+  readonly handOver: number;
+}
+
 /**
  * Publishes copies and sees each through to an answer. A publish nobody can answer for is
  * repeated under the same id: that either proves it or burns the id against its late arrival. An outage
@@ -37,8 +44,10 @@ export class Issuer {
   /** Behind the last copy that is known to lie in the hand-over stream. */
   #nextCopySeq = 1;
   #bytes = 0;
-  /** Of a careful daemon: the hand-over before the next one, and who waits for its end. */
-  #alone: Promise<void> = Promise.resolve();
+  /** Those of one turn at most. */
+  readonly #waiting = new Fifo<Waiting>();
+  #isGoingAlone = false;
+  /** Ends the wait for the one that goes alone. */
   #onClosed: () => void = () => {};
   readonly #isAllowed = (entry: StoredEntry): boolean => this.#term.judge(entry).kind === 'allow';
 
@@ -72,26 +81,46 @@ export class Issuer {
   publish(desk: Desk, entry: StoredEntry, handOver: number): void {
     this.#open.set(entry.storeSeq, this.#nextCopySeq);
     this.#bytes += entry.body.length;
-    if (!this.#crashes.isCareful) this.#attempt(desk, entry, handOver, NONE);
-    else this.#alone = this.#alone.then(() => this.#publishAlone(desk, entry, handOver));
-  }
-
-  /**
-   * Written down first, and through with it before the next one is. What was allowed when its turn
-   * was far off may not be any more, and a term that ended meanwhile hands over nothing.
-   */
-  async #publishAlone(desk: Desk, entry: StoredEntry, handOver: number): Promise<void> {
-    await this.#crashes.before(entry);
-    if (this.#term.ended) return;
-    if (!this.#isAllowed(entry)) {
-      const { storeSeq } = entry;
-      this.#close(desk, entry, { kind: 'not-published', storeSeq, nowMs: this.#term.nowMs() });
+    const { isCareful } = this.#crashes;
+    if (!isCareful && this.#waiting.length === 0) {
+      this.#attempt(desk, entry, handOver, NONE);
       return;
     }
-    await new Promise<void>((closed) => {
-      this.#onClosed = closed;
-      this.#attempt(desk, entry, handOver, NONE);
-    });
+    this.#waiting.push({ desk, entry, handOver });
+    if (!isCareful) this.#beginAll();
+    else if (!this.#isGoingAlone) void this.#goAlone();
+  }
+
+  /** Each is written down first, and through before the next one is. */
+  async #goAlone(): Promise<void> {
+    this.#isGoingAlone = true;
+    while (this.#crashes.isCareful && !this.#term.ended) {
+      const next = this.#waiting.at(0);
+      if (next === undefined) break;
+      if (this.#isAllowed(next.entry)) await this.#crashes.before(next.entry);
+      if (!this.#crashes.isCareful) break;
+      await new Promise<void>((closed) => {
+        this.#onClosed = closed;
+        this.#beginNext();
+      });
+    }
+    this.#isGoingAlone = false;
+    this.#beginAll();
+  }
+
+  /** Behind the calm: no later one overtakes those that waited. */
+  #beginAll(): void {
+    while (this.#waiting.length > 0) this.#beginNext();
+  }
+
+  /** What was allowed when its turn was far off may not be any more, and a term that has ended hands over nothing. */
+  #beginNext(): void {
+    const next = this.#waiting.shift();
+    if (next === undefined || this.#term.ended) return;
+    const { desk, entry, handOver } = next;
+    const { storeSeq } = entry;
+    if (this.#isAllowed(entry)) this.#attempt(desk, entry, handOver, NONE);
+    else this.#close(desk, entry, { kind: 'not-published', storeSeq, nowMs: this.#term.nowMs() });
   }
 
   #attempt(desk: Desk, entry: StoredEntry, handOver: number, tries: Tries): void {

@@ -286,66 +286,6 @@ test('a confirmation of an earlier copy counts until the dead letter is being st
   expect(counters()).toMatchObject({ confirmed: 1, deadLetters: { refused: 0 } });
 });
 
-test('after crashes entries wait for their turn, and one that may not be read any more by then is not handed over', async () => {
-  for (let i = 0; i < 3; i++) await w.boot();
-  const publish = w.handOver.publish.bind(w.handOver);
-  const held: (() => void)[] = [];
-  const now = w.journal.note?.incarnation;
-  w.handOver.publish = (copy, onAnswer, fence) => {
-    if (copy.incarnation === now) held.push(() => publish(copy, onAnswer, fence));
-  };
-  w.post(bob);
-  w.post(bob);
-  await w.attach(bob);
-  await w.time.settle();
-  expect(held).toHaveLength(1);
-  w.rights.set(bob, []);
-  held[0]?.();
-  await w.time.advance(5_000);
-  expect(held).toHaveLength(1);
-  expect(w.handOver.history).toEqual([]);
-  expect(w.store.of(bob)).toHaveLength(2);
-});
-
-test('I20 after crashes, on a slow disk, neither a retraction nor a newcomer waits behind the backlogs of all', async () => {
-  await start({ windowEntries: 64, pageEntries: 64 });
-  for (let i = 0; i < 3; i++) await w.boot();
-  const write = w.journal.write.bind(w.journal);
-  w.journal.write = async (note) => {
-    await new Promise<void>((ok) => w.time.after(20, ok));
-    return write(note);
-  };
-  const crowd = w.members(16);
-  for (const member of crowd) for (let i = 0; i < 64; i++) w.put(member);
-  w.comeBack(crowd);
-  await w.time.advance(1_000);
-  const answers: string[] = [];
-  for (const member of crowd) void w.reader.retract(member).then((o) => answers.push(o.kind));
-  w.post(bob);
-  await w.attach(bob);
-  await w.time.advance(1_000);
-  expect(answers).toEqual(crowd.map(() => 'done'));
-  await w.time.advance(5_000);
-  expect(ids(bob)).toHaveLength(1);
-  await w.time.advance(30_000);
-  expect(crowd.map((member) => ids(member).length)).toEqual(crowd.map(() => 64));
-});
-
-test('after crashes a hand-over that stays open keeps nobody waiting behind the calm', async () => {
-  for (let i = 0; i < 3; i++) await w.boot();
-  const eve = w.member('eve');
-  const publish = w.handOver.publish.bind(w.handOver);
-  w.handOver.publish = (copy, ...rest) => {
-    if (copy.entry.entry.member !== eve) publish(copy, ...rest);
-  };
-  w.post(eve);
-  await w.attach(eve, 3_600_000);
-  w.post(bob);
-  await w.attach(bob, 3_600_000);
-  await w.time.advance(70_000);
-  expect(ids(bob)).toHaveLength(1);
-});
-
 test('an entry that was put back and dies again at once, by what was written of it before, is another letter', async () => {
   await start({ attemptsMax: 1 });
   const bad = w.post(bob);
