@@ -17,6 +17,7 @@ export class CrashWatch {
   readonly #charges: Charges;
   #note: CrashNote | undefined;
   #calmAtMs = 0;
+  #hasEnded = false;
 
   constructor(term: Term, charges: Charges) {
     this.#term = term;
@@ -32,6 +33,7 @@ export class CrashWatch {
     if (journal === undefined) return done(undefined);
     const read = await journal.read();
     if (read.kind !== 'done') return read;
+    if (this.#hasEnded) return done(undefined);
     const { incarnation } = this.#term;
     const { note, endedAt } = noteAfter(read.value, { incarnation, at: clock.wallMs() });
     if (endedAt !== undefined) this.#charges.crashed(endedAt);
@@ -54,6 +56,7 @@ export class CrashWatch {
 
   /** An orderly end. */
   async end(): Promise<void> {
+    this.#hasEnded = true;
     this.#note = undefined;
     await this.#term.ports.journal?.write(undefined);
   }

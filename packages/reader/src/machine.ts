@@ -157,6 +157,7 @@ function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {
       return;
     case 'stored':
       s.repairs = 0;
+      s.watching = false;
       noteStored(s, e.entry);
       return;
     case 'untold':

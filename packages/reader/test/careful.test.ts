@@ -121,3 +121,16 @@ test('a narrowed right waits for no notes of what it has forbidden', async () =>
   await w.time.advance(10_000);
   expect([answered.mock.calls, w.handOver.history]).toMatchObject([[[{ kind: 'done' }]], []]);
 });
+
+test('a stop while the start reads the last note leaves none', async () => {
+  const read = w.journal.read.bind(w.journal);
+  vi.spyOn(w.journal, 'read').mockImplementation(() =>
+    read().finally(() => new Promise<void>((ok) => w.time.after(20, ok))),
+  );
+  notesTake(50);
+  await w.reader.stop({ retract: false });
+  void w.reader.start({ fenceSeq: w.handOver.fence, incarnation: 'next' });
+  await w.time.advance(5);
+  await Promise.all([w.reader.stop(), w.time.advance(2_000)]);
+  expect(w.journal.note).toBeUndefined();
+});

@@ -858,6 +858,17 @@ test.each<[string, () => unknown]>([
     },
   ],
   [
+    'a post during the next',
+    () => {
+      const read = w.store.read.bind(w.store);
+      w.store.read = (...asked) => {
+        w.store.read = read;
+        return read(...asked).finally(() => w.post(bob));
+      };
+      return w.time.advance(130_000);
+    },
+  ],
+  [
     'a return',
     () => {
       w.reader.detached(bob);
