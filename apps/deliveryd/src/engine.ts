@@ -1,4 +1,5 @@
 import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
+import type { Trials } from '@plane3/fan-out';
 import type { LeaseRuntime } from '@plane3/lease';
 import type { Publisher } from '@plane3/link';
 import type { Outcome, Plane3Error, SpaceNames } from '@plane3/protocol';
@@ -23,6 +24,8 @@ export interface EngineParts {
   readonly connections: Connections;
   /** Of the process: what it has found outlasts a term. */
   readonly streams: StreamsWatch;
+  /** The same. */
+  readonly trials: Trials;
   readonly mesh: Mesh;
   readonly lease: LeaseRuntime;
   /** Into the vault, for rows that no fence guards: nothing is sent once the term is in doubt. */

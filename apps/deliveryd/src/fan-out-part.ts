@@ -1,5 +1,4 @@
 import {
-  CarefulSource,
   type ConfirmedOf,
   DEFAULT_LIMITS,
   FanOut,
@@ -127,17 +126,14 @@ export function fanOutOf(p: EngineParts, n: FanOutNeeds): FanOut {
   const bucket = names.buckets.state;
   return new FanOut(
     {
-      source: new CarefulSource({
-        source: new NatsPostSource({
-          link: connections.space,
-          api: n.chat,
-          names,
-          shard: shard.index,
-        }),
-        journal: new NatsPostJournal({ link, publisher, bucket, shard: shard.index }),
-        ...p.time,
-        incarnation: p.incarnation,
+      source: new NatsPostSource({
+        link: connections.space,
+        api: n.chat,
+        names,
+        shard: shard.index,
       }),
+      journal: new NatsPostJournal({ link, publisher, bucket, shard: shard.index }),
+      trials: p.trials,
       store: copiesOfShard(
         n.watch.guard(
           new NatsCopyStore({

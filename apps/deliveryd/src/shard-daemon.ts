@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hostProbe } from '@plane3/broker';
 import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
+import type { Trials } from '@plane3/fan-out';
 import { type Acquired, type LeaseNotice, LeaseRuntime, refusalError } from '@plane3/lease';
 import { NatsFence, NatsLeaseRow } from '@plane3/lease/nats';
 import { racing, within } from '@plane3/link';
@@ -76,6 +77,7 @@ export interface DaemonParts {
   /** Whoever opened them closes them, after this has stopped. */
   readonly connections: Connections;
   readonly streams: StreamsWatch;
+  readonly trials: Trials;
   readonly observer: Admitted;
   readonly totals: Totals;
   /** Of this shard, also from earlier daemons of the process. */
@@ -309,6 +311,7 @@ export class ShardDaemon {
       names: shard.names,
       connections,
       streams: this.#p.streams,
+      trials: this.#p.trials,
       mesh,
       lease: this.#lease,
       termWrites: termWrites(connections.vaultWrites, this.#lease),

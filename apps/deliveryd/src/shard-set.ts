@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Trials } from '@plane3/fan-out';
 import { isOfOtherUser, racing } from '@plane3/link';
 import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
@@ -30,7 +31,7 @@ const READY_LOOK_MS = 50;
 const FOR_A_START: readonly ErrorCode[] = ['end-lost', 'rights-lost', 'store-recreated'];
 
 export interface ShardSetParts
-  extends Omit<DaemonParts, 'shard' | 'recollection' | 'isTakenOver' | 'onDrain'> {
+  extends Omit<DaemonParts, 'shard' | 'recollection' | 'trials' | 'isTakenOver' | 'onDrain'> {
   /** How many shards the space has. */
   readonly count: number;
   readonly http: HttpSurface | undefined;
@@ -56,6 +57,7 @@ export class ShardSet {
   readonly #standby: readonly number[];
   readonly #vacancies: Vacancies;
   readonly #daemons = new Map<number, ShardDaemon>();
+  readonly #trials = new Trials();
   readonly #recollections = new Map<number, Recollection>();
   /** Not among those yet: their start is not through. */
   readonly #beginning = new Set<ShardDaemon>();
@@ -218,6 +220,7 @@ export class ShardSet {
       log,
       shard,
       recollection: this.#recollections.getOrInsert(index, {}),
+      trials: this.#trials,
       isTakenOver,
       onHeld: (incarnation) => this.#identity.held(index, incarnation),
       // An operator asks each shard; the first who hears it finishes for the whole process.

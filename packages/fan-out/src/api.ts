@@ -7,11 +7,13 @@ import type {
   DeadPosts,
   Directory,
   LossNotes,
+  PostJournal,
   PostSource,
   ScannedCopy,
   Timers,
 } from './ports.ts';
 import type { ConfirmedOf, StoreLimits } from './store-levels.ts';
+import type { Trials } from './trials.ts';
 
 export interface FanOutPorts {
   readonly source: PostSource;
@@ -21,6 +23,10 @@ export interface FanOutPorts {
   readonly losses: LossNotes;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Without it a post that ends the process is never found. */
+  readonly journal?: PostJournal;
+  /** The same for all fan-outs of a process, where it has several. */
+  readonly trials?: Trials;
   /** Asked once per post. What it answers is kept with each copy, for whoever signs its frame. */
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Asked for a member at its limit: so much does not count against it. */

@@ -1,9 +1,7 @@
-/** How far the posts of one run have got on their way to a decision. Another run may count anew. */
+/** Which posts of one run have come, and for which the rights were refreshed. Another run may count anew. */
 export class Arrivals {
   #lastSeq = 0;
   #refreshedSeq = 0;
-  #decidedSeq = 0;
-  #onAllDecided: (() => void) | undefined;
 
   came(seq: number): void {
     this.#lastSeq = seq;
@@ -21,18 +19,5 @@ export class Arrivals {
     if (!(await refresh())) return false;
     this.#refreshedSeq = throughSeq;
     return true;
-  }
-
-  decided(seq: number): void {
-    this.#decidedSeq = seq;
-    if (seq === this.#lastSeq) this.#onAllDecided?.();
-  }
-
-  /** For one caller at a time. */
-  allDecided(): Promise<void> {
-    return new Promise((ok) => {
-      if (this.#decidedSeq === this.#lastSeq) ok();
-      else this.#onAllDecided = ok;
-    });
   }
 }

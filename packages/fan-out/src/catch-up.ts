@@ -15,6 +15,7 @@ import type { SoundPost } from './plan.ts';
 import type { CopyStore, CopyToStore, PostSource, ScannedCopy } from './ports.ts';
 import { ATTEMPTS_MAX } from './proving.ts';
 import type { Rests } from './rests.ts';
+import type { Trials } from './trials.ts';
 
 /** What a member missed between its join cursor and the moment at which fan-out took it up. */
 export interface CatchUpRequest {
@@ -58,6 +59,7 @@ export interface CatchUpContext {
   readonly prefix: string;
   readonly incarnation: string;
   readonly source: PostSource;
+  readonly trials: Trials;
   readonly store: CopyStore;
   readonly sign?: (post: SoundPost, copies: number) => string | undefined;
   /** Why to end: the member was settled, fan-out stopped. Asked before each page, each write, and each copy that is scanned. */
@@ -173,7 +175,7 @@ async function copyPage(
     losses.push({ incarnation, channel, member, from: seq, to: seq, reason });
   };
   for (const post of posts) {
-    const judged = judge(context.prefix, post);
+    const judged = judge(context.prefix, context.trials.marked(post));
     // What fan-out buried has no copy on any path; the sender's own posts are not owed.
     if (judged.kind === 'buried' || isOwn(request.member, judged.post.from)) continue;
     if (present.has(post.seq)) {

@@ -7,7 +7,6 @@ export type {
   StartRefusal,
   StoredCopy,
 } from './api.ts';
-export { CarefulSource, type CarefulSourceOptions } from './careful-source.ts';
 export type {
   CatchUpRefusal,
   CatchUpRequest,
@@ -64,6 +63,8 @@ export type {
   OwedMember,
   PageRange,
   PostClass,
+  PostJournal,
+  PostNote,
   PostRange,
   PostRun,
   PostSink,
@@ -79,3 +80,4 @@ export { type Beginning, beginning } from './recovery.ts';
 export type { Found } from './recovery-reads.ts';
 export { FanOut } from './runtime.ts';
 export { type ConfirmedOf, STORE_LIMITS, type StoreLimits } from './store-levels.ts';
+export { Trials } from './trials.ts';

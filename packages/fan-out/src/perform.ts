@@ -6,10 +6,12 @@ import {
   type LifecycleKey,
   MENTION_GENERATION,
   type NotDone,
+  unknown,
 } from '@plane3/protocol';
 import type { FanOutEvent, FanOutPorts, FanOutSettings, StoredCopy } from './api.ts';
 import { Arrivals } from './arrivals.ts';
 import { type HeaderLines, postHeaders } from './copy.ts';
+import { CrashWatch } from './crashes.ts';
 import { type DecideContext, decide, resolvesMentions } from './decide.ts';
 import { judge } from './judge.ts';
 import { Listeners } from './listeners.ts';
@@ -52,6 +54,7 @@ export class Performer {
   readonly levels: StoreLevels;
   readonly reserve: MentionReserve;
   readonly congestion: CongestionWindow;
+  readonly crashes: CrashWatch;
   /** Of copies that were put and are not answered. */
   private openBytes = 0;
   private readonly budget: MentionBudget;
@@ -75,6 +78,7 @@ export class Performer {
     this.reserve = new MentionReserve(this.levels.limits);
     this.measuring = new Measuring(ports, this.levels);
     this.rests = new Rests(ports);
+    this.crashes = new CrashWatch(ports);
   }
 
   perform(d: Decision, term: Term): void {
@@ -86,7 +90,7 @@ export class Performer {
         this.announce(d.copy, d.storeSeq);
         break;
       case 'decide':
-        if (this.rests.isDue) void this.rest(term);
+        if (this.rests.isDue) void this.rests.take().then(this.askingAgain(term));
         else this.rests.work(() => this.decide(d.post, term));
         break;
       case 'ask':
@@ -178,7 +182,12 @@ export class Performer {
       this.waitForDirectory(term);
       return;
     }
-    const judged = judge(this.settings.prefix, post);
+    const { crashes } = this;
+    if (!crashes.mayJudge(post)) {
+      crashes.trial(post, this.askingAgain(term));
+      return;
+    }
+    const judged = judge(this.settings.prefix, crashes.trials.marked(post));
     const mayBeAhead = directory.refreshRights && this.arrivals.mayBeAheadOfRights(post.seq);
     if (mayBeAhead && resolvesMentions(judged, directory)) {
       void this.refreshRights(term);
@@ -197,18 +206,19 @@ export class Performer {
       ...(sign === undefined ? {} : { sign }),
     };
     term.dispatch({ kind: 'decided', plan: decide(post, context, judged) });
-    this.arrivals.decided(post.seq);
+    crashes.trials.survived(post);
   }
 
-  /** Afterwards the machine asks for the same decision again. */
-  private async rest(term: Term): Promise<void> {
+  /** What has the machine ask for the same decision again, if this run still goes on by then. */
+  private askingAgain(term: Term): () => void {
     const { runNumber } = this;
-    await this.rests.take();
-    if (runNumber === this.runNumber && !term.over)
-      term.dispatch({ kind: 'directory', current: true });
+    return () => {
+      if (runNumber === this.runNumber && !term.over)
+        term.dispatch({ kind: 'directory', current: true });
+    };
   }
 
-  /** The same. */
+  /** Afterwards the machine asks again, too. */
   private async refreshRights(term: Term): Promise<void> {
     const { runNumber, arrivals, ports } = this;
     const isRefreshed = await arrivals.refreshBy(() => ports.directory.refreshRights?.());
@@ -349,13 +359,21 @@ export class Performer {
     const arrivals = new Arrivals();
     this.arrivals = arrivals;
     const valid = () => mine === this.runNumber && !term.over;
+    const begun = await this.crashes.begin(term.writer, () => !valid());
+    if (!valid()) return;
+    if (begun.kind !== 'done') {
+      term.dispatch({
+        kind: 'failed',
+        reason: openFailure(unknown('the note of the last daemon')),
+      });
+      return;
+    }
     const opened = await this.ports.source.open(fromSeq, {
       post: (post) => {
         if (!valid()) return;
         arrivals.came(post.seq);
         term.dispatch({ kind: 'post', post });
       },
-      decided: () => arrivals.allDecided(),
       passedOver: (throughSeq) => {
         if (valid()) term.dispatch({ kind: 'passed-over', throughSeq });
       },

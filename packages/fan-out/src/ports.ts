@@ -18,11 +18,6 @@ export interface PostSink {
   /** Called in stream order, without gaps among what the stream keeps, each post once. */
   post(post: Post): void;
   /**
-   * Resolves when the post that was given last is decided, which may have to wait; never if the run is
-   * closed before. For one caller at a time. Absent: each is decided within `post`.
-   */
-  decided?(): Promise<void>;
-  /**
    * The run can prove its order no longer: connection lost, consumer gone or replaced, a post
    * missing. Called at most once; no post follows. The way on is a new `open`.
    */
@@ -98,18 +93,22 @@ export interface PostSource {
    * Asked after they were missed; what is dropped meanwhile may show, too.
    */
   suspects(fromSeq: number, toSeq: number): Promise<Outcome<Suspects, ReadRefusal>>;
-  /** Fan-out ends in an orderly way. */
-  end?(): Promise<void>;
+}
+
+/** A post, and how many daemons have ended at it. */
+export interface Suspect {
+  readonly seq: number;
+  readonly storedAtMs: number;
+  readonly ends: number;
 }
 
 /** What a daemon leaves where its successor finds it if it ends without a word. */
-export type PostNote = EndNote<{
-  /** The post that it is about to take, and how many ended at that one. */
-  readonly seq: number;
-  readonly ends: number;
-}>;
+export interface PostNote extends EndNote<Suspect> {
+  /** What earlier ones ended at. */
+  readonly suspects?: readonly Suspect[];
+}
 
-/** Keeps one note where a crash does not reach. */
+/** Keeps one note where a crash does not reach; writes land in their order. */
 export interface PostJournal {
   read(): Promise<Outcome<PostNote | undefined>>;
   /** `undefined`: an orderly end. */

@@ -134,7 +134,7 @@ export class FanOut {
     const quiet = () => this.state.phase === 'stopped' && this.catchUps.size === 0;
     await this.waiters.until(quiet, this.settings.stopWaitMs ?? STOP_WAIT_MS);
     this.endTerm(term);
-    void this.ports.source.end?.(); // a stop waits for no note
+    void this.performer.crashes.end(); // a stop waits for no note
   }
 
   private hasEnded(term: Term): boolean {
@@ -222,6 +222,7 @@ export class FanOut {
       prefix: this.settings.prefix,
       incarnation,
       source,
+      trials: this.performer.crashes.trials,
       store,
       ...(sign === undefined ? {} : { sign }),
       ended,

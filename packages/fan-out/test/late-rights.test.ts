@@ -1,4 +1,3 @@
-import { CarefulSource } from '@plane3/fan-out';
 import { done } from '@plane3/protocol';
 import { expect, test } from 'vitest';
 import { Arrivals } from '../src/arrivals.ts';
@@ -85,30 +84,21 @@ test('a refresh serves the posts that come in the same turn as the one that need
   expect([1, 2, 3].filter((seq) => arrivals.mayBeAheadOfRights(seq))).toEqual([3]);
 });
 
-test.each(['a refresh', 'the directory'])(
-  'who looks for the post that ends daemons names one that waits for %s, and none behind it',
-  async (what) => {
-    const w = new World();
-    let note: PostNote | undefined = { incarnation: 'earlier', at: w.time.wallMs(), ends: 5 };
-    const journal: PostJournal = {
-      read: async () => done(note),
-      write: async (n) => {
-        note = n;
-        return done(undefined);
-      },
-    };
-    w.through = (source) =>
-      new CarefulSource({ source, journal, clock: w.time, timers: w.time, incarnation: 'this' });
-    const { f, mention, bring } = await started(w);
-    w.directory.current = what !== 'the directory';
-    for (const name of ['x', 'y']) await mention(name);
-    expect(note?.handling?.seq).toBe(1);
-    w.directory.current = true;
-    await w.settle(f, 2);
-    await bring(0, 'x');
-    expect(note?.handling?.seq).toBe(2);
-    await bring(1, 'y');
-    expect(await w.settle(f)).toBe(true);
-    expect(w.copies()).toEqual([`1>${key('x')}/0`, `2>${key('y')}/0`]);
-  },
-);
+test('who looks for the post that ends daemons names none while it waits for a refresh', async () => {
+  const w = new World();
+  let note: PostNote | undefined = { incarnation: 'earlier', at: w.time.wallMs(), ends: 5 };
+  const journal: PostJournal = {
+    read: async () => done(note),
+    write: async (n) => {
+      note = n;
+      return done(undefined);
+    },
+  };
+  w.ports = { journal };
+  const { f, asked, mention, bring } = await started(w);
+  await mention('x');
+  expect([asked.length, note?.ends, note?.handling]).toEqual([1, 6, undefined]);
+  await bring(0, 'x');
+  expect(await w.settle(f)).toBe(true);
+  expect(w.copies()).toEqual([`1>${key('x')}/0`]);
+});

@@ -1,8 +1,8 @@
 import {
   FanOut,
+  type FanOutPorts,
   type FanOutSettings,
   GapLedger,
-  type PostSource,
   type StoredCopy,
 } from '@plane3/fan-out';
 import {
@@ -68,8 +68,8 @@ export class World {
   gaps = new GapLedger(this.gapStore, this.time);
   /** Access of the daemon that was made last. */
   store = new MemoryCopyStore(this.inbox);
-  /** What stands between the channel stream and the next daemon. */
-  through = (source: PostSource): PostSource => source;
+  /** More ports of the next daemon. */
+  ports: Partial<FanOutPorts> = {};
 
   post(p: PostText): number {
     return this.chat.publish(subjectOf(p.from, p.channel), bodyOf(p));
@@ -84,13 +84,14 @@ export class World {
     this.gaps = new GapLedger(this.gapStore, this.time);
     const fanOut = new FanOut(
       {
-        source: this.through(source),
+        source,
         store: this.store,
         dead: this.dead,
         directory: this.directory,
         losses: this.gaps,
         clock: this.time,
         timers: this.time,
+        ...this.ports,
       },
       { prefix: PREFIX, ...settings },
     );

@@ -1,6 +1,6 @@
 import { Bucket, type Link, type Publisher } from '@plane3/link';
 import { done, type Outcome, parseJson } from '@plane3/protocol';
-import type { PostJournal, PostNote } from '../ports.ts';
+import type { PostJournal, PostNote, Suspect } from '../ports.ts';
 
 /** The row `crashes.posts.<shard>` of the daemon's state bucket. */
 export class NatsPostJournal implements PostJournal {
@@ -21,7 +21,7 @@ export class NatsPostJournal implements PostJournal {
     const o = await this.#bucket.get(this.#key);
     if (o.kind !== 'done') return o;
     const json = o.value === undefined ? undefined : parseJson(o.value.value);
-    return done(json?.ok === true && isNote(json.value) ? json.value : undefined);
+    return done(json?.ok === true ? noteOf(json.value) : undefined);
   }
 
   async write(note: PostNote | undefined): Promise<Outcome<void>> {
@@ -33,12 +33,21 @@ export class NatsPostJournal implements PostJournal {
   }
 }
 
-function isNote(value: unknown): value is PostNote {
-  if (typeof value !== 'object' || value === null) return false;
-  const { incarnation, at, ends, handling } = value as Partial<Record<keyof PostNote, unknown>>;
-  if (typeof incarnation !== 'string' || !Number.isFinite(at) || !Number.isFinite(ends))
-    return false;
-  if (handling === undefined) return true;
-  const post = handling as { readonly seq?: unknown; readonly ends?: unknown } | null;
-  return Number.isSafeInteger(post?.seq) && Number.isSafeInteger(post?.ends);
+function noteOf(value: unknown): PostNote | undefined {
+  const { incarnation, at, ends, handling, suspects } = (value ?? {}) as Record<string, unknown>;
+  if (typeof incarnation !== 'string' || typeof at !== 'number' || typeof ends !== 'number')
+    return undefined;
+  // What another version says of posts may be lost: they are tried once more.
+  return {
+    incarnation,
+    at,
+    ends,
+    suspects: Array.isArray(suspects) ? suspects.filter(isSuspect) : [],
+    ...(isSuspect(handling) ? { handling } : {}),
+  };
+}
+
+function isSuspect(value: unknown): value is Suspect {
+  const { seq, storedAtMs, ends } = (value ?? {}) as Record<string, unknown>;
+  return [seq, storedAtMs, ends].every(Number.isFinite);
 }
