@@ -1,5 +1,13 @@
 import type { Msg } from '@nats-io/nats-core';
-import { type AckSubject, done, type Outcome, parseAck, refused, unknown } from '@plane3/protocol';
+import {
+  type AckSubject,
+  done,
+  HEADER,
+  type Outcome,
+  parseAck,
+  refused,
+  unknown,
+} from '@plane3/protocol';
 import type { Link } from './link.ts';
 import type { LinkSubscription } from './link-types.ts';
 
@@ -9,14 +17,23 @@ const NS_PER_MS = 1_000_000;
 
 /** Statuses with which the broker ends a pull that found fewer messages than asked. */
 const NO_MORE = new Set([404, 408]);
+/** With a count of what is left of the pull: the next message does not fit into it. */
+const ENDED_EARLY = 409;
+/** What one pull brings at most, but for a single larger message: the broker cuts off a connection for which 64 MiB wait. */
+const PULL_BYTES = 4 << 20;
+/** A pull whose bytes are used up exactly ends without a word. With up to so many more, by chance, nobody can aim at that. */
+const SPARE_BYTES_MAX = 64 << 10;
 
 const encoder = new TextEncoder();
 
 interface OpenPull {
   readonly id: number;
-  readonly countMax: number;
+  readonly waitMs: number;
   readonly end: (o: Outcome<number, 'permission-denied'>) => void;
+  countMax: number;
   count: number;
+  /** It has been asked again, for one message of any size. */
+  isAlone: boolean;
 }
 
 /** `from`: what the broker says of the message beside its content. */
@@ -80,7 +97,7 @@ export class Puller {
   }
 
   /**
-   * Resolves when there were so many, or the time has passed; one at a time. After one that failed more
+   * Resolves when there were so many, or 4 MiB, or the time has passed; one at a time. After one that failed more
    * may come: when a lost connection is back, the broker still answers it.
    */
   pull(
@@ -98,17 +115,25 @@ export class Puller {
         clearTimeout(late);
         ok(o);
       };
-      this.#open = { id, countMax, end, count: 0 };
+      this.#open = { id, waitMs, countMax, end, count: 0, isAlone: false };
       this.#onMessage = onMessage;
-      const ask = { batch: countMax, expires: waitMs * NS_PER_MS };
-      try {
-        this.#link.publish(this.#api, encoder.encode(JSON.stringify(ask)), {
-          reply: `${this.#inbox}.${id}`,
-        });
-      } catch (e) {
-        end(unknown(e instanceof Error ? e.message : String(e)));
-      }
+      this.#ask(this.#open);
     });
+  }
+
+  #ask({ id, waitMs, countMax, isAlone, end }: OpenPull): void {
+    const ask = {
+      batch: countMax,
+      expires: waitMs * NS_PER_MS,
+      max_bytes: isAlone ? undefined : PULL_BYTES + Math.ceil(Math.random() * SPARE_BYTES_MAX),
+    };
+    try {
+      this.#link.publish(this.#api, encoder.encode(JSON.stringify(ask)), {
+        reply: `${this.#inbox}.${id}`,
+      });
+    } catch (e) {
+      end(unknown(e instanceof Error ? e.message : String(e)));
+    }
   }
 
   /** As {@link close}, but what is on its way is still given to the last pull's receiver. Else it would wait for its ack wait. */
@@ -150,7 +175,10 @@ export class Puller {
     // Statuses of an earlier pull say nothing about this one.
     if (pull === undefined || m.subject !== `${this.#inbox}.${pull.id}`) return;
     const code = m.headers?.code ?? 0;
-    if (NO_MORE.has(code)) pull.end(done(pull.count));
+    const isFull =
+      code === ENDED_EARLY && m.headers?.has(HEADER.unserved) === true && !pull.isAlone;
+    if (NO_MORE.has(code) || (isFull && pull.count > 0)) pull.end(done(pull.count));
+    else if (isFull) this.#ask(Object.assign(pull, { countMax: 1, isAlone: true }));
     // Consumer deleted, leader changed, shutting down, nobody there: opening anew tells which.
     else pull.end(unknown(`pull ended with status ${code}`));
   }

@@ -163,7 +163,12 @@ export class Pump {
   /** Each step for all of them in one go, so that the connection writes once. Never rejects. */
   async #armTogether(batch: readonly Delivery[]): Promise<void> {
     const all = this.#judge(batch);
-    const seen = await Promise.all(all.map((t) => this.#read(t.judged.timer)));
+    const reads = new Map<string, Promise<CheckpointSeen>>();
+    const seen = await Promise.all(
+      all.map(({ judged: { timer } }) =>
+        reads.getOrInsertComputed(`${timer.endpoint} ${timer.timerId}`, () => this.#read(timer)),
+      ),
+    );
     const settled = await Promise.all(
       all.map(async (t, i) => ({ t, s: await this.#settle(t, seen[i] as CheckpointSeen) })),
     );

@@ -159,3 +159,18 @@ test('nor does it by the notes that they need: the first pass finds it', async (
   expect(r.writer.status().counts.rearmed).toBe(1);
   await r.writer.stop();
 });
+
+test('requests for many generations of one timer that come together read its checkpoint once', async () => {
+  const r = rig();
+  const opens = vi.spyOn(r.world, 'open');
+  r.writer.start();
+  await r.pass(1_000);
+  const session: Session = opens.mock.settledResults[0]?.value.value;
+  const reads = vi.spyOn(session.checkpoints, 'status');
+  r.world.setStatus('flow', 't1', waiting(r.timers.wallMs() + DAY_MS, 100));
+  for (let generation = 1; generation <= 32; generation++)
+    r.world.request(request('t1', generation));
+  await r.pass(1_000);
+  expect([r.writer.status().counts.stale, reads.mock.calls.length]).toEqual([32, 1]);
+  await r.writer.stop();
+});

@@ -94,6 +94,8 @@ export interface StreamSettings {
 export const CONSUMERS_MAX = 100_000;
 /** A frame is larger than its post, and may pass the limit of posts where `max_payload` was raised since `cotal up`. */
 const FRAME_BYTES_MORE = 1 << 20;
+/** A request, a schedule and a fire are four small fields and some headers. All that is stored is read at each comparison. */
+const TIMER_MESSAGE_BYTES_MAX = 8 << 10;
 const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 /** A copy that was answered longer ago has expired, whatever the ack wait is. */
 const ACK_AGE_MS_MAX = 3 * 3_600_000;
@@ -121,7 +123,8 @@ export function streamSpecs(names: SpaceNames, settings: StreamSettings = {}): S
  */
 export function withSizeLimit(spec: StreamSpec, payloadBytesMax: number): StreamSpec {
   if (spec.account !== 'space') return spec;
-  const bytes = spec.role === 'dlv' ? payloadBytesMax + FRAME_BYTES_MORE : payloadBytesMax;
+  const usual = spec.role === 'dlv' ? payloadBytesMax + FRAME_BYTES_MORE : payloadBytesMax;
+  const bytes = TIMER_ROLES.includes(spec.role) ? TIMER_MESSAGE_BYTES_MAX : usual;
   return { ...spec, config: { ...spec.config, max_msg_size: bytes } };
 }
 

@@ -1,6 +1,7 @@
 import { spaceNames } from '@plane3/protocol';
 import { compareStream, deliverySpecs, streamSpec, streamSpecs } from '@plane3/space';
 import { expect, test } from 'vitest';
+import { withSizeLimit } from '../src/streams.ts';
 
 const names = spaceNames('main');
 const specs = streamSpecs(names, { leaseTtlMs: 2_000, replicas: 3 });
@@ -138,3 +139,11 @@ test('the daemon checks its own streams only', () => {
   expect(deliverySpecs(specs, 'space').map((s) => s.role)).not.toContain('dm');
   expect(deliverySpecs(specs, 'vault')).toHaveLength(8);
 });
+
+test.each(['timer-requests', 'timers'] as const)(
+  'the stream of %s takes no more than a timer needs, whatever the broker allows',
+  (role) => {
+    const limited = withSizeLimit(streamSpec(specs, role), 1 << 20);
+    expect(limited.config.max_msg_size).toBe(8_192);
+  },
+);
