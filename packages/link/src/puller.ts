@@ -17,7 +17,7 @@ const NS_PER_MS = 1_000_000;
 
 /** Statuses with which the broker ends a pull that found fewer messages than asked. */
 const NO_MORE = new Set([404, 408]);
-/** With a count of what is left of the pull: the next message does not fit into it. */
+/** With a count of what is left of the pull: it has all its messages, or the next does not fit into it. */
 const ENDED_EARLY = 409;
 /** What one pull brings at most, but for a single larger message: the broker cuts off a connection for which 64 MiB wait. */
 const PULL_BYTES = 4 << 20;
@@ -175,11 +175,18 @@ export class Puller {
     // Statuses of an earlier pull say nothing about this one.
     if (pull === undefined || m.subject !== `${this.#inbox}.${pull.id}`) return;
     const code = m.headers?.code ?? 0;
-    const isFull =
-      code === ENDED_EARLY && m.headers?.has(HEADER.unserved) === true && !pull.isAlone;
-    if (NO_MORE.has(code) || (isFull && pull.count > 0)) pull.end(done(pull.count));
-    else if (isFull) this.#ask(Object.assign(pull, { countMax: 1, isAlone: true }));
+    const unserved = Number.parseInt(m.headers?.get(HEADER.unserved) ?? '', 10);
+    if (NO_MORE.has(code)) pull.end(done(pull.count));
+    else if (code === ENDED_EARLY && unserved >= 0 && !pull.isAlone) this.#filled(pull, unserved);
     // Consumer deleted, leader changed, shutting down, nobody there: opening anew tells which.
     else pull.end(unknown(`pull ended with status ${code}`));
+  }
+
+  /** What it was given may come behind the status: a replicated consumer sends a message once its replicas have noted that. */
+  #filled(pull: OpenPull, unserved: number): void {
+    const given = pull.countMax - unserved;
+    if (given === 0) this.#ask(Object.assign(pull, { countMax: 1, isAlone: true }));
+    else if (pull.count >= given) pull.end(done(pull.count));
+    else pull.countMax = given;
   }
 }
