@@ -2,7 +2,7 @@ import { CALM_AFTER_MS, done, isCareful, noteAfter, type Outcome } from '@plane3
 import type { FanOutPorts } from './api.ts';
 import type { Post } from './plan.ts';
 import type { PostNote, Suspect } from './ports.ts';
-import { Trials } from './trials.ts';
+import { EndCounts, Trials } from './trials.ts';
 
 /** A post that waits for its trial, and what has it judged. */
 interface Asked {
@@ -18,6 +18,8 @@ interface Asked {
 export class CrashWatch {
   readonly trials: Trials;
   readonly #ports: Pick<FanOutPorts, 'journal' | 'clock'>;
+  /** What its note keeps. A count of another fan-out would stay there when that one has got past the post. */
+  readonly #own = new EndCounts();
   /** Without what it says of posts. */
   #note: PostNote | undefined;
   #isBegun = false;
@@ -37,8 +39,9 @@ export class CrashWatch {
     const read = await journal.read();
     if (read.kind !== 'done' || isOver()) return read;
     const { note, endedAt } = noteAfter(read.value, { incarnation, at: clock.wallMs() });
-    for (const suspect of read.value?.suspects ?? []) this.trials.learn(suspect);
-    if (endedAt !== undefined) this.trials.learn({ ...endedAt, ends: endedAt.ends + 1 });
+    for (const suspect of read.value?.suspects ?? []) this.#own.learn(suspect);
+    if (endedAt !== undefined) this.#own.learn({ ...endedAt, ends: endedAt.ends + 1 });
+    for (const suspect of this.#own.suspects) this.trials.learn(suspect);
     this.#note = note;
     this.#calmAtMs = clock.monotonicMs() + CALM_AFTER_MS;
     const written = await this.#write();
@@ -64,6 +67,11 @@ export class CrashWatch {
     if (isFirst) void this.trials.inTurn(() => this.#try());
   }
 
+  survived(post: Post): void {
+    this.#own.survived(post);
+    this.trials.survived(post);
+  }
+
   /** An orderly end. */
   async end(): Promise<void> {
     if (this.#note === undefined) return;
@@ -87,7 +95,7 @@ export class CrashWatch {
   async #write(handling?: Suspect): Promise<Outcome<unknown>> {
     const { journal } = this.#ports;
     if (journal === undefined || this.#note === undefined) return done(undefined);
-    const { suspects } = this.trials;
+    const { suspects } = this.#own;
     return journal.write({ ...this.#note, suspects, ...(handling && { handling }) });
   }
 }

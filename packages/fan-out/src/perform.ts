@@ -206,7 +206,7 @@ export class Performer {
       ...(sign === undefined ? {} : { sign }),
     };
     term.dispatch({ kind: 'decided', plan: decide(post, context, judged) });
-    crashes.trials.survived(post);
+    crashes.survived(post);
   }
 
   /** What has the machine ask for the same decision again, if this run still goes on by then. */

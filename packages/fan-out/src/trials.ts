@@ -9,13 +9,9 @@ const SUSPECTS_MAX = 64;
 /** A sequence is given again where a stream has lost its end. */
 const keyOf = ({ seq, storedAtMs }: Omit<Suspect, 'ends'>): string => `${seq}@${storedAtMs}`;
 
-/**
- * What one process knows of posts that end processes. All its fan-outs share one: they read the same posts
- * and end together, so only one post may be on trial at a time (ADR 150).
- */
-export class Trials {
+/** How many daemons have ended at which posts. */
+export class EndCounts {
   readonly #suspects = new Map<string, Suspect>();
-  #last: Promise<void> = Promise.resolve();
 
   get suspects(): Suspect[] {
     return [...this.#suspects.values()];
@@ -47,6 +43,14 @@ export class Trials {
   survived(post: Post): void {
     if (this.#suspects.size > 0 && !this.isConvicted(post)) this.#suspects.delete(keyOf(post));
   }
+}
+
+/**
+ * What one process knows of posts that end processes. All its fan-outs share one: they read the same posts
+ * and end together, so only one post may be on trial at a time (ADR 150).
+ */
+export class Trials extends EndCounts {
+  #last: Promise<void> = Promise.resolve();
 
   /** What a trial throws is left to the caller unhandled, and keeps no other from its turn. */
   async inTurn(trial: () => Promise<void>): Promise<void> {

@@ -118,10 +118,11 @@ test('a post that waits is not what ends the processes that are killed meanwhile
 });
 
 test.each([
-  ['that each has judged, though none has stored its copies', []],
-  ['that one has judged between two who ended at its trial and the next two', [3, 4, 6, 7]],
-])('nor is one %s', async (_, endAtTrial: number[]) => {
-  const p = new Processes(1, 1);
+  ['that each has judged, though none has stored its copies', 1, []],
+  ['that one has judged between two who ended at its trial and the next two', 1, [3, 4, 6, 7]],
+  ['that was judged so beside a shard which is long past it', 2, [3, 4, 6, 7]],
+])('nor is one %s', async (_, shards, endAtTrial: number[]) => {
+  const p = new Processes(shards, 1);
   const [w] = p.worlds as [World];
   const daemon = w.daemon.bind(w);
   vi.spyOn(w, 'daemon').mockImplementation(() => {
