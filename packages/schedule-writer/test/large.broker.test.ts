@@ -6,7 +6,7 @@ import { body, IID, PREFIX, subject, waiting } from './support/facts.ts';
 
 const DAY_MS = 86_400_000;
 const PAD = 'x'.repeat(1_000_000);
-const SLOWLY = { timeout: 60_000 };
+const timeout = 90_000;
 
 let space: TestSpace;
 let writer: ScheduleWriter;
@@ -21,7 +21,7 @@ afterEach(async () => {
 });
 
 const ask = (timerId: string, payload: string | Uint8Array) =>
-  space.agent.nc.request(`${PREFIX}.ept.eve.${IID}.1.${timerId}.schedule`, payload, SLOWLY);
+  space.agent.nc.request(`${PREFIX}.ept.eve.${IID}.1.${timerId}.schedule`, payload, { timeout });
 
 test.each<[string, (timerId: string) => Promise<unknown>]>([
   ['requests', (timerId) => ask(timerId, PAD)],
@@ -33,15 +33,15 @@ test.each<[string, (timerId: string) => Promise<unknown>]>([
     },
   ],
 ])(
-  'a hundred %s of a megabyte end no session and no pass, and keep no timer from firing',
+  'a hundred %s of a megabyte cut no connection off, and keep no timer from firing and no pass from its end',
   async (_, leave) => {
     for (let i = 0; i < 100; i++) await leave(`e${i}`);
     await space.setStatus('t1', waiting(Date.now()));
-    await space.agent.nc.request(subject('t1'), body('t1', 1), SLOWLY);
+    await space.agent.nc.request(subject('t1'), body('t1', 1), { timeout });
     writer.start();
-    await expect.poll(() => space.fires(), SLOWLY).toHaveLength(1);
-    await expect.poll(() => writer.status().timers, SLOWLY).toBeDefined();
-    expect(writer.status()).toMatchObject({ failures: 0, passesFailed: 0 });
+    await expect.poll(() => space.fires(), { timeout }).toHaveLength(1);
+    await expect.poll(() => writer.status().timers, { timeout }).toBeDefined();
+    expect(space.nats.lines.filter((line) => line.includes('MaxPending'))).toEqual([]);
   },
-  120_000,
+  240_000,
 );

@@ -5,25 +5,20 @@ import {
   bucketSubject,
   checkpointStatusKey,
   checkpointStatusSchema,
-  Fifo,
   parseRecord,
 } from '@plane3/protocol';
 import type { CheckpointSeen } from '../model.ts';
 import type { Checkpoints } from '../ports.ts';
+import { ReadWindow } from './read-window.ts';
 
 /** Where a value was deleted, purged or expired, a message with one of these stands. */
 const MARKERS = ['KV-Operation', 'Nats-Marker-Reason'];
-
-/** A row may have 1 MiB, and a third more in its answer; the broker cuts off a connection for which 64 MiB wait. */
-const READS_OPEN_MAX = 32;
 
 /** Status rows of the records bucket in the vault, from the leader of its stream. */
 export class NatsCheckpoints implements Checkpoints {
   readonly #api: JetStreamApi;
   readonly #bucket: string;
-  /** No more than a batch of requests and two of looks. */
-  readonly #waiting = new Fifo<() => void>();
-  #open = 0;
+  readonly #window = new ReadWindow();
 
   constructor(api: JetStreamApi, bucket: string) {
     this.#api = api;
@@ -31,22 +26,10 @@ export class NatsCheckpoints implements Checkpoints {
   }
 
   async status(endpoint: string, timerId: string): Promise<CheckpointSeen> {
-    if (this.#open < READS_OPEN_MAX) this.#open++;
-    else await new Promise<void>((ok) => this.#waiting.push(ok));
-    try {
-      return await this.#read(checkpointStatusKey(endpoint, timerId));
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#open--;
-      else next();
-    }
-  }
-
-  async #read(key: string): Promise<CheckpointSeen> {
-    const row = await provedLastOf(
-      this.#api,
-      bucketStream(this.#bucket),
-      bucketSubject(this.#bucket, key),
+    const subject = bucketSubject(this.#bucket, checkpointStatusKey(endpoint, timerId));
+    const row = await this.#window.run(
+      () => provedLastOf(this.#api, bucketStream(this.#bucket), subject),
+      (o) => (o.kind === 'done' ? (o.value?.body.length ?? 0) : 0),
     );
     if (row.kind === 'unknown') return { kind: 'unknown', cause: row.cause };
     if (row.kind === 'refused')
