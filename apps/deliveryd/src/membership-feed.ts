@@ -149,8 +149,10 @@ class Session {
     });
     this.#links.push(link);
     this.#link = link;
+    this.#stop.throwIfAborted(); // a stop waits for this, and each dial may take seconds
     const vault = await standing.open('feed-vault', 'vault', [bucketStream(names.buckets.members)]);
     this.#links.push(vault);
+    this.#stop.throwIfAborted();
     this.#members = new BucketView(vault, names.buckets.members, {
       parse: (bytes, key) => decodeRow(key, bytes),
       flowControl: true,
