@@ -310,6 +310,7 @@ async function main() {
     world.old = people.find((p) => p.name === 'old');
     const soak = flags.minutes === undefined ? undefined : new Soak(mesh, say);
     await soak?.begin();
+    await Promise.all(posters.map((p) => p.connect()));
     const work = [...people.map((p) => p.run()), ...posters.map((p) => p.run(names))];
     work.push(narrow(world, people.at(-1)), world.chat.follow());
     if (soak === undefined) await breakThings(world, Number(flags.kills));

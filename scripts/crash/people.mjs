@@ -298,9 +298,13 @@ export class Poster {
     this.creds = new TextEncoder().encode(agent.minted.creds);
   }
 
+  /** Before the first fault: a first dial is not repeated. */
+  async connect() {
+    this.link = await this.world.mesh.link(this.lifecycle.actor, () => this.creds);
+  }
+
   async run(names) {
-    const { world } = this;
-    const link = await world.mesh.link(this.lifecycle.actor, () => this.creds);
+    const { world, link } = this;
     const publisher = new Publisher(link);
     const open = new Set();
     while (!world.stopping) {
