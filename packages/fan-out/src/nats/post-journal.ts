@@ -33,10 +33,11 @@ export class NatsPostJournal implements PostJournal {
   }
 }
 
+const isNumber = (value: unknown): value is number => Number.isFinite(value);
+
 function noteOf(value: unknown): PostNote | undefined {
   const { incarnation, at, ends, handling, suspects } = (value ?? {}) as Record<string, unknown>;
-  if (typeof incarnation !== 'string' || typeof at !== 'number' || typeof ends !== 'number')
-    return undefined;
+  if (typeof incarnation !== 'string' || !isNumber(at) || !isNumber(ends)) return undefined;
   // What another version says of posts may be lost: they are tried once more.
   return {
     incarnation,
@@ -49,5 +50,5 @@ function noteOf(value: unknown): PostNote | undefined {
 
 function isSuspect(value: unknown): value is Suspect {
   const { seq, storedAtMs, ends } = (value ?? {}) as Record<string, unknown>;
-  return [seq, storedAtMs, ends].every(Number.isFinite);
+  return Number.isSafeInteger(seq) && Number.isSafeInteger(ends) && isNumber(storedAtMs);
 }
