@@ -71,7 +71,7 @@ export {
 } from './proved-reads.ts';
 export { NO_STREAM, type NotStored } from './publish-answer.ts';
 export { type PublishAnswer, Publisher, type PublishRefusal, type Stored } from './publisher.ts';
-export { type ConsumerName, Puller } from './puller.ts';
+export { type ConsumerName, Puller, unservedOf, withSpareBytes } from './puller.ts';
 export { readBucket } from './read-bucket.ts';
 export type { StoredMessage } from './stored-message.ts';
 export { hasAckReply } from './stray-deliveries.ts';

@@ -21,8 +21,20 @@ const NO_MORE = new Set([404, 408]);
 const ENDED_EARLY = 409;
 /** What one pull brings at most, but for a single larger message: the broker cuts off a connection for which 64 MiB wait. */
 const PULL_BYTES = 4 << 20;
-/** A pull whose bytes are used up exactly ends without a word. With up to so many more, by chance, nobody can aim at that. */
 const SPARE_BYTES_MAX = 64 << 10;
+
+/**
+ * The `max_bytes` of a pull. One whose bytes are used up exactly ends without a word from the broker, and is waited
+ * for in vain. So each asks for up to 64 KiB more, by chance: no sender can aim at that, and no repeat meets it again.
+ */
+export const withSpareBytes = (bytes: number): number =>
+  bytes + Math.ceil(Math.random() * SPARE_BYTES_MAX);
+
+/** How many messages a pull still asked for, by the status that ends it; `undefined` where that does not say. */
+export function unservedOf(status: Msg): number | undefined {
+  const unserved = Number.parseInt(status.headers?.get(HEADER.unserved) ?? '', 10);
+  return Number.isNaN(unserved) ? undefined : unserved;
+}
 
 const encoder = new TextEncoder();
 
@@ -125,7 +137,7 @@ export class Puller {
     const ask = {
       batch: countMax,
       expires: waitMs * NS_PER_MS,
-      max_bytes: isAlone ? undefined : PULL_BYTES + Math.ceil(Math.random() * SPARE_BYTES_MAX),
+      max_bytes: isAlone ? undefined : withSpareBytes(PULL_BYTES),
     };
     try {
       this.#link.publish(this.#api, encoder.encode(JSON.stringify(ask)), {
@@ -175,7 +187,7 @@ export class Puller {
     // Statuses of an earlier pull say nothing about this one.
     if (pull === undefined || m.subject !== `${this.#inbox}.${pull.id}`) return;
     const code = m.headers?.code ?? 0;
-    const unserved = Number.parseInt(m.headers?.get(HEADER.unserved) ?? '', 10);
+    const unserved = unservedOf(m) ?? -1;
     if (NO_MORE.has(code)) pull.end(done(pull.count));
     else if (code === ENDED_EARLY && unserved >= 0 && !pull.isAlone) this.#filled(pull, unserved);
     // Consumer deleted, leader changed, shutting down, nobody there: opening anew tells which.

@@ -1,6 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { watchConnection } from '@plane3/endpoint/nats';
-import { type ConsumerInfo, JetStreamApi, type Link, type Msg, pulledBytesOf } from '@plane3/link';
+import {
+  type ConsumerInfo,
+  JetStreamApi,
+  type Link,
+  type Msg,
+  pulledBytesOf,
+  unservedOf,
+} from '@plane3/link';
 import { done, HEADER, isPlane3Error, type Outcome, refused, unknown } from '@plane3/protocol';
 
 /** `not-served`: messages wait, and none is for this pull: earlier ones stand, or the consumer has given out all that it may. */
@@ -176,8 +183,7 @@ function requestOf({ batch, waitMs, bytesMax }: PullOptions, heartbeatMs: number
  * sends a status at once, and a message only when its replicas have noted that.
  */
 function givenOut(status: Msg, { batch }: PullOptions): number {
-  const unserved = Number.parseInt(status.headers?.get(HEADER.unserved) ?? '', 10);
-  return Number.isNaN(unserved) ? 0 : batch - unserved;
+  return batch - (unservedOf(status) ?? batch);
 }
 
 function statusOf(m: Msg, count: number, o: PullOptions): Outcome<number, PullRefusal> {

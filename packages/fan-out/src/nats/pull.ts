@@ -1,4 +1,10 @@
-import { bearsBrokerHeader, type Link, type LinkSubscription, type Msg } from '@plane3/link';
+import {
+  bearsBrokerHeader,
+  type Link,
+  type LinkSubscription,
+  type Msg,
+  withSpareBytes,
+} from '@plane3/link';
 import { brokerHeadersIn, done, HEADER, type Outcome, refused } from '@plane3/protocol';
 import type { Post } from '../plan.ts';
 
@@ -7,11 +13,6 @@ const NS_DIGITS_IN_MS = 6;
 const NONE: readonly string[] = [];
 /** What one pull brings as a rule, the largest usual post with its subject: answers wait behind it (ADR 68). */
 export const PULL_BYTES = 1_152 << 10;
-/**
- * A pull whose bytes are used up exactly ends without a word from the broker, and is waited for in vain.
- * Each asks for up to so many more, by chance: no sender can aim at that, and no repeat meets it again.
- */
-const SPARE_BYTES_MAX = 64 << 10;
 
 /** One message of a pull consumer with what its acknowledgement subject says about it. */
 export interface Pulled {
@@ -72,7 +73,7 @@ export class PullInbox {
 
   /** False while disconnected. A message above {@link PULL_BYTES} may not come. `expiresMs` 0: for what is there now. */
   pull(batch: number, expiresMs: number): boolean {
-    const max_bytes = PULL_BYTES + Math.ceil(Math.random() * SPARE_BYTES_MAX);
+    const max_bytes = withSpareBytes(PULL_BYTES);
     const until = expiresMs === 0 ? { no_wait: true } : { expires: expiresMs * NS_PER_MS };
     return this.request({ batch, ...until, max_bytes });
   }
