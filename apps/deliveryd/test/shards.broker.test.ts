@@ -1,9 +1,10 @@
 import { Caller } from '@plane3/endpoint/nats';
+import { Trials } from '@plane3/fan-out';
 import { Bucket, incarnationOf, JetStreamApi } from '@plane3/link';
 import { isPlane3Error, leaseKey } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { encodeClassRow } from '../src/class-history.ts';
 import {
   createLogger,
@@ -176,6 +177,22 @@ async function hosted(
   onTestFinished(async () => void (await delivery.close()));
   return delivery;
 }
+
+test('behind crashes the shards of a process take turns for the trial of a post', async () => {
+  await nobody();
+  const vault = await world.links.get('delivery-vault');
+  const note = { incarnation: 'crashed', at: Date.now(), ends: 1, suspects: [] };
+  for (const index of [0, 1]) {
+    const state = new Bucket(vault, undefined, makeShard(index, SHARDS, NAMES).names.buckets.state);
+    must(await state.put(`crashes.posts.${index}`, Buffer.from(JSON.stringify(note))));
+  }
+  const turns = vi.spyOn(Trials.prototype, 'inTurn');
+  onTestFinished(() => turns.mockRestore());
+  await daemon({ shard: '0,1' });
+  await (await world.foreign(await world.agent('suspect', { read: ['tried'] }))).post('tried', '?');
+  await eventually(() => turns.mock.calls.length >= SHARDS);
+  expect(new Set(turns.mock.contexts).size).toBe(1);
+});
 
 test('a process ends as a whole when it is drained, and takes nothing over that another one has given back', async () => {
   await nobody();
