@@ -8,10 +8,11 @@ import {
   refused,
   unknown,
 } from '@plane3/protocol';
+import { pulledBytesOf } from './client-internals.ts';
 import type { Link } from './link.ts';
 import type { LinkSubscription } from './link-types.ts';
 
-/** After the broker should have ended a pull, this long is waited for it to say so. */
+/** A pull is given up after its own time and this, counted from its last message. */
 const PULL_MARGIN_MS = 1_000;
 const NS_PER_MS = 1_000_000;
 
@@ -24,8 +25,8 @@ const PULL_BYTES = 4 << 20;
 const SPARE_BYTES_MAX = 64 << 10;
 
 /**
- * The `max_bytes` of a pull. One whose bytes are used up exactly ends without a word from the broker, and is waited
- * for in vain. So each asks for up to 64 KiB more, by chance: no sender can aim at that, and no repeat meets it again.
+ * The `max_bytes` of a pull. One whose bytes are used up exactly ends without a word from the broker, and whoever has not
+ * counted them waits in vain. So each asks for up to 64 KiB more, by chance: a repeat hardly meets that again.
  */
 export const withSpareBytes = (bytes: number): number =>
   bytes + Math.ceil(Math.random() * SPARE_BYTES_MAX);
@@ -42,8 +43,11 @@ interface OpenPull {
   readonly id: number;
   readonly waitMs: number;
   readonly end: (o: Outcome<number, 'permission-denied'>) => void;
+  readonly late: NodeJS.Timeout;
   countMax: number;
   count: number;
+  /** Of its `max_bytes`. */
+  bytesLeft: number;
   /** It has been asked again, for one message of any size. */
   isAlone: boolean;
 }
@@ -127,17 +131,18 @@ export class Puller {
         clearTimeout(late);
         ok(o);
       };
-      this.#open = { id, waitMs, countMax, end, count: 0, isAlone: false };
+      const bytesLeft = withSpareBytes(PULL_BYTES);
+      this.#open = { id, waitMs, end, late, countMax, count: 0, bytesLeft, isAlone: false };
       this.#onMessage = onMessage;
       this.#ask(this.#open);
     });
   }
 
-  #ask({ id, waitMs, countMax, isAlone, end }: OpenPull): void {
+  #ask({ id, waitMs, countMax, bytesLeft, isAlone, end }: OpenPull): void {
     const ask = {
       batch: countMax,
       expires: waitMs * NS_PER_MS,
-      max_bytes: isAlone ? undefined : withSpareBytes(PULL_BYTES),
+      max_bytes: isAlone ? undefined : bytesLeft,
     };
     try {
       this.#link.publish(this.#api, encoder.encode(JSON.stringify(ask)), {
@@ -177,9 +182,14 @@ export class Puller {
     }
     if (this.#closed) return;
     // Counted first: whatever its receiver throws, the broker does not say that a pull is filled.
-    const pull = this.#open;
-    if (pull !== undefined && ++pull.count >= pull.countMax) pull.end(done(pull.count));
+    if (this.#open !== undefined) this.#count(this.#open, m);
     this.#onMessage(m, from);
+  }
+
+  #count(pull: OpenPull, m: Msg): void {
+    pull.late.refresh();
+    pull.bytesLeft -= pulledBytesOf(m);
+    if (++pull.count >= pull.countMax || pull.bytesLeft === 0) pull.end(done(pull.count));
   }
 
   #status(m: Msg): void {

@@ -40,6 +40,15 @@ const wallMs = (): number => {
 /** What `setTimeout` answers. */
 class Timer {
   turn: Turn | undefined;
+  /** Sets a timeout anew. */
+  arm: (() => void) | undefined;
+  refresh(): this {
+    if (this.arm === undefined)
+      throw new Error('only a timeout that is not cleared is refreshed here');
+    if (this.turn !== undefined) this.turn.run = undefined;
+    this.arm();
+    return this;
+  }
   ref(): this {
     return this;
   }
@@ -58,8 +67,11 @@ type Callback = (...args: unknown[]) => void;
 function timeout(run: Callback, ms = 0, ...args: unknown[]): Timer {
   const timer = new Timer();
   const { agenda } = now();
-  timer.turn = agenda.at(agenda.nowMs + Math.max(1, ms || 0), agenda.current, () => run(...args));
-  return timer;
+  const owner = agenda.current;
+  timer.arm = () => {
+    timer.turn = agenda.at(agenda.nowMs + Math.max(1, ms || 0), owner, () => run(...args));
+  };
+  return timer.refresh();
 }
 
 /** As in `node:timers/promises`; nobody here ends one by a signal. */
@@ -88,7 +100,9 @@ function immediate(run: Callback, ...args: unknown[]): Timer {
 }
 
 function cancel(timer: unknown): void {
-  if (timer instanceof Timer && timer.turn !== undefined) timer.turn.run = undefined;
+  if (!(timer instanceof Timer) || timer.turn === undefined) return;
+  timer.turn.run = undefined;
+  timer.arm = undefined;
 }
 
 /** Small buffers are cut from pieces of this size: making a piece takes longer than a message. */
