@@ -47,6 +47,8 @@ const PREDECESSOR_MAX_MS = 1_500;
 const LEASE_START_MAX_MS = 15_000;
 /** For taking back what is unconfirmed; past it the lease is released without. */
 const ENGINE_STOP_MAX_MS = 900;
+/** A feed that waits for a broker writes nothing any more, and closes its connections when that wait is over. */
+const FEED_STOP_MAX_MS = 2_000;
 /** What older terms have sent has landed long ago. */
 const FENCES_KEPT_MAX = 16;
 
@@ -276,7 +278,7 @@ export class ShardDaemon {
 
   async #close(): Promise<Closed> {
     this.#unlisten();
-    const feed = this.#feed.stop();
+    const feed = within(FEED_STOP_MAX_MS, this.#feed.stop());
     await within(
       ENGINE_STOP_MAX_MS,
       Promise.allSettled([this.#turn.then(() => this.#engine?.stop()), this.#lodger.stop()]),

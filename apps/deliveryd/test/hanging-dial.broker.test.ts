@@ -50,3 +50,20 @@ test('a stop during the first dial of the membership feed begins no other', asyn
   await closed;
   expect(dialled).toEqual([]);
 });
+
+test('a stop does not wait for a membership feed that gets no answer', async () => {
+  const world = await World.start();
+  onTestFinished(() => world.stop());
+  const dialled = Promise.withResolvers<void>();
+  const connect = (o: LinkOptions): Promise<Link> => {
+    if (o.name !== 'deliveryd-feed') return openLink(o);
+    dialled.resolve();
+    return new Promise(() => {});
+  };
+  const settings = resolveSettings({ flags: { space: world.space, root: world.root }, env: {} });
+  const log = createLogger({ space: world.space, level: 'silent' });
+  const mesh = { ...resolveMesh(settings), connect };
+  const delivery = await startDelivery({ settings, log, mesh });
+  await dialled.promise;
+  expect(await delivery.close()).toEqual({ leaseReleased: true });
+});
