@@ -70,6 +70,10 @@ export class CrashWatch {
   survived(post: Post): void {
     this.#own.survived(post);
     this.trials.survived(post);
+    if (!this.trials.isConvicted(post) || this.#own.isConvicted(post)) return;
+    // Buried by the count of another fan-out, which the next process may not have.
+    this.#own.learn({ seq: post.seq, storedAtMs: post.storedAtMs, ends: this.trials.endsAt(post) });
+    void this.#write();
   }
 
   /** An orderly end. */

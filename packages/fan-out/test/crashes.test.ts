@@ -161,6 +161,12 @@ test('a catch-up does not read a post that was buried so', async () => {
   expect(await caught).toMatchObject({ value: { copied: 2 } });
 });
 
+test('each shard that has buried such a post remembers it: the next process may have no other', async () => {
+  const p = Object.assign(new Processes(3, 3), { deadly: [2] });
+  await p.untilOneLives();
+  expect(p.notes.map((note) => note?.suspects)).toMatchObject(Array(3).fill([{ seq: 2, ends: 3 }]));
+});
+
 test('orderly ends, and crashes far apart, have no post named', async () => {
   const p = new Processes(1, 0);
   const [w] = p.worlds as [World];
