@@ -23,7 +23,7 @@ import {
   type SpaceNames,
 } from '@plane3/protocol';
 import type { EntryStore, PendingCounts, Reader } from '@plane3/reader';
-import type { Failure, Registry } from '@plane3/registry';
+import { type Failure, NAME_MEAN_MAX, type Registry } from '@plane3/registry';
 import type { ChannelDirectory } from './channels.ts';
 import { firstThatFit } from './first-that-fit.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
@@ -36,7 +36,7 @@ import { whenAllowed } from './when-allowed.ts';
 
 /** Channels and memberships that are gone through for one caller in a second (ADR 70). */
 const ROWS_PER_S = 100_000;
-/** In a list one costs as much as so many channels. */
+/** In a list one costs as much as so many channels, and one with a long name as several. */
 const MEMBERSHIP_ROWS = 4;
 
 /** How often an attached member renews; the reader takes it for gone a little later. */
@@ -222,8 +222,11 @@ const concernedOf = (p: HandlerParts, c: HandlerContext): Concerned[] => [
 const readsByPattern = (p: HandlerParts, c: HandlerContext): boolean =>
   p.rights.rowOf(lifecycleKey(c.caller))?.allowSubscribe.every(isChannel) === false;
 
+const rowsOf = (channel: string): number =>
+  MEMBERSHIP_ROWS * Math.ceil(channel.length / NAME_MEAN_MAX);
+
 const listWeightOf = (p: HandlerParts, c: HandlerContext): number =>
-  MEMBERSHIP_ROWS * p.registry.list(c.caller).length +
+  p.registry.list(c.caller).reduce((rows, m) => rows + rowsOf(m.channel), 0) +
   (readsByPattern(p, c) ? p.channels.view.size : 0);
 
 /**

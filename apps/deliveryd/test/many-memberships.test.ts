@@ -9,20 +9,23 @@ const WINDOW = { mode: 'direct', window: 1, bytes: 1 } as const;
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-function daemon() {
+function daemon(rows = ROWS) {
   const stream = { frontier: 1 };
   const handlers = deliveryHandlers({
-    registry: { list: () => ROWS, membershipsOf: () => ROWS, earlierOf: () => [] },
+    registry: { list: () => rows, membershipsOf: () => rows, earlierOf: () => [] },
     reader: {
       attach: async () => done(WINDOW),
       whenHandedOver: async () => done(0),
       behind: async () => done(0),
     },
     gaps: { acknowledge: async () => done(undefined), countOf: () => 0, gapsOf: () => [] },
-    rights: { rowOf: () => ({ allowSubscribe: ['team'] }), mayRead: () => true },
+    rights: {
+      rowOf: () => ({ allowSubscribe: ['team'] }),
+      mayRead: (_: unknown, channel: string) => channel === 'team',
+    },
     channels: { classOf: () => 'live' },
     frontier: async () => done(stream.frontier),
-    answerBytesMax: () => 1 << 20,
+    answerBytesMax: () => 4 << 20,
   } as unknown as HandlerParts);
   /** While a request waits a second passes, and a post is stored. */
   const as = (actor: string) =>
@@ -53,8 +56,11 @@ test.each([
   expect(await ask('eve')).toMatchObject({ ok: true });
 });
 
-test('a list that had to wait tells the frontier of after the wait', async () => {
-  const { handlers, as } = daemon();
+test.each([
+  ['many memberships', ROWS],
+  ['few with long names', Array(400).fill({ channel: 'x'.repeat(4_000) })],
+])('a list of %s has to wait, and tells the frontier of after the wait', async (_, rows) => {
+  const { handlers, as } = daemon(rows);
   for (const frontier of [1, 2])
     expect(await handlers.list?.(as('eve'), {})).toMatchObject({
       data: { channels: [{ frontier }] },
