@@ -171,7 +171,10 @@ class Session {
   async #recall(link: Link): Promise<void> {
     if (this.#writtenTo === link.brokerRun) return;
     this.#writtenTo = link.brokerRun;
-    const known = await readBucket(link, this.#p.names.buckets.membership, { parse: () => true });
+    const known = await readBucket(link, this.#p.names.buckets.membership, {
+      parse: () => true,
+      flowControl: true,
+    });
     this.#written.clear();
     // An agent can have junk stored under keys that we may not write.
     for (const key of must('feed', known).keys())

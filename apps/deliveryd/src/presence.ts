@@ -14,7 +14,10 @@ const ANYBODY = '';
 const knownFields = presenceSchema.extend({ card: presenceSchema.shape.card.strip() }).strip();
 
 export const presenceOf = ({ connections, names }: EngineParts): BucketView<PresenceSeen> =>
-  new BucketView(connections.space, names.buckets.presence, { parse: withinAllowance() });
+  new BucketView(connections.space, names.buckets.presence, {
+    parse: withinAllowance(),
+    flowControl: true,
+  });
 
 /** A row that is not read says nothing, like one that went. */
 export function withinAllowance(): typeof readPresence {

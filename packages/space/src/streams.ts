@@ -101,6 +101,8 @@ const CHAT_POSTS_PER_SENDER_MAX = 1_000;
 const ACK_AGE_MS_MAX = 3 * 3_600_000;
 /** Some 60,000. In bytes, since members write the subjects, and the broker has each in memory. */
 const ACKS_BYTES_MAX = 8 << 20;
+/** A hundred times those of one release. Nothing can be purged there, and agents can have junk stored (ADR 151). */
+const CONTRACTS_BYTES_MAX = 4 << 20;
 const TIMER_REQUEST_AGE_MS_MAX = 86_400_000;
 const DUPLICATE_WINDOW_MS = 120_000;
 
@@ -209,6 +211,7 @@ function spaceSpecs(names: SpaceNames, replicas: number, leaseTtlMs: number): St
     make('contracts', {
       ...base(streams.contracts, [`${P}.epc.*`]),
       max_msgs_per_subject: 1,
+      max_bytes: CONTRACTS_BYTES_MAX,
       discard: 'new',
       discard_new_per_subject: true,
       deny_delete: true,

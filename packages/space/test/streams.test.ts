@@ -147,3 +147,8 @@ test.each(['timer-requests', 'timers'] as const)(
     expect(limited.config.max_msg_size).toBe(8_192);
   },
 );
+
+test("a stream of the agents' account that nobody can purge has a bound: agents can have junk stored anywhere there", () => {
+  const lasting = specs.filter((s) => s.account === 'space' && s.config.deny_purge);
+  expect(lasting.map((s) => [s.role, s.config.max_bytes > 0])).toEqual([['contracts', true]]);
+});

@@ -38,6 +38,7 @@ export function deliveryLines(names: SpaceNames, userKey: string): GrantLine[] {
     ...endpoint(names),
     ...timers(names),
     ...bucketRead(names.buckets.presence, 'presence'),
+    flowControl(bucketStream(names.buckets.presence), 'presence'),
     ...display(names),
   ];
 }
