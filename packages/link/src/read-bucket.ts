@@ -8,7 +8,7 @@ import type { ViewRow } from './view-rows.ts';
 export async function readBucket<T>(
   link: Link,
   bucket: string,
-  o: Pick<ViewOptions<T>, 'parse' | 'keyFilter' | 'flowControl'>,
+  o: Pick<ViewOptions<T>, 'parse' | 'keyFilter'>,
 ): Promise<Outcome<ReadonlyMap<string, ViewRow<T>>, ApiRefusal>> {
   const view = new BucketView(link, bucket, { ...o, isBrief: true });
   const started = await view.start();

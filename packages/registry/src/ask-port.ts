@@ -29,8 +29,11 @@ export type Question = Extract<
   }
 >;
 
-/** Looks at different posts at a time, for their ages and for the places of joins each. */
-const POST_READS_MAX = 64;
+/**
+ * Looks at different posts at a time, for their ages and for the places of joins each. The broker tells a time only
+ * with the whole post, 1.4 MB in its answer, and cuts off a connection for which 64 MiB wait.
+ */
+const POST_READS_MAX = 8;
 
 /** A port that throws is a defect of its adapter; what it did is `unknown`, like a lost answer. */
 async function guarded<T>(call: () => Promise<T>, otherwise: (cause: string) => T): Promise<T> {
@@ -47,7 +50,8 @@ export class PortQuestions {
   readonly #frontiers: SharedReads<'frontier', Outcome<Frontier>>;
   readonly #storeSeqs: SharedReads<'last', Outcome<number, StoreRefusal>>;
   readonly #ages: SharedReads<number, Outcome<number | undefined>>;
-  readonly #places: SharedReads<JoinPlace, Outcome<PlaceLeft>>;
+  /** By their JSON: each row has its own object. */
+  readonly #places: SharedReads<string, Outcome<PlaceLeft>>;
 
   constructor(ports: RegistryPorts) {
     const { frontier, store } = ports;
@@ -59,7 +63,7 @@ export class PortQuestions {
       POST_READS_MAX,
     );
     this.#places = new SharedReads(
-      (place) => guarded(() => frontier.lastLeftOf(place), unknown),
+      (place) => guarded(() => frontier.lastLeftOf(JSON.parse(place) as JoinPlace), unknown),
       POST_READS_MAX,
     );
   }
@@ -84,7 +88,7 @@ export class PortQuestions {
       case 'read-age':
         return { kind: 'age-read', ...at, ageMs: await this.#ages.ask(d.behind) };
       case 'read-place': {
-        const o = await this.#places.ask(d.place);
+        const o = await this.#places.ask(JSON.stringify(d.place));
         const left = o.kind === 'done' ? done({ ...d.place, seq: o.value.seq }) : o;
         return { kind: 'place-read', ...at, left };
       }
@@ -117,7 +121,8 @@ export class PortQuestions {
   /** Whether one of the rows was carried over to a place that a later power cut has taken. */
   async isAnyCarriedTooFar(rows: readonly MembershipRow[]): Promise<Outcome<boolean>> {
     const places = rows.flatMap((row) => placeToProve(row) ?? []);
-    for (const left of await Promise.all(places.map((place) => this.#places.ask(place)))) {
+    const asked = places.map((place) => this.#places.ask(JSON.stringify(place)));
+    for (const left of await Promise.all(asked)) {
       if (left.kind !== 'done') return left;
       if (left.value.isLost) return done(true);
     }

@@ -1,6 +1,14 @@
 import { done, type Lifecycle, type Outcome } from '@plane3/protocol';
-import { DEFAULT_SETTINGS, type Frontier, type FrontierReader } from '@plane3/registry';
+import {
+  DEFAULT_SETTINGS,
+  type Frontier,
+  type FrontierReader,
+  type JoinPlace,
+  type MembershipRow,
+  type RegistryPorts,
+} from '@plane3/registry';
 import { describe, expect, it } from 'vitest';
+import { PortQuestions } from '../src/ask-port.ts';
 import { alice, bob, Held, ok, Space, started } from './rig.ts';
 
 const uid = (n: number): string => n.toString(36).padStart(26, '0');
@@ -99,7 +107,7 @@ describe('a burst of joins', () => {
     const { frontier, joined } = await burst(500, 500, (i) => i);
     expect(joined.map((j) => j.joinCursor)).toEqual(Array.from({ length: 500 }, (_, i) => i));
     expect(new Set(frontier.ages).size).toBe(500);
-    expect(frontier.agesOpenMax).toBeLessThanOrEqual(64);
+    expect(frontier.agesOpenMax).toBeLessThanOrEqual(8);
     expect(frontier.agesOpenMax).toBeGreaterThan(1);
   });
 
@@ -119,6 +127,25 @@ describe('a burst of joins', () => {
     ages.waiting[1]?.go(done(0));
     expect(ok(await asked)).toMatchObject({ joinCursor: 2, cursorSource: 'client' });
   });
+});
+
+it('the places of joins are read eight at a time, and those that are equal once', async () => {
+  const asked: number[] = [];
+  let [open, openMax] = [0, 0];
+  const lastLeftOf = async ({ seq }: JoinPlace) => {
+    asked.push(seq);
+    openMax = Math.max(openMax, ++open);
+    await new Promise((r) => setImmediate(r));
+    open--;
+    return done({ seq, isLost: false });
+  };
+  const questions = new PortQuestions({ frontier: { lastLeftOf } } as RegistryPorts);
+  const rows = Array.from({ length: 400 }, (_, n) => {
+    const joinedBehind = { seq: n % 40, atMs: 1_000.5 };
+    return { past: [{}], joinCursor: joinedBehind.seq, joinedBehind } as unknown as MembershipRow;
+  });
+  expect(await questions.isAnyCarriedTooFar(rows)).toEqual(done(false));
+  expect([asked.length, openMax]).toEqual([40, 8]);
 });
 
 it('a leave never uses a frontier that was being read before it asked', async () => {

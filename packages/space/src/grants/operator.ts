@@ -22,7 +22,6 @@ import {
   consumerInfo,
   consumerRewind,
   consumerStepDown,
-  flowControl,
   type GrantLine,
   leaderRead,
   ownInbox,
@@ -356,5 +355,4 @@ export const membershipRwLines = (names: SpaceNames, userKey: string): GrantLine
   pub(bucketSubject(names.buckets.membership, '=feed'), 'age of the feed'),
   streamNames,
   ...bucketRead(names.buckets.membership, 'its own feed'),
-  flowControl(bucketStream(names.buckets.membership), 'its own feed'),
 ];
