@@ -1,5 +1,13 @@
 import type { StatusPart } from '@plane3/endpoint';
-import { Bucket, BucketView, type Link, Publisher, pause, readBucket } from '@plane3/link';
+import {
+  Bucket,
+  BucketView,
+  JetStreamApi,
+  type Link,
+  Publisher,
+  pause,
+  readBucket,
+} from '@plane3/link';
 import { type ListingPage, type SubscribedConnection, sweep } from '@plane3/observer-check';
 import { bucketStream, isPlane3Error, parsePrincipal, type SpaceNames } from '@plane3/protocol';
 import { decodeRow, type MembershipRow } from '@plane3/registry';
@@ -20,6 +28,8 @@ const ADOPT_EVERY_MS = 1_000;
 const PROOF_EVERY_MS = 5_000;
 const BACK_OFF_MS_MIN = 500;
 const BACK_OFF_MS_MAX = 30_000;
+/** Of a display that is read whole: a broker cuts off a connection for which 64 MiB wait (ADR 151). */
+const RECALL_BYTES_MAX = 32 << 20;
 /** Key of the row that tells how old the feed is. */
 const FEED_KEY = '=feed';
 const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
@@ -85,7 +95,7 @@ export class MembershipFeed {
         while (!stop.aborted) {
           const fromMs = performance.now();
           this.#observedAt = await session.look();
-          this.#is('serving');
+          this.#is('serving', session.unread);
           const tookMs = performance.now() - fromMs;
           await pause(Math.max(this.#p.everyMs, tookMs / BUSY_SHARE_MAX), stop);
         }
@@ -111,6 +121,8 @@ export class MembershipFeed {
 
 /** From the connections to the first fault. */
 class Session {
+  /** Why rows of before may stay in the display. */
+  unread: string | undefined;
   readonly #p: FeedParts;
   readonly #stop: AbortSignal;
   readonly #links: Link[] = [];
@@ -171,11 +183,18 @@ class Session {
   async #recall(link: Link): Promise<void> {
     if (this.#writtenTo === link.brokerRun) return;
     this.#writtenTo = link.brokerRun;
-    const known = await readBucket(link, this.#p.names.buckets.membership, {
-      parse: () => true,
-      flowControl: true,
-    });
     this.#written.clear();
+    const bucket = this.#p.names.buckets.membership;
+    const { bytes } = must(
+      'feed',
+      await new JetStreamApi(link).streamInfo(bucketStream(bucket)),
+    ).state;
+    this.unread =
+      bytes > RECALL_BYTES_MAX
+        ? `rows of before are not removed: ${bucketStream(bucket)} has ${Math.round(bytes / 2 ** 20)} MiB, as of an agent's junk`
+        : undefined;
+    if (this.unread !== undefined) return;
+    const known = await readBucket(link, bucket, { parse: () => true });
     // An agent can have junk stored under keys that we may not write.
     for (const key of must('feed', known).keys())
       if (parsePrincipal(key) !== undefined) this.#written.set(key, '');

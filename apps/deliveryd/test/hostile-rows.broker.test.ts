@@ -1,6 +1,6 @@
 // Many large answers of the broker's, which Mallory has stored where she may not write (ADR 151).
 import type { Link } from '@plane3/link';
-import { bucketStream, bucketSubject, historyDurable } from '@plane3/protocol';
+import { bucketStream, bucketSubject, directSubject, historyDurable } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, expect, test } from 'vitest';
 import { NAMES, World } from './world.ts';
@@ -38,23 +38,28 @@ test('junk among the contracts, which nobody can purge, leaves room for posts an
 });
 
 // A broker cuts off a connection for which 64 MiB wait. These are more than it sends before the first answer.
-test.each([buckets.presence, buckets.membership])(
-  'junk in %s is loaded no faster than it is read',
-  async (bucket) => {
-    await begin();
-    const junk = numbered(6, (n) => bucketSubject(bucket, `junk${n}`));
-    if (bucket === buckets.membership) await plant(junk);
-    const daemon = await world.daemon();
-    if (bucket === buckets.presence) await plant(junk);
-    await expect
-      .poll(() =>
-        daemon.relay.captured('toServer').includes(`PUB $JS.FC.${bucketStream(bucket)}.view_`),
-      )
-      .toBe(true);
-    await expect
-      .poll(() => daemon.delivery.status().parts['membership_feed']?.state)
-      .toBe('serving');
-    await expect.poll(() => daemon.delivery.status().state).toBe('serving');
-    expect(daemon.log.filter((l) => l.event === 'link.denied')).toEqual([]);
-  },
-);
+test('junk in presence is loaded no faster than it is read', async () => {
+  await begin();
+  const { relay, delivery, log } = await world.daemon();
+  await plant(numbered(6, (n) => bucketSubject(buckets.presence, `junk${n}`)));
+  const answer = `PUB $JS.FC.${bucketStream(buckets.presence)}.view_`;
+  await expect.poll(() => relay.captured('toServer').includes(answer)).toBe(true);
+  await expect.poll(() => delivery.status().state).toBe('serving');
+  expect(log.filter((l) => l.event === 'link.denied')).toEqual([]);
+});
+
+// Flow control would not do: it does not count the keys.
+test('a display of memberships with much junk in its keys is not read, and kept up all the same', async () => {
+  await begin();
+  const own = directSubject(P, mallory.lifecycle, mallory.lifecycle);
+  for (const reply of numbered(600, (n) =>
+    bucketSubject(buckets.membership, `${n}`.padEnd(60_000, 'x')),
+  ))
+    evil.publish(own, new Uint8Array(), { reply });
+  await evil.nc.request(own, new Uint8Array(), { timeout: 30_000 });
+  const { relay, delivery } = await world.daemon();
+  await expect
+    .poll(() => delivery.status().parts['membership_feed'])
+    .toMatchObject({ state: 'serving', reason: expect.stringContaining('34 MiB') });
+  expect(relay.captured('toClient').length).toBeLessThan(10e6);
+});
