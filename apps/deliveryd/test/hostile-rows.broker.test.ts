@@ -1,6 +1,12 @@
 // Many large answers of the broker's, which Mallory has stored where she may not write (ADR 151).
 import type { Link } from '@plane3/link';
-import { bucketStream, bucketSubject, directSubject, historyDurable } from '@plane3/protocol';
+import {
+  bucketStream,
+  bucketSubject,
+  directSubject,
+  historyDurable,
+  principalId,
+} from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, expect, test } from 'vitest';
 import { NAMES, World } from './world.ts';
@@ -62,4 +68,17 @@ test('a display of memberships with much junk in its keys is not read, and kept 
     .poll(() => delivery.status().parts['membership_feed'])
     .toMatchObject({ state: 'serving', reason: expect.stringContaining('34 MiB') });
   expect(relay.captured('toClient').length).toBeLessThan(10e6);
+});
+
+test('direct messages that are sent together share the looks at their recipient, whose row may be huge', async () => {
+  await begin();
+  const bob = await world.agent('bob');
+  const relay = await world.relay();
+  const member = await world.member(bob, { through: relay });
+  await plant([bucketSubject(buckets.presence, principalId(mallory.lifecycle))]);
+  const sent = await Promise.all(
+    Array.from({ length: 40 }, () => member.direct(mallory.lifecycle, 'hi')),
+  );
+  expect(sent.filter((o) => o.kind !== 'done')).toEqual([]);
+  expect(relay.captured('toClient').length).toBeLessThan(10 * ROW_BYTES);
 });

@@ -16,7 +16,7 @@ import {
 import type { Listing } from './listing.ts';
 import type { DirectGuarantee, DirectReceipt, PostOptions, Receipt } from './model.ts';
 import { type PostRefusal, type PostSender, sendTo, type Target } from './post.ts';
-import { lookAtPresence } from './presence-look.ts';
+import { presenceLooks } from './presence-look.ts';
 
 const UNANSWERED_MAX = 1_000;
 const USED_IDS_MAX = 1_000;
@@ -37,6 +37,7 @@ export interface PostingPorts {
 export class Posting {
   readonly #p: PostingPorts;
   readonly #sender: PostSender;
+  readonly #lookAt: ReturnType<typeof presenceLooks>;
   /**
    * When messages were made that may be stored or not, by target and id. The broker passes a repeat on to whoever
    * listens, and only the very same message is taken for the one that they have. No `digest`: the tries differed.
@@ -53,6 +54,7 @@ export class Posting {
     const { link, space, names, lifecycle, name, role } = ports;
     const payloadMax = (): number => link.maxPayload;
     this.#sender = { space, prefix: names.prefix, lifecycle, name, role, payloadMax };
+    this.#lookAt = presenceLooks(link, names.buckets.presence);
   }
 
   async post(
@@ -83,10 +85,9 @@ export class Posting {
     const away = this.#away(o);
     if (away !== undefined) return away;
     const id = o.id ?? randomUUID();
-    const { link, names } = this.#p;
     const stored = await this.#send({ to }, text, { ...o, id });
     if (stored.kind !== 'done') return stored;
-    const seen = await lookAtPresence(link, names.buckets.presence, to);
+    const seen = await this.#lookAt(principalId(to));
     const { seq, duplicate, isOurs } = stored.value;
     const guarantee = isOurs ? directGuarantee(seen) : 'unknown';
     return done({ to: principalId(to), seq, id, guarantee, duplicate });
