@@ -15,8 +15,8 @@ import { IN_DOUBT } from './term-writes.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Proves the rights to reply, to hand over and to pull posts, for which nothing else of a start waits: by
- * empty messages to a lifecycle that nobody has, and by a pull without a reply subject, which takes
+ * Proves the rights to reply, to hand over, to pull posts and to follow presence, for which nothing else of a start
+ * waits: by empty messages to a lifecycle that nobody has, and by a pull without a reply subject, which takes
  * nothing. Only the broker's permission error counts against them: no agent can bring one about.
  * @throws Plane3Error `permission-denied`, with the subjects.
  */
@@ -25,7 +25,7 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   if (!link.connected) return unknown('disconnected');
   if (!p.lease.trusted()) return IN_DOUBT;
   const {
-    names: { prefix, streams, durables },
+    names: { prefix, streams, buckets, durables },
     incarnation: instanceId,
     epoch,
   } = p;
@@ -39,12 +39,13 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   });
   const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
   const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.chat}.${durables.fanout}`;
+  const flow = `$JS.FC.${bucketStream(buckets.presence)}._none._none`;
   const subjects: string[] = [];
   const off = link.onDenied(({ subject }) => {
-    if ([reply, hand, pull, copy].includes(subject)) subjects.push(subject);
+    if ([reply, hand, pull, flow, copy].includes(subject)) subjects.push(subject);
   });
   const { generation } = link;
-  for (const subject of [reply, hand, pull]) link.publish(subject, NOTHING);
+  for (const subject of [reply, hand, pull, flow]) link.publish(subject, NOTHING);
   // No stream has that name, so it is not stored.
   await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
   const flushed = await link.flush();

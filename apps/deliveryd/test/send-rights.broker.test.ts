@@ -29,6 +29,7 @@ test.each([
   ['space', `${NAMES.prefix}.dlv.local.`],
   ['space', `$JS.API.CONSUMER.CREATE.${NAMES.streams.chat}.`],
   ['space', `$JS.API.CONSUMER.MSG.NEXT.${NAMES.streams.chat}.`],
+  ['space', `$JS.FC.KV_${NAMES.buckets.presence}.`],
   ['vault', `${NAMES.prefix}.dinbox._cursor.`],
   ['vault', '$JS.API.DIRECT.GET.'],
   ['vault', '$JS.FC.'],
