@@ -29,7 +29,7 @@ const PROOF_EVERY_MS = 5_000;
 const BACK_OFF_MS_MIN = 500;
 const BACK_OFF_MS_MAX = 30_000;
 /** Of a display that is read whole: a broker cuts off a connection for which 64 MiB wait (ADR 151). */
-const RECALL_BYTES_MAX = 32 << 20;
+const RECALL_MIB_MAX = 32;
 /** Key of the row that tells how old the feed is. */
 const FEED_KEY = '=feed';
 const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
@@ -185,15 +185,13 @@ class Session {
     this.#writtenTo = link.brokerRun;
     this.#written.clear();
     const bucket = this.#p.names.buckets.membership;
-    const { bytes } = must(
-      'feed',
-      await new JetStreamApi(link).streamInfo(bucketStream(bucket)),
-    ).state;
-    this.unread =
-      bytes > RECALL_BYTES_MAX
-        ? `rows of before are not removed: ${bucketStream(bucket)} has ${Math.round(bytes / 2 ** 20)} MiB, as of an agent's junk`
-        : undefined;
-    if (this.unread !== undefined) return;
+    const info = await new JetStreamApi(link).streamInfo(bucketStream(bucket));
+    const mib = Math.round(must('feed', info).state.bytes / 2 ** 20);
+    this.unread = undefined;
+    if (mib > RECALL_MIB_MAX) {
+      this.unread = `rows of before are not removed: ${bucket} had ${mib} MiB, as of an agent's junk`;
+      return;
+    }
     const known = await readBucket(link, bucket, { parse: () => true });
     // An agent can have junk stored under keys that we may not write.
     for (const key of must('feed', known).keys())
