@@ -255,8 +255,8 @@ test('I57 a read says how much more there is also behind a window that is full b
   await post(Array.from({ length: 12 }, () => kib(200)));
   await pendingIs(bob, 12);
   await sleep(1_000); // the daemon is asked once a second
-  const { items, more } = await member.receive({ waitMs: 30_000 });
-  expect(items.length + more).toBe(12);
+  const { items, more, mail, reason } = await member.receive({ waitMs: 30_000 });
+  expect(items.length + more, `${mail} ${reason}`).toBe(12);
 });
 
 // Anybody can have the broker write such a one, in whichever sender's name.
