@@ -86,9 +86,9 @@ it('a restore counts what the broker reserves in an account as taken, and what i
     writeFileSync(trustFile, JSON.stringify({ ...trust, quota: { diskBytesMax } }));
     return mesh.run('restore', folder, '--older');
   };
-  expect((await restoreWithin(17 << 20)).stderr).toContain('the account of the agents lacks 2 MiB');
+  expect((await restoreWithin(21 << 20)).stderr).toContain('the account of the agents lacks 2 MiB');
   expect((await mesh.run('restore', folder)).stdout).toContain('nothing to do');
-  expect(await restoreWithin(19 << 20)).toMatchObject({ code: 0 });
+  expect(await restoreWithin(23 << 20)).toMatchObject({ code: 0 });
 });
 
 it('newer posts meet older memberships and rights only if that is asked for', async () => {
