@@ -29,7 +29,7 @@ const PROOF_EVERY_MS = 5_000;
 const BACK_OFF_MS_MIN = 500;
 const BACK_OFF_MS_MAX = 30_000;
 /** Of a display that is read whole: a broker cuts off a connection for which 64 MiB wait (ADR 151). */
-const RECALL_MIB_MAX = 32;
+const RECALL_BYTES_MAX = 32 << 20;
 /** Key of the row that tells how old the feed is. */
 const FEED_KEY = '=feed';
 const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
@@ -186,9 +186,10 @@ class Session {
     this.#written.clear();
     const bucket = this.#p.names.buckets.membership;
     const info = await new JetStreamApi(link).streamInfo(bucketStream(bucket));
-    const mib = Math.round(must('feed', info).state.bytes / 2 ** 20);
+    const { bytes } = must('feed', info).state;
     this.unread = undefined;
-    if (mib > RECALL_MIB_MAX) {
+    if (bytes > RECALL_BYTES_MAX) {
+      const mib = Math.round(bytes / 2 ** 20);
       this.unread = `rows of before are not removed: ${bucket} had ${mib} MiB, as of an agent's junk`;
       return;
     }
