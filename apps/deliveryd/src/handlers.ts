@@ -23,7 +23,7 @@ import {
   type SpaceNames,
 } from '@plane3/protocol';
 import type { EntryStore, PendingCounts, Reader } from '@plane3/reader';
-import { type Failure, NAME_MEAN_MAX, type Registry } from '@plane3/registry';
+import { type Failure, nameWeightOf, type Registry } from '@plane3/registry';
 import type { ChannelDirectory } from './channels.ts';
 import { firstThatFit } from './first-that-fit.ts';
 import { ANSWER_SLACK_MS, no, yes } from './handler-results.ts';
@@ -222,11 +222,8 @@ const concernedOf = (p: HandlerParts, c: HandlerContext): Concerned[] => [
 const readsByPattern = (p: HandlerParts, c: HandlerContext): boolean =>
   p.rights.rowOf(lifecycleKey(c.caller))?.allowSubscribe.every(isChannel) === false;
 
-const rowsOf = (channel: string): number =>
-  MEMBERSHIP_ROWS * Math.ceil(channel.length / NAME_MEAN_MAX);
-
 const listWeightOf = (p: HandlerParts, c: HandlerContext): number =>
-  p.registry.list(c.caller).reduce((rows, m) => rows + rowsOf(m.channel), 0) +
+  MEMBERSHIP_ROWS * p.registry.list(c.caller).reduce((n, m) => n + nameWeightOf(m.channel), 0) +
   (readsByPattern(p, c) ? p.channels.view.size : 0);
 
 /**

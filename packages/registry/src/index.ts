@@ -49,7 +49,7 @@ export type {
   Timers,
 } from './ports.ts';
 export { decodeRow, encodeRow, membershipKey, parseMembershipKey } from './row.ts';
-export { NAME_MEAN_MAX } from './row-index.ts';
+export { nameWeightOf } from './row-index.ts';
 export {
   type DurableMembers,
   type ListedMembership,

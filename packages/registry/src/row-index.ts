@@ -9,6 +9,9 @@ export const isOwedPosts = (row: MembershipRow): boolean =>
 /** A name may have thousands of characters, and its row has it twice: on average so many. */
 export const NAME_MEAN_MAX = 64;
 
+/** As how many usual names that of a channel counts, wherever memberships are counted against a bound. */
+export const nameWeightOf = (channel: string): number => Math.ceil(channel.length / NAME_MEAN_MAX);
+
 interface ChannelRows {
   /** Members that are owed posts. */
   readonly owed: Map<LifecycleKey, MembershipRow>;

@@ -7,7 +7,7 @@ import { isAgeDecisive, joinCursorOf, leaveCursorOf, nextGeneration } from './jo
 import type { LeaveCursor, MembershipRow, SeqRange } from './membership.ts';
 import type { Asked, Gate, State, Task } from './model.ts';
 import { pastBehind } from './row.ts';
-import { NAME_MEAN_MAX } from './row-index.ts';
+import { NAME_MEAN_MAX, nameWeightOf } from './row-index.ts';
 import { answer, ask, failure, isOpenEnded, type Out, progressed, rowOf } from './task.ts';
 
 /** The steps of one (channel, lifecycle) toward its goal. */
@@ -242,7 +242,7 @@ function seal(s: State, t: Task, row: MembershipRow | undefined, out: Out): void
     readPositions(s, t, true, out);
     return;
   }
-  s.seals.set(t.member, seals + Math.ceil(t.channel.length / NAME_MEAN_MAX));
+  s.seals.set(t.member, seals + nameWeightOf(t.channel));
   t.mentions = 'sealed';
   writeAside(s, t, row, out);
 }
