@@ -16,7 +16,6 @@ import { deliveryHandlers } from './handlers.ts';
 import { goesInStep, keepInStep } from './in-step.ts';
 import { recordInstance, tellContracts } from './instance-record.ts';
 import { must } from './must.ts';
-import { followPresence } from './presence.ts';
 import { Progress } from './progress.ts';
 import { readerOf } from './reader-part.ts';
 import { Receipts } from './receipts/receipts.ts';
@@ -197,13 +196,13 @@ class DeliveryEngine implements Engine {
 
   async start(): Promise<void> {
     const { fence, incarnation, connections, names, shard } = this.#p;
-    const { rights, channels, presence, stream, gaps, holds, leaves, watch } = this.#stores;
+    const { rights, channels, stream, gaps, holds, leaves, watch } = this.#stores;
     await this.#step('rights to send', () => proveSendRights(this.#p));
     await this.#step('flow control', () => proveFlowControl(this.#p));
     await this.#step('rights', () => rights.view.start());
     this.#witness.recall();
     await this.#step('channels', () => channels.start());
-    void followPresence(presence, () => this.#stopped);
+    void connections.presence.follow();
     if (shard.index === 0) this.#stores.display.start();
     await this.#step('classes', async () => this.#classes.start(await stream.read()));
     await this.#step('notices', () => gaps.load());
@@ -290,7 +289,7 @@ class DeliveryEngine implements Engine {
   }
 
   async #endParts(inDoubt: boolean): Promise<void> {
-    const { rights, channels, display, presence, stream, watch } = this.#stores;
+    const { rights, channels, display, stream, watch } = this.#stores;
     stream.stop();
     display.stop();
     this.#settler.stop();
@@ -306,12 +305,7 @@ class DeliveryEngine implements Engine {
     await this.#receipts.stop();
     // From here on they only say good-bye to the broker, one call after the other. The lease waits
     // for none of it: a broker that is silent would take longer than a holder in doubt may.
-    const closed = Promise.all([
-      this.#registry.stop(),
-      rights.view.stop(),
-      channels.view.stop(),
-      presence.stop(),
-    ]);
+    const closed = Promise.all([this.#registry.stop(), rights.view.stop(), channels.view.stop()]);
     if (!inDoubt) await closed;
   }
 
@@ -410,7 +404,7 @@ class DeliveryEngine implements Engine {
   }
 
   #condition(): ConditionFacts {
-    const { rights, channels, presence, memberships, watch } = this.#stores;
+    const { rights, channels, memberships, watch } = this.#stores;
     return {
       fanOut: this.#fanOut.status(),
       classTrouble: this.#classes.trouble,
@@ -422,7 +416,7 @@ class DeliveryEngine implements Engine {
       views: {
         rights: rights.view.facts(),
         channels: channels.view.facts(),
-        presence: presence.facts(),
+        presence: this.#p.connections.presence.view.facts(),
         memberships: memberships.facts(),
       },
       credentials: this.#p.connections.standing.part(),

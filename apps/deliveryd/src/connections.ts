@@ -1,8 +1,12 @@
-import { type Link, Publisher } from '@plane3/link';
+import { type Link, Publisher, within } from '@plane3/link';
 import { bucketStream, type Plane3Error, type SpaceNames } from '@plane3/protocol';
 import type { Logger } from './log.ts';
 import type { Mesh, MeshCredential } from './mesh.ts';
+import { PresenceFollower } from './presence.ts';
 import { StandingLinks } from './standing-links.ts';
+
+/** For the removal of its consumer, which otherwise the broker does a while later. */
+const PRESENCE_STOP_MAX_MS = 250;
 
 /**
  * The daemon's connections. Reads and writes of the lease have one of their own, so that a renewal
@@ -15,6 +19,8 @@ export interface Connections {
   readonly vault: Link;
   /** Vault, for the lease alone. */
   readonly lease: Link;
+  /** On one more, which an agent can have cut off: `broken`, `losses` and `allStand` leave that out. */
+  readonly presence: PresenceFollower;
   /** Opens further ones, and keeps all of them under a good credential. */
   readonly standing: StandingLinks;
   readonly spaceWrites: Publisher;
@@ -57,6 +63,11 @@ export async function openConnections(
       );
       throw e;
     });
+    opened.push(link);
+    return link;
+  };
+  const vital = async (name: string, credential: MeshCredential, needed: string[]) => {
+    const link = await open(name, credential, needed);
     link.onLost(() => {
       losses++;
       lost.add(name);
@@ -65,27 +76,26 @@ export async function openConnections(
       lost.delete(name);
       if (lost.size === 0) for (const told of waiting.splice(0)) told();
     });
-    opened.push(link);
     return link;
   };
   try {
     const ofRows = [buckets.acl, buckets.members, buckets.channels, buckets.state].map(
       bucketStream,
     );
-    const vault = await open('vault', 'vault', [streams.inbox, streams.dead, ...ofRows]);
-    const lease = await open('lease', 'vault', [bucketStream(buckets.lease)]);
-    const space = await open('space', 'delivery', [
-      streams.chat,
-      streams.dlv,
-      streams.acks,
-      bucketStream(buckets.presence),
-    ]);
+    const vault = await vital('vault', 'vault', [streams.inbox, streams.dead, ...ofRows]);
+    const lease = await vital('lease', 'vault', [bucketStream(buckets.lease)]);
+    const space = await vital('space', 'delivery', [streams.chat, streams.dlv, streams.acks]);
+    const presence = new PresenceFollower(
+      await open('presence', 'delivery', [bucketStream(buckets.presence)]),
+      buckets.presence,
+    );
     const spaceWrites = new Publisher(space);
     const vaultWrites = new Publisher(vault);
     return {
       space,
       vault,
       lease,
+      presence,
       standing,
       spaceWrites,
       vaultWrites,
@@ -102,6 +112,7 @@ export async function openConnections(
       close: async () => {
         standing.stop();
         for (const p of [spaceWrites, vaultWrites]) p.close();
+        await within(PRESENCE_STOP_MAX_MS, presence.view.stop());
         await Promise.all(opened.map((l) => l.close()));
       },
     };

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BucketView } from '@plane3/link';
+import { BucketView, type Link } from '@plane3/link';
 import { Allowance, parseLifecycle, parseRecord, presenceSchema } from '@plane3/protocol';
 import type { PresenceSeen } from '@plane3/reader/nats';
-import type { EngineParts } from './engine.ts';
 
 const AGAIN_MS = 1_000;
 /** Of one key (ADR 70); the first record of a second is read however large. */
@@ -13,11 +12,26 @@ const ANYBODY = '';
 /** Without a copy of unknown fields, which may be 100,000. */
 const knownFields = presenceSchema.extend({ card: presenceSchema.shape.card.strip() }).strip();
 
-export const presenceOf = ({ connections, names }: EngineParts): BucketView<PresenceSeen> =>
-  new BucketView(connections.space, names.buckets.presence, {
-    parse: withinAllowance(),
-    flowControl: true,
-  });
+/** Who is there, heard once for all shards and terms of a process, on a connection of its own (ADR 152). */
+export class PresenceFollower {
+  readonly view: BucketView<PresenceSeen>;
+  #isBegun = false;
+
+  constructor(link: Link, bucket: string) {
+    this.view = new BucketView(link, bucket, { parse: withinAllowance(), flowControl: true });
+  }
+
+  /**
+   * Until the view is stopped; harmless when repeated. Presence says when something is handed over, never
+   * whether: no start waits for it or fails with it.
+   */
+  async follow(): Promise<void> {
+    if (this.#isBegun) return;
+    this.#isBegun = true;
+    while (this.view.state !== 'stopped' && (await this.view.start()).kind !== 'done')
+      await sleep(AGAIN_MS, undefined, { ref: false });
+  }
+}
 
 /** A row that is not read says nothing, like one that went. */
 export function withinAllowance(): typeof readPresence {
@@ -41,13 +55,4 @@ function readPresence(bytes: Uint8Array, key: string): PresenceSeen | undefined 
     lifecycleUid,
     handOver: handOver === 'direct' ? handOver : undefined,
   };
-}
-
-/** It says when something is handed over, never whether: no start waits for it or fails with it. */
-export async function followPresence(
-  view: BucketView<PresenceSeen>,
-  isStopped: () => boolean,
-): Promise<void> {
-  while (!isStopped() && (await view.start()).kind !== 'done')
-    await sleep(AGAIN_MS, undefined, { ref: false });
 }

@@ -1,4 +1,3 @@
-import type { BucketView } from '@plane3/link';
 import type { Outcome } from '@plane3/protocol';
 import {
   copyTtlMs,
@@ -14,7 +13,6 @@ import {
   NatsHandOver,
   NatsMarks,
   natsDirect,
-  type PresenceSeen,
 } from '@plane3/reader/nats';
 import type { Registry } from '@plane3/registry';
 import type { EngineParts } from './engine.ts';
@@ -33,7 +31,6 @@ import type { StoreWatch } from './store-watch.ts';
 export interface ReaderNeeds {
   readonly entries: EntryStore;
   readonly watch: StoreWatch;
-  readonly presence: BucketView<PresenceSeen>;
   readonly rights: RightsDirectory;
   readonly registry: Registry;
   readonly holds: HoldList;
@@ -90,7 +87,7 @@ function readerPorts(p: EngineParts, n: ReaderNeeds): ReaderPorts {
       sign: n.sign,
     }),
     holdsFence: n.holdsFence,
-    attachments: new NatsAttachments({ link, names, presence: n.presence }),
+    attachments: new NatsAttachments({ link, names, presence: connections.presence.view }),
     rights: {
       rowOf: (member) => n.rights.rowOf(member),
       isCurrent: () => n.rights.isCurrent,

@@ -17,7 +17,7 @@ const LOOK_MS = 250;
 const SELF_ADOPT_SHARE = 0.8;
 /** From this share on a credential without a successor is shown as degraded. */
 const DEGRADED_SHARE = 0.9;
-/** A proof that did not reach the broker is repeated after this time, then after twice as long. */
+/** A proof or a new dial that did not reach the broker is repeated after this time, then after twice as long. */
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 30_000;
 /** Faults of the way to the broker: they say nothing about the file. */
@@ -208,18 +208,23 @@ export class StandingLinks {
     } catch (e) {
       const reason = isPlane3Error(e) ? `${e.code}: ${e.message}` : 'not a credentials file';
       if (!isPlane3Error(e) || !UNREACHED.includes(e.code)) return { fingerprint, reason };
-      const lastMs = this.#kept.get(name)?.retry?.afterMs;
-      const afterMs = lastMs === undefined ? RETRY_MIN_MS : Math.min(2 * lastMs, RETRY_MAX_MS);
-      return { fingerprint, reason, retry: { afterMs, atMs: performance.now() + afterMs } };
+      return this.#unreached(name, fingerprint, reason);
     }
+    let undialled: string | undefined;
     for (const s of own) {
       // One that is lost at this moment reads the new file by itself when it comes back, and one
       // that its owner closes for the loss is opened with it.
-      const dialled = s.link.connected ? await s.link.redial() : undefined;
-      if (dialled?.kind === 'unknown' && this.#standing.has(s))
-        return { fingerprint: null, reason: dialled.cause };
+      if (!s.link.connected || fingerprintOf(s.accepted) === fingerprint) continue;
+      const dialled = await s.link.redial();
+      if (dialled.kind === 'unknown' && this.#standing.has(s)) undialled ??= dialled.cause;
     }
-    return 'adopted';
+    return undialled === undefined ? 'adopted' : this.#unreached(name, fingerprint, undialled);
+  }
+
+  #unreached(name: MeshCredential, fingerprint: string | null, reason: string): Kept {
+    const lastMs = this.#kept.get(name)?.retry?.afterMs;
+    const afterMs = lastMs === undefined ? RETRY_MIN_MS : Math.min(2 * lastMs, RETRY_MAX_MS);
+    return { fingerprint, reason, retry: { afterMs, atMs: performance.now() + afterMs } };
   }
 
   /** The broker itself says whether it takes it, on a connection that nobody else uses. */

@@ -1,8 +1,8 @@
 import { GapLedger } from '@plane3/fan-out';
 import { NatsGapStore } from '@plane3/fan-out/nats';
-import { Bucket, type BucketView, JetStreamApi } from '@plane3/link';
+import { Bucket, JetStreamApi } from '@plane3/link';
 import { inboxCursorSubject } from '@plane3/protocol';
-import { NatsEntryStore, type PresenceSeen } from '@plane3/reader/nats';
+import { NatsEntryStore } from '@plane3/reader/nats';
 import { NatsMembershipStore } from '@plane3/registry/nats';
 import { ChannelDisplay } from './channel-display.ts';
 import { ChannelStream } from './channel-stream.ts';
@@ -12,7 +12,6 @@ import { ForgottenLeaveRow } from './forgotten-leaves.ts';
 import { HoldList } from './holds.ts';
 import { LeftChannels } from './left-channels.ts';
 import { isCursorLost, type PlaceJudge, placeJudge } from './lost-places.ts';
-import { presenceOf } from './presence.ts';
 import { RightsDirectory } from './rights.ts';
 import { type Entries, entriesOfShard } from './shard-ports.ts';
 import { StateMarkers } from './state-markers.ts';
@@ -35,7 +34,6 @@ export interface Stores {
   readonly rights: RightsDirectory;
   readonly channels: ChannelDirectory;
   readonly display: ChannelDisplay;
-  readonly presence: BucketView<PresenceSeen>;
   readonly gaps: GapLedger;
   readonly memberships: NatsMembershipStore;
   readonly markers: StateMarkers;
@@ -111,7 +109,6 @@ export function storesOf(p: EngineParts): Stores {
       onRestored: (listener) => connections.space.onRestored(listener),
       timers: p.time.timers,
     }),
-    presence: presenceOf(p),
     gaps: new GapLedger(new NatsGapStore({ ...vault, bucket: names.buckets.state }), p.time.clock),
     memberships: new NatsMembershipStore({
       ...vault,

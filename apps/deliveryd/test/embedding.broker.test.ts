@@ -166,6 +166,7 @@ test('a host gives the ways to the broker, the secrets, the log and the registry
     'deliveryd-feed-vault',
     'deliveryd-lease',
     'deliveryd-membership-observer',
+    'deliveryd-presence',
     'deliveryd-space',
     'deliveryd-timers-space',
     'deliveryd-timers-vault',

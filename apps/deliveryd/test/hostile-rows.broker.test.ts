@@ -1,17 +1,14 @@
 // Many large answers of the broker's, which Mallory has stored where she may not write (ADR 151).
-import type { Link } from '@plane3/link';
-import {
-  bucketStream,
-  bucketSubject,
-  directSubject,
-  historyDurable,
-  principalId,
-} from '@plane3/protocol';
+import { JetStreamApi, type Link, type LinkOptions, openLink, within } from '@plane3/link';
+import { bucketStream, bucketSubject, directSubject, principalId } from '@plane3/protocol';
 import type { IssuedAgent } from '@plane3/space/nats';
-import { afterEach, expect, test } from 'vitest';
-import { NAMES, World } from './world.ts';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { createLogger, resolveMesh, resolveSettings, startDelivery } from '../src/index.ts';
+import { complainTo, hearComplaint } from './complaints.ts';
+import { takerOf } from './taker.ts';
+import { must, NAMES, World } from './world.ts';
 
-const { prefix: P, streams, buckets } = NAMES;
+const { prefix: P, buckets } = NAMES;
 const ROW_BYTES = 900_000;
 
 let world: World;
@@ -26,10 +23,8 @@ afterEach(() => world.stop());
 
 /** Resolves when the broker is through with them. */
 async function plant(subjects: readonly string[]): Promise<void> {
-  const create = `$JS.API.CONSUMER.CREATE.${streams.chat}.${historyDurable(mallory.lifecycle)}.${P}.chat.*.*.team`;
-  const body = Buffer.from(JSON.stringify({ ['<'.repeat(ROW_BYTES / 6)]: 1 }));
-  for (const reply of subjects) evil.publish(create, body, { reply });
-  await evil.nc.request(create, body, { timeout: 30_000 });
+  complainTo(evil, mallory.lifecycle, subjects, ROW_BYTES);
+  await hearComplaint(evil, mallory.lifecycle, ROW_BYTES);
 }
 
 const numbered = (count: number, name: (n: number) => string): string[] =>
@@ -52,6 +47,50 @@ test('junk in presence is loaded no faster than it is read', async () => {
   await expect.poll(() => relay.captured('toServer').includes(answer)).toBe(true);
   await expect.poll(() => delivery.status().state).toBe('serving');
   expect(log.filter((l) => l.event === 'link.denied')).toEqual([]);
+});
+
+// Flow control does not count keys: with long ones an agent has the connection cut off that brings them.
+test('presence comes once for all shards, on a connection that carries nothing else', async () => {
+  await begin();
+  const { relay } = await world.daemon({ shards: 4 });
+  const junk = bucketSubject(buckets.presence, 'junk');
+  await plant([junk]);
+  await expect.poll(() => relay.captured('toClient').includes(junk)).toBe(true);
+  const api = new JetStreamApi(await world.links.get('delivery'));
+  const { state } = must(await api.streamInfo(bucketStream(buckets.presence)));
+  expect(state.consumer_count).toBeLessThan(2);
+  const at = relay.capturedApart('toClient').findIndex((heard) => heard.includes(junk));
+  const asked = relay.capturedApart('toServer')[at]?.match(/^H?PUB \S+/gm) ?? [];
+  expect(asked).not.toEqual([]);
+  expect(asked.filter((line) => !line.includes(buckets.presence))).toEqual([]);
+});
+
+test('a daemon that is kept from presence for longer than it waits for a broker delivers, and says what it lacks', async () => {
+  await begin();
+  const relay = await world.relay();
+  const flags = { space: world.space, root: world.root, brokerGoneMs: 1_000 };
+  const settings = resolveSettings({ flags, env: {} });
+  const connect = (o: LinkOptions) =>
+    openLink(o.name === 'deliveryd-presence' ? { ...o, servers: [relay.url] } : o);
+  const daemon = await startDelivery({
+    settings,
+    log: createLogger({ space: world.space, level: 'silent' }),
+    mesh: { ...resolveMesh(settings), connect },
+  });
+  onTestFinished(async () => void (await daemon.close()));
+  const mia = await world.agent('mia');
+  await world.joinAs(mia, 'team');
+  relay.refuse(true);
+  relay.cut();
+  const views = () => daemon.status().parts['views'];
+  await expect.poll(views).toMatchObject({ state: 'degraded', reason: 'not current: presence' });
+  expect(await within(3 * flags.brokerGoneMs, daemon.ended)).toBeUndefined();
+  await (await world.foreign(mallory)).post('team', 'all the same');
+  expect(await (await takerOf(world, mia, 'direct')).take(1)).toMatchObject([
+    { text: 'all the same' },
+  ]);
+  relay.refuse(false);
+  await expect.poll(() => daemon.status().state).toBe('serving');
 });
 
 // Flow control would not do: it does not count the keys.

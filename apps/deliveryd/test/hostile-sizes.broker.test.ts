@@ -1,10 +1,11 @@
 // What the broker writes itself is not held to its `max_payload`, and Mallory says where it goes (ADR 80).
 import { JetStreamApi, type Link } from '@plane3/link';
-import { directSubject, handOverSubject, historyDurable } from '@plane3/protocol';
+import { directSubject, handOverSubject } from '@plane3/protocol';
 import { streamSpecs } from '@plane3/space';
 import type { IssuedAgent } from '@plane3/space/nats';
 import { eventually } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { complainTo, hearComplaint } from './complaints.ts';
 import { writeRaw } from './forging.ts';
 import { must, NAMES, World } from './world.ts';
 
@@ -22,12 +23,6 @@ beforeEach(async () => {
   evil = await world.link(mallory);
 });
 afterEach(() => world.stop());
-
-/** The broker's complaint repeats the field, and each of these signs is six in JSON. */
-function complainTo(reply: string, bytes: number): void {
-  const create = `$JS.API.CONSUMER.CREATE.${streams.chat}.${historyDurable(mallory.lifecycle)}.${TEAM}`;
-  evil.publish(create, Buffer.from(JSON.stringify({ ['<'.repeat(bytes / 6)]: 1 })), { reply });
-}
 
 /** Some 12 MB: a trace names the subject of each subscription that it meets. */
 function traceToTeam(): void {
@@ -51,11 +46,8 @@ test('no stream of the agents stores it, nor one of an earlier version after `co
   for (const { config } of streamSpecs(NAMES).filter((s) => s.account === 'space')) {
     const subject = String(config.subjects[0]).replace(/[*>]/g, 'x');
     const before = await stateOf(config.name);
-    complainTo(subject, 3e6);
-    // A larger one, asked for later, is through later.
-    const last = evil.nc.subscribe(`${evil.inboxPrefix}.last`, { max: 1 });
-    complainTo(last.getSubject(), 6e6);
-    await last[Symbol.asyncIterator]().next();
+    complainTo(evil, mallory.lifecycle, [subject], 3e6);
+    await hearComplaint(evil, mallory.lifecycle, 6e6);
     expect((await stateOf(config.name)).bytes, config.name).toBe(before.bytes);
   }
 });
@@ -82,7 +74,7 @@ test('nor, at the durables of our client, what comes behind it', async () => {
     [streams.dlv, handOverSubject(P, bob.lifecycle)],
   ] as const) {
     await liftLimit(stream);
-    complainTo(subject, 3e6);
+    complainTo(evil, mallory.lifecycle, [subject], 3e6);
     await expect.poll(async () => (await stateOf(stream)).bytes).toBeGreaterThan(3e6);
   }
   await world.daemon();

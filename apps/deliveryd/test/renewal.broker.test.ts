@@ -10,6 +10,7 @@ import {
 import { eventually, type Relay } from '@plane3/testkit';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fingerprintOf, RenewalLease, storeProof } from '../src/index.ts';
+import { tokenIn } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
 
@@ -68,6 +69,33 @@ describe('adoption', () => {
     expect(lost()).toBe(0); // nothing was wrong with any connection
     expect(await bob.post('team', 'after it')).toMatchObject({ kind: 'done' });
     await expect.poll(async () => (await world.ask('status', {})).state).toBe('serving');
+  });
+
+  // An agent can see to that with the connection of presence.
+  test('a connection that does not answer keeps no other from it, and none is dialled twice', async () => {
+    const { relay } = daemon;
+    const dials = (name: string): number =>
+      relay.captured('toServer').split(`"name":"deliveryd-${name}"`).length - 1;
+    const before = { space: dials('space'), proofs: proofsOf(relay) };
+    const refusals = daemon.logged('credential.kept');
+    const release = relay.holdFor('"name":"deliveryd-presence"');
+    await renew('delivery', { lifetimeMs: 70_000 });
+    const token = tokenIn(readFileSync(file('delivery'), 'utf8'));
+    const bears = (name: string): boolean =>
+      relay
+        .capturedApart('toServer')
+        .some((s) => s.includes(token) && s.includes(`deliveryd-${name}`));
+    try {
+      expect(await reload()).toMatchObject({ data: { credentials: [{ state: 'kept' }, {}] } });
+      await expect.poll(() => bears('timers-space')).toBe(true);
+      await eventually(() => proofsOf(relay) > before.proofs + 2);
+    } finally {
+      release();
+    }
+    await expect.poll(() => bears('presence')).toBe(true);
+    await expect.poll(() => daemon.delivery.status().state).toBe('serving');
+    expect(dials('space')).toBe(before.space + 1);
+    expect(daemon.logged('credential.kept')).toBe(refusals + 1);
   });
 
   test('S70 one that the broker refuses is named, and no connection is touched', async () => {
