@@ -167,7 +167,6 @@ class Session {
     this.#stop.throwIfAborted();
     this.#members = new BucketView(vault, names.buckets.members, {
       parse: (bytes, key) => decodeRow(key, bytes),
-      flowControl: true,
       checkEveryMs: PROOF_EVERY_MS,
       freshnessMs: 3 * PROOF_EVERY_MS,
     });

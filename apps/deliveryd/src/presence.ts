@@ -18,7 +18,7 @@ export class PresenceFollower {
   #isBegun = false;
 
   constructor(link: Link, bucket: string) {
-    this.view = new BucketView(link, bucket, { parse: withinAllowance(), flowControl: true });
+    this.view = new BucketView(link, bucket, { parse: withinAllowance() });
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Link } from '@plane3/link';
 import {
   bucketStream,
   HEADER,
@@ -39,23 +40,16 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   });
   const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
   const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.chat}.${durables.fanout}`;
-  const flow = `$JS.FC.${bucketStream(buckets.presence)}._none._none`;
-  const subjects: string[] = [];
-  const off = link.onDenied(({ subject }) => {
-    if ([reply, hand, pull, flow, copy].includes(subject)) subjects.push(subject);
+  const empty = [reply, hand, pull, flowOf(buckets.presence)];
+  return proveAllowed(link, 'the daemon', [...empty, copy], async () => {
+    for (const subject of empty) link.publish(subject, NOTHING);
+    // No stream has that name, so it is not stored.
+    await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
   });
-  const { generation } = link;
-  for (const subject of [reply, hand, pull, flow]) link.publish(subject, NOTHING);
-  // No stream has that name, so it is not stored.
-  await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
-  const flushed = await link.flush();
-  off();
-  if (subjects.length > 0) throw denied(`the daemon may not publish on ${subjects.join(', ')}`);
-  return generation === link.generation ? flushed : unknown('disconnected');
 }
 
 /**
- * The broker asks for an answer only once it has sent a megabyte of memberships, and without one it just sends no more.
+ * The broker asks for an answer only once it has sent a megabyte of a bucket, and without one it just sends no more.
  * @throws Plane3Error `permission-denied`
  */
 export async function proveFlowControl({
@@ -64,16 +58,31 @@ export async function proveFlowControl({
 }: EngineParts): Promise<Outcome<void>> {
   const { vault: link } = connections;
   if (!link.connected) return unknown('disconnected');
-  const head = `$JS.FC.${bucketStream(names.buckets.members)}.`;
-  let isDenied = false;
-  const off = link.onDenied(({ subject }) => {
-    isDenied ||= subject.startsWith(head);
+  const { acl, channels, lease, members, state } = names.buckets;
+  const subjects = [acl, channels, lease, members, state].map(flowOf);
+  return proveAllowed(link, 'delivery-vault', subjects, () => {
+    for (const subject of subjects) link.publish(subject, NOTHING);
   });
-  link.publish(`${head}_none._none`, NOTHING);
+}
+
+const flowOf = (bucket: string): string => `$JS.FC.${bucketStream(bucket)}._none._none`;
+
+async function proveAllowed(
+  link: Link,
+  who: string,
+  subjects: readonly string[],
+  send: () => Promise<void> | void,
+): Promise<Outcome<void>> {
+  const lacking: string[] = [];
+  const off = link.onDenied(({ subject }) => {
+    if (subjects.includes(subject)) lacking.push(subject);
+  });
+  const { generation } = link;
+  await send();
   const flushed = await link.flush();
   off();
-  if (isDenied) throw denied(`delivery-vault may not publish on ${head}>`);
-  return flushed;
+  if (lacking.length > 0) throw denied(`${who} may not publish on ${lacking.join(', ')}`);
+  return generation === link.generation ? flushed : unknown('disconnected');
 }
 
 /** For a step that would try again and again: a right to the member store does not come by waiting. */

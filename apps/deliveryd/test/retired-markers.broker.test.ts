@@ -46,16 +46,22 @@ test.each(['serves', 'is away'])(
   },
 );
 
-test('memberships are loaded under flow control: a broker cuts off who is 64 MB behind', async () => {
-  const world = await World.start();
-  onTestFinished(() => world.stop());
-  const members = new Bucket(
-    await world.links.get('delivery-vault'),
-    undefined,
-    NAMES.buckets.members,
-  );
-  // More than is sent before the first answer.
-  for (let n = 0; n < 5; n++) must(await members.put(`padding${n}`, new Uint8Array(1_000_000)));
-  const { relay } = await world.daemon();
-  expect(relay.captured('toServer')).toContain(`PUB $JS.FC.${members.stream}.view_`);
-});
+test.each([
+  ['members', 'padding'],
+  ['state', 'receipts.padding'],
+] as const)(
+  'the %s bucket is loaded under flow control: a broker cuts off who is 64 MB behind',
+  async (name, key) => {
+    const world = await World.start();
+    onTestFinished(() => world.stop());
+    const bucket = new Bucket(
+      await world.links.get('delivery-vault'),
+      undefined,
+      NAMES.buckets[name],
+    );
+    // More than is sent before the first answer.
+    for (let n = 0; n < 5; n++) must(await bucket.put(`${key}${n}`, new Uint8Array(1_000_000)));
+    const { relay } = await world.daemon();
+    expect(relay.captured('toServer')).toContain(`PUB $JS.FC.${bucket.stream}.view_`);
+  },
+);

@@ -32,7 +32,9 @@ test.each([
   ['space', `$JS.FC.KV_${NAMES.buckets.presence}.`],
   ['vault', `${NAMES.prefix}.dinbox._cursor.`],
   ['vault', '$JS.API.DIRECT.GET.'],
-  ['vault', '$JS.FC.'],
+  ['vault', `$JS.FC.KV_${NAMES.buckets.members}.`],
+  ['vault', `$JS.FC.KV_${NAMES.buckets.state}.`],
+  ['vault', `$JS.FC.KV_${NAMES.buckets.acl}.`],
   ['vault', `$KV.${NAMES.buckets.records}.`],
 ] as const)(
   'a daemon that may not publish in the %s on %s is never ready, and names the subject',

@@ -1,6 +1,7 @@
 import { bucketStream, bucketSubject, done, type Outcome, unknown } from '@plane3/protocol';
 import { type ApiRefusal, JetStreamApi } from './api.ts';
 import type { Link } from './link.ts';
+import { LoadRoom } from './load-room.ts';
 import { BackOff } from './view-back-off.ts';
 import { ViewChecks } from './view-checks.ts';
 import { ViewFeed } from './view-feed.ts';
@@ -19,8 +20,6 @@ export interface ViewOptions<T> {
   readonly freshnessMs?: number;
   /** Ceiling between the beginnings of two loads. Default 4 s. */
   readonly backOffMaxMs?: number;
-  /** For a bucket that may outgrow what a broker keeps for a slow reader. Needs `$JS.FC.<stream>.>`. */
-  readonly flowControl?: boolean;
   /** It is stopped once loaded, so its consumer need not outlive a broker: that spares an election. */
   readonly isBrief?: boolean;
 }
@@ -117,14 +116,8 @@ export class BucketView<T> {
     const prefix = bucketSubject(bucket, '');
     const filter = o.keyFilter ?? '>';
     this.#subjects = `${prefix}${filter}`;
-    const { flowControl = false, isBrief = false } = o;
-    this.#feed = new ViewFeed(link, this.#api, {
-      stream: this.#stream,
-      prefix,
-      filter,
-      flowControl,
-      isBrief,
-    });
+    const { isBrief = false } = o;
+    this.#feed = new ViewFeed(link, this.#api, { stream: this.#stream, prefix, filter, isBrief });
     const call = <A>(fn: (x: A) => void, x: A): void => link.guard(`view of ${bucket}`, fn, x);
     this.#rows = new ViewRows(o.parse, call);
     const freshnessMs = o.freshnessMs ?? FRESHNESS_MS;
@@ -375,6 +368,7 @@ export class BucketView<T> {
     const ports = {
       api: this.#api,
       feed: this.#feed,
+      room: LoadRoom.of(this.#link),
       stream: this.#stream,
       subjects: this.#subjects,
       whole: this.#whole,

@@ -48,12 +48,12 @@ export interface Progress {
 }
 
 /**
- * The ordered consumer of one view: pushed, in memory, unacknowledged. It is deleted before it is
+ * The ordered consumer of one view: pushed under flow control, in memory, unacknowledged. It is deleted before it is
  * made again, so there is never a second one. But a cluster does not answer for one that a dead broker
  * leads: there nobody waits for the deletion, and the next one has another name.
  *
  * Rights needed: on the bucket's stream `CONSUMER.CREATE.<stream>.<name>.<filter>`,
- * `CONSUMER.DELETE`, `CONSUMER.INFO` and `STREAM.INFO`, and the own reply inbox.
+ * `CONSUMER.DELETE`, `CONSUMER.INFO` and `STREAM.INFO`; `$JS.FC.<stream>.>`; the own reply inbox.
  */
 export class ViewFeed {
   #name = newName();
@@ -63,7 +63,6 @@ export class ViewFeed {
   readonly #stream: string;
   readonly #filter: string;
   readonly #keyAt: number;
-  readonly #flowControl: boolean;
   readonly #isBrief: boolean;
   #subscription: LinkSubscription | undefined;
   #leaps: Leaps<Delivery> | undefined;
@@ -77,20 +76,13 @@ export class ViewFeed {
   constructor(
     link: Link,
     api: JetStreamApi,
-    bucket: {
-      stream: string;
-      prefix: string;
-      filter: string;
-      flowControl: boolean;
-      isBrief: boolean;
-    },
+    bucket: { stream: string; prefix: string; filter: string; isBrief: boolean },
   ) {
     this.#link = link;
     this.#api = api;
     this.#stream = bucket.stream;
     this.#filter = `${bucket.prefix}${bucket.filter}`;
     this.#keyAt = bucket.prefix.length;
-    this.#flowControl = bucket.flowControl;
     this.#isBrief = bucket.isBrief;
   }
 
@@ -166,7 +158,7 @@ export class ViewFeed {
       mem_storage: true,
       num_replicas: this.#isBrief ? 1 : replicas,
       inactive_threshold: nanos(ABANDONED_AFTER_MS),
-      ...(this.#flowControl && FLOW_CONTROL),
+      ...FLOW_CONTROL,
     });
     const created = await creating;
     this.#isCreationUnanswered = created.kind === 'unknown' && created.cause === 'timeout';
@@ -216,7 +208,7 @@ export class ViewFeed {
   }
 
   #onMessage(m: Msg, release: (d: Delivery) => void, onGap: () => void): void {
-    if (this.#flowControl && m.reply?.startsWith('$JS.FC.')) m.respond();
+    if (m.reply?.startsWith('$JS.FC.')) m.respond();
     const at = parseAck(m.reply ?? '');
     if (at === undefined) return; // not of the consumer: nothing else may count here
     if (at.consumerSeq !== ++this.#arrived) {

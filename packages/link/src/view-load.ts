@@ -2,6 +2,7 @@ import type { StreamInfo } from '@nats-io/jetstream';
 import { done, type NotDone, type Outcome, unknown } from '@plane3/protocol';
 import type { ApiRefusal, JetStreamApi } from './api.ts';
 import { isStrandedAt } from './followers.ts';
+import type { LoadRoom } from './load-room.ts';
 import { type UnreadApi, unreadUpTo } from './unread.ts';
 import type { Delivery, ViewFeed } from './view-feed.ts';
 import type { Filling } from './view-rows.ts';
@@ -37,6 +38,7 @@ export interface LoadFailure {
 export interface LoadPorts {
   readonly api: UnreadApi & Pick<JetStreamApi, 'hasUnread'>;
   readonly feed: Pick<ViewFeed, 'open' | 'broker' | 'progress' | 'received' | 'lastEventMs'>;
+  readonly room: LoadRoom;
   readonly stream: string;
   /** Of the rows that are followed. */
   readonly subjects: string;
@@ -63,19 +65,50 @@ const failure = (reason: ViewReason, cause: string = reason): LoadFailure => ({
 });
 const failed = (answer: NotDone<ApiRefusal>): LoadFailure => ({ reason: reasonOf(answer), answer });
 
+/** One full load into `filling`, when the connection has room for it. */
+export async function loadAll(p: LoadPorts, filling: Filling): Promise<Loaded | LoadFailure> {
+  const asked = await askLeader(p);
+  if ('answer' in asked) return asked;
+  const place = p.room.ask(asked.before.state.bytes);
+  try {
+    if (place.isIn()) return await fill(p, filling, asked);
+    while (!place.isIn()) {
+      await p.change(LOAD_LOOK_EVERY_MS);
+      const lost = p.lost();
+      if (lost !== undefined) return failure(lost);
+    }
+    const anew = await askLeader(p);
+    return 'answer' in anew ? anew : await fill(p, filling, anew);
+  } finally {
+    place.leave();
+  }
+}
+
+interface Asked {
+  readonly atMs: number;
+  readonly before: StreamInfo;
+}
+
+async function askLeader(p: LoadPorts): Promise<Asked | LoadFailure> {
+  const atMs = performance.now();
+  const info = await p.api.streamInfo(p.stream);
+  return info.kind === 'done' ? { atMs, before: info.value } : failed(info);
+}
+
 /**
- * One full load into `filling`. It is complete once it has reached the end of the stream twice: as
+ * A load is complete once it has reached the end of the stream twice: as
  * it was before the consumer was made, and as it was when that was reached. For a row that is written
  * anew before it is delivered comes with what is new, behind all others.
  */
-export async function loadAll(p: LoadPorts, filling: Filling): Promise<Loaded | LoadFailure> {
-  const atMs = performance.now();
-  const before = await p.api.streamInfo(p.stream);
-  if (before.kind !== 'done') return failed(before);
-  const lastSeq = before.value.state.last_seq;
+async function fill(
+  p: LoadPorts,
+  filling: Filling,
+  { atMs, before }: Asked,
+): Promise<Loaded | LoadFailure> {
+  const lastSeq = before.state.last_seq;
   const at = { end: false };
   const opened = await p.feed.open(
-    before.value.config.num_replicas,
+    before.config.num_replicas,
     (d) => {
       at.end = d.pending === 0;
       filling.apply(d.row);
@@ -84,14 +117,14 @@ export async function loadAll(p: LoadPorts, filling: Filling): Promise<Loaded | 
     p.onGap,
   );
   if (opened.kind !== 'done') return failed(opened);
-  if (isStrandedAt(before.value, p.feed.broker)) return failure('incomplete');
+  if (isStrandedAt(before, p.feed.broker)) return failure('incomplete');
   at.end ||= opened.value === 0;
   const filled = await untilReached(p, filling, at, lastSeq);
   if (filled !== undefined) return filled;
   const after = await p.api.streamInfo(p.stream);
   if (after.kind !== 'done') return failed(after);
   const { created, state } = after.value;
-  if (created !== before.value.created) return failure('recreated');
+  if (created !== before.created) return failure('recreated');
   if (state.last_seq < lastSeq) return failure('went-back');
   const followed = await untilReached(p, filling, at, state.last_seq);
   if (followed !== undefined) return followed;

@@ -1,6 +1,7 @@
 import { done } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { JetStreamApi } from '../src/api.ts';
+import { LoadRoom } from '../src/load-room.ts';
 import type { StoredMessage } from '../src/stored-message.ts';
 import type { Delivery } from '../src/view-feed.ts';
 import { type LoadPorts, loadAll } from '../src/view-load.ts';
@@ -32,7 +33,7 @@ async function load(o: {
   const ports = {
     api: {
       streamInfo: async () => {
-        const state = { last_seq: ends.shift(), num_subjects: 2 };
+        const state = { last_seq: ends.shift(), num_subjects: 2, bytes: 100 };
         const config = { num_replicas: 3, subjects: ['b.>'] };
         return done({ created: 'then', config, state });
       },
@@ -52,6 +53,7 @@ async function load(o: {
         return done(o.first);
       },
     },
+    room: new LoadRoom(),
     stream: 'b',
     subjects: 'b.>',
     whole: true,

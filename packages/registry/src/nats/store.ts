@@ -71,7 +71,6 @@ export class NatsMembershipStore implements MembershipStore {
     this.#isLive = o.isLive ?? (() => false);
     this.#view = new BucketView(o.link, o.bucket, {
       parse: (bytes, key) => decodeRow(key, bytes),
-      flowControl: true,
       ...(o.checkEveryMs === undefined ? {} : { checkEveryMs: o.checkEveryMs }),
       ...(o.freshnessMs === undefined ? {} : { freshnessMs: o.freshnessMs }),
     });

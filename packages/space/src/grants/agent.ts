@@ -1,6 +1,5 @@
 import {
   anycastSubject,
-  bucketStream,
   bucketSubject,
   chatFilter,
   directDurable,
@@ -23,7 +22,6 @@ import {
   consumerDelete,
   consumerInfo,
   denySub,
-  flowControl,
   type GrantLine,
   ownInbox,
   pub,
@@ -71,9 +69,7 @@ export function agentLines(names: SpaceNames, rights: AgentRights, userKey: stri
     ...(role === undefined ? [] : tasks(names, role)),
     pub(bucketSubject(names.buckets.presence, principalId(lifecycle)), 'its own presence'),
     ...bucketView(names.buckets.presence, 'presence'),
-    flowControl(bucketStream(names.buckets.presence), 'presence'),
     ...bucketView(names.buckets.channels, 'the display copy of channel configuration'),
-    flowControl(bucketStream(names.buckets.channels), 'the display copy of channel configuration'),
     ...(rights.agentStreamInfo === true
       ? [streamInfo(names.streams.chat, 'setting agentStreamInfo: shows every channel and sender')]
       : []),

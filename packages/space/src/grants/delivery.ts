@@ -38,7 +38,6 @@ export function deliveryLines(names: SpaceNames, userKey: string): GrantLine[] {
     ...endpoint(names),
     ...timers(names),
     ...bucketRead(names.buckets.presence, 'presence'),
-    flowControl(bucketStream(names.buckets.presence), 'presence'),
     ...display(names),
   ];
 }
@@ -172,7 +171,6 @@ export function deliveryVaultLines(names: SpaceNames, userKey: string): GrantLin
     pub(`${P}.dead._post`, 'quarantined posts'),
     ...store(streams.dead, 'dead letters'),
     ...owned(buckets.members, '>', 'memberships'),
-    flowControl(bucketStream(buckets.members), 'memberships'),
     ...owned(buckets.lease, 'lease.*', 'the lease'),
     ...owned(buckets.state, '>', 'its own state'),
     pub(bucketSubject(buckets.records, 'svc.delivery.*.*'), 'record of this endpoint'),

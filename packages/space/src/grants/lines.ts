@@ -83,6 +83,7 @@ export function bucketView(bucket: string, what: string): GrantLine[] {
     consumerCreate(stream, '*', bucketSubject(bucket, '>'), `follows ${what}`),
     consumerInfo(stream, '*', `looks after its follower of ${what}`),
     consumerDelete(stream, '*', `ends its follower of ${what}`),
+    flowControl(stream, what),
   ];
 }
 
