@@ -22,7 +22,7 @@ export const ALICE: Lifecycle = { owner: 'local', actor: 'alice', uid: 'a1'.repe
 export const BOB: Lifecycle = { owner: 'local', actor: 'bob', uid: 'b2'.repeat(13) };
 const { prefix, streams } = NAMES;
 
-export const openTestLink = (broker: NatsProc, name: string): Promise<Link> =>
+export const openTestLink = (broker: Pick<NatsProc, 'url'>, name: string): Promise<Link> =>
   openLink({ name, servers: [broker.url], transport: { kind: 'plain' } });
 
 async function ask(link: Link, operation: string, body: unknown): Promise<void> {
