@@ -9,6 +9,8 @@ const ROW_BYTES_PER_S = 256 << 10;
 /** An agent can have those stored under the key of another, whose allowance they must not spend. */
 const BROKERS_ANSWER = /^\{"(?:type":"io\.nats\.|server":|stream":|error":)/;
 const ANYBODY = '';
+/** More than the id of a principal has. */
+const KEY_LENGTH_MAX = 256;
 /** Without a copy of unknown fields, which may be 100,000. */
 const knownFields = presenceSchema.extend({ card: presenceSchema.shape.card.strip() }).strip();
 
@@ -18,7 +20,10 @@ export class PresenceFollower {
   #isBegun = false;
 
   constructor(link: Link, bucket: string) {
-    this.view = new BucketView(link, bucket, { parse: withinAllowance() });
+    this.view = new BucketView(link, bucket, {
+      parse: withinAllowance(),
+      keyLengthMax: KEY_LENGTH_MAX,
+    });
   }
 
   /**

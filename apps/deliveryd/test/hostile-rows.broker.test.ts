@@ -4,6 +4,7 @@ import { bucketStream, bucketSubject, directSubject, principalId } from '@plane3
 import type { IssuedAgent } from '@plane3/space/nats';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { createLogger, resolveMesh, resolveSettings, startDelivery } from '../src/index.ts';
+import { PresenceFollower } from '../src/presence.ts';
 import { complainTo, hearComplaint } from './complaints.ts';
 import { takerOf } from './taker.ts';
 import { must, NAMES, World } from './world.ts';
@@ -25,6 +26,13 @@ afterEach(() => world.stop());
 async function plant(subjects: readonly string[]): Promise<void> {
   complainTo(evil, mallory.lifecycle, subjects, ROW_BYTES);
   await hearComplaint(evil, mallory.lifecycle, ROW_BYTES);
+}
+
+/** The same with small answers. */
+async function plantKeys(subjects: readonly string[]): Promise<void> {
+  const own = directSubject(P, mallory.lifecycle, mallory.lifecycle);
+  for (const reply of subjects) evil.publish(own, new Uint8Array(), { reply });
+  await evil.nc.request(own, new Uint8Array(), { timeout: 30_000 });
 }
 
 const numbered = (count: number, name: (n: number) => string): string[] =>
@@ -65,6 +73,21 @@ test('presence comes once for all shards, on a connection that carries nothing e
   expect(asked.filter((line) => !line.includes(buckets.presence))).toEqual([]);
 });
 
+test('the long keys of junk in presence are counted, and not kept', async () => {
+  await begin();
+  const presence = new PresenceFollower(await world.links.get('delivery'), buckets.presence);
+  onTestFinished(() => presence.view.stop());
+  const keys: string[] = [];
+  presence.view.onChange((key) => keys.push(key));
+  await presence.follow();
+  await plantKeys(
+    ['a', 'b', 'a'].map((end) => bucketSubject(buckets.presence, end.padStart(60_000, 'x'))),
+  );
+  await expect.poll(() => keys.length).toBeGreaterThanOrEqual(2);
+  expect(new Set(keys).size).toBe(2);
+  expect(keys.join().length).toBeLessThan(1_000);
+});
+
 test('a daemon that is kept from presence for longer than it waits for a broker delivers, and says what it lacks', async () => {
   await begin();
   const relay = await world.relay();
@@ -96,12 +119,9 @@ test('a daemon that is kept from presence for longer than it waits for a broker 
 // Flow control would not do: it does not count the keys.
 test('a display of memberships with much junk in its keys is not read, and kept up all the same', async () => {
   await begin();
-  const own = directSubject(P, mallory.lifecycle, mallory.lifecycle);
-  for (const reply of numbered(600, (n) =>
-    bucketSubject(buckets.membership, `${n}`.padEnd(60_000, 'x')),
-  ))
-    evil.publish(own, new Uint8Array(), { reply });
-  await evil.nc.request(own, new Uint8Array(), { timeout: 30_000 });
+  await plantKeys(
+    numbered(600, (n) => bucketSubject(buckets.membership, `${n}`.padEnd(60_000, 'x'))),
+  );
   const { relay, delivery } = await world.daemon();
   await expect
     .poll(() => delivery.status().parts['membership_feed'])

@@ -14,6 +14,8 @@ export interface ViewOptions<T> {
   readonly parse: (bytes: Uint8Array, key: string) => T | undefined;
   /** Keys to follow, with wildcards as in subjects. Default all. */
   readonly keyFilter?: string;
+  /** For a bucket where others choose keys, which may have 60 KB: a longer one is known by its digest. */
+  readonly keyLengthMax?: number;
   /** Default 2 s, or 0.4 of the freshness if that is less. */
   readonly checkEveryMs?: number;
   /** Default 5 s. */
@@ -116,8 +118,7 @@ export class BucketView<T> {
     const prefix = bucketSubject(bucket, '');
     const filter = o.keyFilter ?? '>';
     this.#subjects = `${prefix}${filter}`;
-    const { isBrief = false } = o;
-    this.#feed = new ViewFeed(link, this.#api, { stream: this.#stream, prefix, filter, isBrief });
+    this.#feed = new ViewFeed(link, this.#api, { ...o, stream: this.#stream, prefix, filter });
     const call = <A>(fn: (x: A) => void, x: A): void => link.guard(`view of ${bucket}`, fn, x);
     this.#rows = new ViewRows(o.parse, call);
     const freshnessMs = o.freshnessMs ?? FRESHNESS_MS;

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import type { ConsumerInfo } from '@nats-io/jetstream';
 import { type Msg, nanos } from '@nats-io/nats-core';
 import { done, HEADER, type Outcome, parseAck, refused } from '@plane3/protocol';
@@ -63,6 +63,7 @@ export class ViewFeed {
   readonly #stream: string;
   readonly #filter: string;
   readonly #keyAt: number;
+  readonly #keyLengthMax: number;
   readonly #isBrief: boolean;
   #subscription: LinkSubscription | undefined;
   #leaps: Leaps<Delivery> | undefined;
@@ -76,14 +77,21 @@ export class ViewFeed {
   constructor(
     link: Link,
     api: JetStreamApi,
-    bucket: { stream: string; prefix: string; filter: string; isBrief: boolean },
+    bucket: {
+      stream: string;
+      prefix: string;
+      filter: string;
+      isBrief?: boolean;
+      keyLengthMax?: number;
+    },
   ) {
     this.#link = link;
     this.#api = api;
     this.#stream = bucket.stream;
     this.#filter = `${bucket.prefix}${bucket.filter}`;
     this.#keyAt = bucket.prefix.length;
-    this.#isBrief = bucket.isBrief;
+    this.#keyLengthMax = bucket.keyLengthMax ?? Number.POSITIVE_INFINITY;
+    this.#isBrief = bucket.isBrief ?? false;
   }
 
   get name(): string {
@@ -224,8 +232,9 @@ export class ViewFeed {
 
   #rowOf(m: Msg, revision: number): Row {
     const message = { header: headerOf(m) };
+    const key = m.subject.slice(this.#keyAt);
     return {
-      key: m.subject.slice(this.#keyAt),
+      key: key.length > this.#keyLengthMax ? `#${hash('sha256', key)}` : key,
       revision,
       value: isMarker(message) ? undefined : m.data,
       forged: isBrokerMade(message),
