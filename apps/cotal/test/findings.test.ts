@@ -305,6 +305,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ['a write that has failed', 'write-failed', { failedWrite: 'nothing is stored' }],
   ['a lost end that another shard sees', 'end-lost', { repairWanted: true }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
+  ['stale presence', 'stale-presence', ofPart('views', { facts: { presence: 'stale: behind' } })],
   ['unreadable rows', 'rows-unreadable', ofPart('views', { reason: 'unreadable rows' })],
   ['a join that keeps failing', 'memberships-stuck', ofPart('registry', { reason: '1 joins' })],
   ['a lost end of memberships', 'changes-lost', endLost(WELL.nowMs)],
@@ -349,6 +350,7 @@ const BY_HAND = [
   'many-revoked',
   'stream-unanswered',
   'hidden-read',
+  'stale-presence',
   'clocks-apart',
   'replica-away',
   'timers-no-leader',
@@ -447,6 +449,20 @@ test('dropped mentions are told for a day', () => {
   expect(findingsOf({ ...WELL, ...dropped(WELL.nowMs - 86_400_000) })).toEqual([]);
 });
 
+test('a mesh whose streams could not be looked at is not called well', () => {
+  expect(findingsOf({ ...WELL, unread: 'timeout' })).toMatchObject([{ level: 'fault' }]);
+});
+
+test('stale presence hides no full store', () => {
+  const stale = ofPart('views', { facts: { presence: 'stale: behind' } });
+  const fan_out = { state: 'degraded', since: 0, facts: { trouble: 'store-full' } } as const;
+  const status = stale.status && { ...stale.status, parts: { ...stale.status.parts, fan_out } };
+  expect(findingsOf({ ...WELL, status }).map((f) => f.id)).toEqual([
+    'stale-presence',
+    'store-full',
+  ]);
+});
+
 test('nothing is found on a mesh that is well', () => {
   expect(findingsOf(WELL)).toEqual([]);
 });
@@ -540,7 +556,7 @@ test('under a service a daemon is made anew by whoever follows the mesh', () => 
 
 test('a flood is told before the repairs that it would turn into an outage', () => {
   const loudest = { principal: 'local.mallory', count: 1_000 };
-  const stale = ofPart('views', { facts: { presence: 'stale: silent' } });
+  const stale = ofPart('views', { facts: { rights: 'stale: silent' } });
   expect(findingsOf({ ...WELL, ...stale, loudest }).map((f) => f.id)).toEqual([
     'flood',
     'stale-views',

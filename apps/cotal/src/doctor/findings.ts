@@ -132,7 +132,7 @@ function brokerFindings(f: Facts): Finding[] {
     );
   if (unread !== undefined)
     found.push(
-      warning(
+      fault(
         'not-looked-at',
         `streams and durables could not be looked at: ${unread}`,
         'cotal doctor',

@@ -22,7 +22,17 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
   const count = (part: string, counter: string): number => parts[part]?.counters?.[counter] ?? 0;
   const found: Finding[] = [];
   const stale = staleViews(status);
-  if (stale.length > 0)
+  const isDecisive = stale.some(([name]) => name !== 'presence');
+  if (stale.length > 0 && !isDecisive)
+    found.push(
+      fault(
+        'stale-presence',
+        `presence is not proved current (${stale[0]?.[1]}): a member that neither pulls nor renews its attach may have to wait`,
+        null,
+        'it is rebuilt by itself; where that takes over a minute an agent may be flooding it, and a new daemon does not help',
+      ),
+    );
+  else if (isDecisive)
     found.push(
       fault(
         'stale-views',
@@ -49,7 +59,7 @@ export function partFindings({ status, streams, nowMs }: Facts): Finding[] {
       );
   }
   const isCaused =
-    stale.length > 0 || (streams ?? []).some((s) => s.kind === 'missing' || s.kind === 'lost');
+    isDecisive || (streams ?? []).some((s) => s.kind === 'missing' || s.kind === 'lost');
   const fanOut = parts['fan_out'];
   if (fanOut !== undefined && fanOut.state !== 'serving' && !isCaused)
     found.push(
