@@ -22,7 +22,7 @@ import { Receipts } from './receipts/receipts.ts';
 import { registryOf } from './registry-part.ts';
 import { askForRepair } from './repair-wanted.ts';
 import { RightsSettler } from './rights-settler.ts';
-import { proveFlowControl, proveSendRights, unlessStoreDenied } from './send-rights.ts';
+import { proveSendRights, unlessStoreDenied } from './send-rights.ts';
 import { loadServeKey, type ServeKey } from './serve-key.ts';
 import { railOf } from './shard.ts';
 import { holdersOf } from './shard-holders.ts';
@@ -198,7 +198,6 @@ class DeliveryEngine implements Engine {
     const { fence, incarnation, connections, names, shard } = this.#p;
     const { rights, channels, stream, gaps, holds, leaves, watch } = this.#stores;
     await this.#step('rights to send', () => proveSendRights(this.#p));
-    await this.#step('flow control', () => proveFlowControl(this.#p));
     await this.#step('rights', () => rights.view.start());
     this.#witness.recall();
     await this.#step('channels', () => channels.start());

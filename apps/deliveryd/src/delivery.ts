@@ -10,6 +10,7 @@ import { type Logger, neverThrowing } from './log.ts';
 import { type Mesh, resolveMesh } from './mesh.ts';
 import { remembered } from './remembered.ts';
 import { type DeliveryReport, startingReport } from './report.ts';
+import { proveFlowControl } from './send-rights.ts';
 import type { Settings } from './settings.ts';
 import { shardCount } from './shard-count.ts';
 import { type Closed, stoppable } from './shard-daemon.ts';
@@ -120,6 +121,7 @@ export async function startDelivery(o: DeliveryOptions): Promise<Delivery> {
       orStopped(withPatience(starting, () => part(starting.connections)));
     const found = await asked((c) => requireStreams(c, names));
     const observer = await orStopped(admit(mesh, log));
+    await asked((c) => proveFlowControl(c, names));
     const count = await asked((c) => shardCount(c, names, settings));
     const time = timeOf(o.time);
     const onClosed = removeMetrics;

@@ -7,16 +7,18 @@ import {
   type Outcome,
   refused,
   replySubject,
+  type SpaceNames,
   unknown,
 } from '@plane3/protocol';
+import type { Connections } from './connections.ts';
 import type { EngineParts } from './engine.ts';
-import { denied } from './must.ts';
+import { denied, must } from './must.ts';
 import { IN_DOUBT } from './term-writes.ts';
 
 const NOTHING = new Uint8Array(0);
 
 /**
- * Proves the rights to reply, to hand over, to pull posts and to follow presence, for which nothing else of a start
+ * Proves the rights to reply, to hand over and to pull posts, for which nothing else of a start
  * waits: by empty messages to a lifecycle that nobody has, and by a pull without a reply subject, which takes
  * nothing. Only the broker's permission error counts against them: no agent can bring one about.
  * @throws Plane3Error `permission-denied`, with the subjects.
@@ -26,7 +28,7 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   if (!link.connected) return unknown('disconnected');
   if (!p.lease.trusted()) return IN_DOUBT;
   const {
-    names: { prefix, streams, buckets, durables },
+    names: { prefix, streams, durables },
     incarnation: instanceId,
     epoch,
   } = p;
@@ -40,45 +42,46 @@ export async function proveSendRights(p: EngineParts): Promise<Outcome<void>> {
   });
   const [hand, copy] = [handSubject(prefix, caller), handOverSubject(prefix, caller)];
   const pull = `$JS.API.CONSUMER.MSG.NEXT.${streams.chat}.${durables.fanout}`;
-  const empty = [reply, hand, pull, flowOf(buckets.presence)];
-  return proveAllowed(link, 'the daemon', [...empty, copy], async () => {
-    for (const subject of empty) link.publish(subject, NOTHING);
+  return proveAllowed(link, 'the daemon', [reply, hand, pull], {
+    subject: copy,
     // No stream has that name, so it is not stored.
-    await spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]);
+    send: () => spaceWrites.publish(copy, NOTHING, [[HEADER.expectStream, '_none']]),
   });
 }
 
 /**
  * The broker asks for an answer only once it has sent a megabyte of a bucket, and without one it just sends no more.
- * @throws Plane3Error `permission-denied`
+ * @throws Plane3Error `permission-denied`; `broker-unreachable` where nothing was proved
  */
-export async function proveFlowControl({
-  connections,
-  names,
-}: EngineParts): Promise<Outcome<void>> {
-  const { vault: link } = connections;
-  if (!link.connected) return unknown('disconnected');
-  const { acl, channels, lease, members, state } = names.buckets;
-  const subjects = [acl, channels, lease, members, state].map(flowOf);
-  return proveAllowed(link, 'delivery-vault', subjects, () => {
-    for (const subject of subjects) link.publish(subject, NOTHING);
-  });
+export async function proveFlowControl(
+  { vault, space }: Connections,
+  { buckets }: SpaceNames,
+): Promise<void> {
+  const { acl, channels, lease, members, state, presence } = buckets;
+  for (const [link, who, followed] of [
+    [vault, 'delivery-vault', [acl, channels, lease, members, state]],
+    [space, 'delivery', [presence]],
+  ] as const) {
+    const subjects = followed.map((bucket) => `$JS.FC.${bucketStream(bucket)}._none._none`);
+    must('flow control', await proveAllowed(link, who, subjects));
+  }
 }
 
-const flowOf = (bucket: string): string => `$JS.FC.${bucketStream(bucket)}._none._none`;
-
+/** By empty messages on the `subjects`, and by one that `also` sends on its own. */
 async function proveAllowed(
   link: Link,
   who: string,
   subjects: readonly string[],
-  send: () => Promise<void> | void,
+  also?: { readonly subject: string; send(): Promise<unknown> },
 ): Promise<Outcome<void>> {
+  if (!link.connected) return unknown('disconnected');
   const lacking: string[] = [];
   const off = link.onDenied(({ subject }) => {
-    if (subjects.includes(subject)) lacking.push(subject);
+    if (subjects.includes(subject) || subject === also?.subject) lacking.push(subject);
   });
   const { generation } = link;
-  await send();
+  for (const subject of subjects) link.publish(subject, NOTHING);
+  await also?.send();
   const flushed = await link.flush();
   off();
   if (lacking.length > 0) throw denied(`${who} may not publish on ${lacking.join(', ')}`);

@@ -73,6 +73,8 @@ export class ShardSet {
   #endTakeOvers: () => void = () => {};
   readonly #brokerWatch: BrokerWatch;
   readonly #disconnects: DisconnectWatch;
+  /** Why the last take-over has failed, until one succeeds or is needless. */
+  #notTaken: string | undefined;
   #watch: NodeJS.Timeout | undefined;
   readonly #orEnded: (wait: Promise<undefined>) => Promise<Plane3Error | undefined>;
   #end: (e: Plane3Error) => void = () => {};
@@ -154,7 +156,7 @@ export class ShardSet {
   #startReport(): DeliveryReport {
     const report = startingReport(this.#p.settings.space);
     const [first] = this.#beginning;
-    return { ...report, reason: first?.status().reason ?? report.reason };
+    return { ...report, reason: this.#notTaken ?? first?.status().reason ?? report.reason };
   }
 
   get heldShare(): number {
@@ -231,6 +233,7 @@ export class ShardSet {
     this.#beginning.add(daemon);
     await daemon.start(orStopped).finally(() => this.#beginning.delete(daemon));
     this.#daemons.set(index, daemon);
+    this.#notTaken = undefined;
     void daemon.ended.then((e) => this.#ended(index, daemon, e));
   }
 
@@ -289,8 +292,11 @@ export class ShardSet {
       if (this.#daemons.has(index) || this.#starting.has(index)) continue;
       const isVacant = await this.#vacancies.isVacant(index);
       if (this.#closing !== undefined || this.#isDraining) return;
-      if (isVacant === false) this.#elsewhere.add(index);
-      else this.#elsewhere.delete(index);
+      if (isVacant !== false) this.#elsewhere.delete(index);
+      else if (!this.#elsewhere.has(index)) {
+        this.#elsewhere.add(index);
+        this.#notTaken = undefined;
+      }
       if (!isVacant) {
         this.#freeSinceMs.delete(index);
         continue;
@@ -315,8 +321,10 @@ export class ShardSet {
           // The next start repairs that. Who only stands in for another goes on with its own shards.
           const isOwn = this.#serve.length === 0 || this.#serve.includes(index);
           if (isPlane3Error(e) && FOR_A_START.includes(e.code) && isOwn) this.#end(e);
-          else if (!isHeld(e))
+          else if (!isHeld(e)) {
+            this.#notTaken = `shard ${index} could not be taken over: ${e}`;
             log.warn({ event: 'shard.not-taken', ...at, why: String(e) }, 'tried again');
+          }
         },
       )
       .finally(() => {

@@ -240,10 +240,13 @@ export class StandingLinks {
     await proof.close();
   }
 
-  /** Fingerprint that all connections of a credential were accepted with. */
+  /** Fingerprint that all connections of a credential were accepted with. A lost one counts only where all are. */
   #inForce(name: MeshCredential): string | undefined {
     const own = [...this.#standing].filter((s) => s.credential === name);
-    const all = new Set(own.map((s) => fingerprintOf(s.accepted)));
+    const connected = own.filter((s) => s.link.connected);
+    const all = new Set(
+      (connected.length > 0 ? connected : own).map((s) => fingerprintOf(s.accepted)),
+    );
     return all.size === 1 ? [...all][0] : undefined;
   }
 

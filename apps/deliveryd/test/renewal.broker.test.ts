@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { type LinkOptions, openLink } from '@plane3/link';
 import {
   mint,
   spacePaths,
@@ -8,8 +9,16 @@ import {
   writeSecretFile,
 } from '@plane3/space';
 import { eventually, type Relay } from '@plane3/testkit';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { fingerprintOf, RenewalLease, storeProof } from '../src/index.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import {
+  createLogger,
+  fingerprintOf,
+  RenewalLease,
+  resolveMesh,
+  resolveSettings,
+  storeProof,
+} from '../src/index.ts';
+import { StandingLinks } from '../src/standing-links.ts';
 import { tokenIn } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
@@ -96,6 +105,34 @@ describe('adoption', () => {
     await expect.poll(() => daemon.delivery.status().state).toBe('serving');
     expect(dials('space')).toBe(before.space + 1);
     expect(daemon.logged('credential.kept')).toBe(refusals + 1);
+  });
+
+  test('one that is lost does not hide what is in force on the others', async () => {
+    const way = await world.relay();
+    const connect = (o: LinkOptions) =>
+      openLink(o.name.endsWith('-far') ? { ...o, servers: [way.url] } : o);
+    const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
+    const standing = new StandingLinks(
+      { ...resolveMesh(settings), connect },
+      createLogger({ space: 'main', level: 'silent' }),
+    );
+    const [near, far] = [
+      await standing.open('near', 'delivery', []),
+      await standing.open('far', 'delivery', []),
+    ];
+    onTestFinished(async () => {
+      standing.stop();
+      await Promise.all([near.close(), far.close()]);
+    });
+    way.refuse(true);
+    way.cut();
+    await eventually(() => !far.connected);
+    await renew('delivery', { lifetimeMs: 80_000 });
+    expect((await standing.reload())[0]).toMatchObject({
+      state: 'adopted',
+      ...inForce('delivery'),
+    });
+    await reload();
   });
 
   test('S70 one that the broker refuses is named, and no connection is touched', async () => {

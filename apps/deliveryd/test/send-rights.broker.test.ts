@@ -47,6 +47,25 @@ test.each([
   },
 );
 
+test('nor does one stand by that could not follow the rights', async () => {
+  const holder = await world.daemon();
+  onTestFinished(() => holder.stop());
+  await deny('vault', `$JS.FC.KV_${NAMES.buckets.acl}.>`);
+  await expect(world.daemon({ standby: [0] }).then((d) => d.stop())).rejects.toMatchObject({
+    code: 'permission-denied',
+  });
+});
+
+test('a standby that finds out at its turn says why it does not take over', async () => {
+  const holder = await world.daemon();
+  const head = `${NAMES.prefix}.hand.`;
+  await deny('space', `${head}>`);
+  const spare = await world.daemon({ standby: [0], standbyMs: 200 });
+  onTestFinished(() => spare.stop());
+  await holder.stop();
+  await expect.poll(() => spare.delivery.status().reason).toContain(head);
+});
+
 test.each([
   ['vault', '$JS.API', NAMES.streams.inbox],
   ['space', '*', NAMES.streams.dlv],

@@ -12,6 +12,9 @@ import type { AttachmentNews, DirectPorts } from './ports.ts';
 import type { Recaller } from './recalling.ts';
 import { limitsFor } from './settings.ts';
 
+/** A member that closes has sent its detach so long after its good-bye. */
+const DETACH_FOLLOWS_MS = 1_000;
+
 export interface AttachRequest {
   readonly mode: HandOverMode;
   /** How long it holds unless it is renewed. */
@@ -101,6 +104,7 @@ export class Attacher {
     const desk = this.#term.desks.get(n.member);
     if (n.kind === 'absent') {
       if (desk === undefined) return;
+      if (n.takes === 'direct' && desk.state.attachment === 'attached') this.#callSoon(desk);
       this.#goodBye(desk);
       void this.#parts.unheard(n.member); // another program of it may be there
       return;
@@ -127,6 +131,15 @@ export class Attacher {
       this.#asking.add(member);
       void this.#parts.unheard(member).then(() => this.#asking.delete(member));
     } else if (!isClaimed) void this.attach(member, { mode: 'dlv', forMs });
+  }
+
+  /** Presence comes another way than an attach: a good-bye that no detach follows may be of a process before that (ADR 152). */
+  #callSoon({ member, state }: Desk): void {
+    const { modes, direct } = this.#parts;
+    this.#term.ports.timers.after(DETACH_FOLLOWS_MS, () => {
+      if (this.#term.ended || state.attachment === 'attached' || state.detaching) return;
+      if (modes.modeOf(member) === 'direct') direct?.callAnew(member);
+    });
   }
 
   #goodBye(desk: Desk): void {

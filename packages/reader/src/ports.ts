@@ -206,8 +206,12 @@ export type AttachmentNews =
        */
       readonly takes?: 'direct' | 'unsaid';
     }
-  /** It said good-bye, or its presence ended. A pull may follow. */
-  | { readonly kind: 'absent'; readonly member: LifecycleKey };
+  /** It said good-bye, or its presence ended. A pull may follow, and a newer attach may have come before. */
+  | {
+      readonly kind: 'absent';
+      readonly member: LifecycleKey;
+      readonly takes?: 'direct' | 'unsaid';
+    };
 
 /** Decides when a copy is handed over, never whether. */
 export interface Attachments {

@@ -1,4 +1,4 @@
-import { type Link, statusOf } from '@plane3/link';
+import { type Link, statusOf, type ViewState } from '@plane3/link';
 import {
   done,
   lifecycleKey,
@@ -19,6 +19,7 @@ export interface PresenceSeen extends Pick<Presence, 'status' | 'lifecycleUid' |
 
 /** What is needed of a view of the presence bucket. */
 export interface PresenceView {
+  readonly state: ViewState;
   entries(): Iterable<[string, { readonly value: PresenceSeen }]>;
   onChange(listener: (key: string, value: PresenceSeen | undefined) => void): () => void;
 }
@@ -59,11 +60,13 @@ export class NatsAttachments implements Attachments {
       if (l === undefined || p?.card.id !== key) return;
       const member = lifecycleKey(l);
       const takes = p.handOver === 'direct' ? 'direct' : 'unsaid';
-      if (p.status === 'offline') onNews({ kind: 'absent', member });
+      if (p.status === 'offline') onNews({ kind: 'absent', member, takes });
       else onNews({ kind: 'present', member, forMs: PRESENCE_TTL_MS, takes });
     };
     const undo = this.#presence?.onChange((key, value) => note(key, value));
-    for (const [key, { value }] of this.#presence?.entries() ?? []) note(key, value);
+    // Stale rows may be of any age; who is there says so again within two seconds.
+    if (this.#presence?.state === 'current')
+      for (const [key, { value }] of this.#presence.entries()) note(key, value);
     return done(() => {
       pulls.value.unsubscribe();
       undo?.();
