@@ -61,12 +61,12 @@ test('a flood of it has one question open at the broker', async () => {
   expect(asked).toHaveBeenCalledOnce();
 });
 
-test.each([
-  ['is called anew: that may have been of its last process', 'direct', (): void => {}, 1],
-  ['is not, once it has detached', 'direct', () => void w.reader.detach(bob), 0],
+test.each<[string, 'direct' | 'unsaid', () => unknown, number]>([
+  ['is called anew: that may have been of its last process', 'direct', () => {}, 1],
+  ['is not, once it has detached', 'direct', () => w.reader.detach(bob), 0],
   ['is not, once it is present again', 'direct', () => present('direct'), 0],
-  ['is not, where it may not know calls', 'unsaid', (): void => {}, 0],
-] as const)('who is attached directly at a good-bye %s', async (_, takes, then, calls) => {
+  ['is not, where it may not know calls', 'unsaid', () => {}, 0],
+])('who is attached directly at a good-bye %s', async (_, takes, then, calls) => {
   for (let i = 0; i < 3; i++) w.attachments.tell({ kind: 'absent', member: bob, takes });
   await w.time.advance(100);
   then();
