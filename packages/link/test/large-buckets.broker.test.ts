@@ -31,10 +31,17 @@ test.each([1, 4])(
 
 test('a view that waits for its turn stops at once, and is in nobody’s way', async () => {
   const { admin } = await filled();
-  const view = () => new BucketView(admin, 'b', { parse });
+  const loading = Promise.withResolvers<void>();
+  const told = (): true => {
+    loading.resolve();
+    return parse();
+  };
+  const view = () => new BucketView(admin, 'b', { parse: told });
   const [first, second, third] = [view(), view(), view()];
   onTestFinished(async () => void (await Promise.all([first.stop(), third.stop()])));
-  const starts = [first, second, third].map((v) => v.start());
+  const starts = [first.start()];
+  await loading.promise; // the broker answers questions in any order
+  starts.push(second.start(), third.start());
   await admin.flush();
   await second.stop();
   expect(first.state).toBe('loading');
