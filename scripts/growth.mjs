@@ -8,7 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { DaemonUnderLoad } from './bench/daemon-under-load.mjs';
 import { buildBundles } from './bundles.mjs';
-import { cleanUpAtAnyEnd } from './crash/clean-up.mjs';
 import { usage } from './crash/mesh.mjs';
 
 const MEMBERS = 50;
@@ -138,7 +137,6 @@ async function measure(load) {
 
 buildBundles();
 const load = await DaemonUnderLoad.start(MEMBERS, CHANNELS);
-const cleanUp = cleanUpAtAnyEnd(() => load.stop());
 try {
   const report = await measure(load);
   const text = JSON.stringify(report, null, 2);
@@ -147,6 +145,6 @@ try {
   process.exitCode = report.faults.length > 0 ? 1 : 0;
 } finally {
   await load.crowd.detach().catch(() => {});
-  await cleanUp();
+  await load.stop();
 }
 process.exit();

@@ -3,7 +3,6 @@
 // Build first (scripts/bootstrap.mjs).
 import { parseArgs } from 'node:util';
 import { buildBundles } from '../bundles.mjs';
-import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { DaemonUnderLoad } from './daemon-under-load.mjs';
 
 const { values: flags } = parseArgs({
@@ -21,7 +20,6 @@ const setUp = { sync: flags.sync, isCluster: !flags.single };
 
 buildBundles();
 const load = await DaemonUnderLoad.start(members, ['team'], setUp);
-const cleanUp = cleanUpAtAnyEnd(() => load.stop());
 await load.crowd.join('team');
 for (const way of flags.ways.split(',')) {
   await load.crowd.attach(way);
@@ -31,5 +29,5 @@ for (const way of flags.ways.split(',')) {
   const detach_ms = Math.round(performance.now() - fromMs);
   process.stdout.write(`${JSON.stringify({ ...setUp, members, way, ...cost, detach_ms })}\n`);
 }
-await cleanUp();
+await load.stop();
 process.exit();

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Caller } from '../../packages/endpoint/dist/nats/index.js';
 import { Publisher } from '../../packages/link/dist/index.js';
+import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Cluster } from '../crash/cluster.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 import { Crowd } from './crowd.mjs';
@@ -34,6 +35,8 @@ export const percentiles = (latencies) => {
 };
 
 export class DaemonUnderLoad {
+  stop = cleanUpAtAnyEnd(() => this.#stop());
+
   static async start(count, channels, { sync, isCluster = false } = {}) {
     const load = new DaemonUnderLoad();
     load.root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
@@ -56,10 +59,10 @@ export class DaemonUnderLoad {
     }
   }
 
-  async stop() {
+  async #stop() {
     await this.operator?.close();
     await this.crowd?.link.close();
-    await this.mesh.down();
+    await this.mesh.end();
     rmSync(this.root, { recursive: true, force: true, maxRetries: 5 });
   }
 

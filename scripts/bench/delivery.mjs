@@ -7,7 +7,7 @@
 // `--backlog` counts posts for each member; `--huge` gives one more member so many entries of its
 // own; `--node` starts the daemon anew with these, as for a profile. Processor times are user and system of the process and hold on a busy machine, rates do not.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,6 +16,7 @@ import { Caller } from '../../packages/endpoint/dist/nats/index.js';
 import { Publisher } from '../../packages/link/dist/index.js';
 import { chatSubject, principalId } from '../../packages/protocol/dist/index.js';
 import { AdminLinks, Agents } from '../../packages/space/dist/nats/index.js';
+import { removeAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 import { BenchAgent } from './agent.mjs';
 import { percentiles, spaceMsOf } from './daemon-under-load.mjs';
@@ -44,6 +45,7 @@ const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
 /** A member's store keeps 10,000 unless it is told otherwise. */
 const settings = HUGE > 9_000 ? { DELIVERYD_MEMBER_ENTRIES_MAX: String(HUGE + 1_000) } : {};
 const mesh = new Mesh(root, { leaseTtlMs: 30_000, settings });
+const removeMesh = removeAtAnyEnd(mesh, root);
 const say = (t) => process.stderr.write(`${t}\n`);
 const must = (o) => {
   if (o.kind !== 'done') throw new Error(JSON.stringify(o));
@@ -227,7 +229,6 @@ try {
   await operator.link.close();
   await admin.close?.();
 } finally {
-  await mesh.down();
-  rmSync(root, { recursive: true, force: true });
+  await removeMesh();
 }
 process.exit(0);

@@ -2,7 +2,7 @@
 // finds: rows of lifecycles with rights, as joins leave them, in channels of ten members.
 //   node scripts/bench/start.mjs [--memberships 0,1000,10000] [--rounds N] [--json FILE]
 // Build first (scripts/bootstrap.mjs).
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -10,6 +10,7 @@ import { JetStreamApi, Publisher } from '../../packages/link/dist/index.js';
 import { lifecycleKey, streamIncarnation } from '../../packages/protocol/dist/index.js';
 import { encodeRow, membershipKey } from '../../packages/registry/dist/row.js';
 import { buildBundles } from '../bundles.mjs';
+import { removeAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, signal, usage } from '../crash/mesh.mjs';
 
 const { values: flags } = parseArgs({
@@ -83,6 +84,7 @@ const results = [];
 for (const memberships of flags.memberships.split(',').map(Number)) {
   const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
   const mesh = new Mesh(root, { leaseTtlMs: 2_000, settings: {} });
+  const removeMesh = removeAtAnyEnd(mesh, root);
   try {
     await mesh.up();
     await populate(mesh, memberships);
@@ -93,8 +95,7 @@ for (const memberships of flags.memberships.split(',').map(Number)) {
     results.push({ memberships, medianMs: ms, slowestMs: runs.at(-1).ms, rssMib });
     say(JSON.stringify(results.at(-1)));
   } finally {
-    await mesh.down();
-    rmSync(root, { recursive: true, force: true });
+    await removeMesh();
   }
 }
 console.table(results);

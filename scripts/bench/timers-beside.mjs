@@ -6,7 +6,7 @@
 // Build first (scripts/bootstrap.mjs).
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,6 +22,7 @@ import {
 import { mint, newUid } from '../../packages/space/dist/index.js';
 import { AdminLinks, Agents, setChannel } from '../../packages/space/dist/nats/index.js';
 import { buildBundles } from '../bundles.mjs';
+import { removeAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 
 const { values: flags } = parseArgs({
@@ -196,13 +197,13 @@ async function main() {
   const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-beside-'));
   const settings = { DELIVERYD_MENTIONS_PER_MINUTE: '1000000' };
   const mesh = new Mesh(root, { leaseTtlMs: 5_000, settings });
+  const removeMesh = removeAtAnyEnd(mesh, root);
   let results;
   try {
     await mesh.up();
     results = await measure(mesh);
   } finally {
-    await mesh.down();
-    rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+    await removeMesh();
   }
   console.table(results);
   if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(results, null, 2)}\n`);

@@ -9,6 +9,7 @@ const script = (trouble) => `
   import { cleanUpAtAnyEnd } from '${MODULE}';
   setInterval(() => {}, 1_000);
   const trouble = () => { ${trouble} };
+  cleanUpAtAnyEnd(async () => console.log('first'));
   cleanUpAtAnyEnd(async () => {
     trouble();
     for (let n = 0; n < 10; n++) await turn();
@@ -24,5 +25,5 @@ test.each([
 ])('a run that is broken off by %s, twice, cleans up once and to the end', (_, trouble, exit) => {
   const args = ['--input-type=module', '-e', script(trouble)];
   const ran = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
-  expect([ran.stdout, ran.status]).toEqual(['clean\n', exit]);
+  expect([ran.stdout, ran.status]).toEqual(['first\nclean\n', exit]);
 });

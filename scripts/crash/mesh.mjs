@@ -50,8 +50,9 @@ export class Mesh {
   /** Until it serves. */
   async up() {
     for (let n = 1; ; n++) {
+      if (this.isEnded) throw new Error('the mesh has ended');
       try {
-        await this.cli(
+        this.lastUp = this.cli(
           'up',
           ...['--lease-ttl', `${this.leaseTtlMs}ms`],
           ...(this.server === undefined ? [] : ['--server', this.server, '--replicas', '3']),
@@ -60,6 +61,7 @@ export class Mesh {
             ? []
             : ['--creds-lifetime', `${this.credsLifetimeMs}ms`]),
         );
+        await this.lastUp;
         return;
       } catch (e) {
         this.upFailures.push(
@@ -73,6 +75,13 @@ export class Mesh {
         await sleep(300);
       }
     }
+  }
+
+  /** For good: an `up` that runs, or follows, would start the broker again. */
+  async end() {
+    this.isEnded = true;
+    await this.lastUp?.catch(() => {});
+    await this.down();
   }
 
   async down() {
