@@ -449,9 +449,17 @@ test('dropped mentions are told for a day', () => {
   expect(findingsOf({ ...WELL, ...dropped(WELL.nowMs - 86_400_000) })).toEqual([]);
 });
 
-test('a mesh whose streams could not be looked at is not called well', () => {
-  expect(findingsOf({ ...WELL, unread: 'timeout' })).toMatchObject([{ level: 'fault' }]);
-});
+test.each([
+  ['streams', 'fault', undefined],
+  ['only reads of history', 'warning', WELL.streams],
+])(
+  'where %s could not be looked at that is a %s, which hides no dead daemon',
+  (_, level, streams) => {
+    const found = findingsOf({ ...WELL, ...silent, streams, unread: 'timeout' });
+    expect(found.find((f) => f.id === 'not-looked-at')).toMatchObject({ level });
+    expect(found.map((f) => f.id)).toContain('no-daemon');
+  },
+);
 
 test('stale presence hides no full store', () => {
   const stale = ofPart('views', { facts: { presence: 'stale: behind' } });

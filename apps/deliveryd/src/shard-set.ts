@@ -322,7 +322,8 @@ export class ShardSet {
           const isOwn = this.#serve.length === 0 || this.#serve.includes(index);
           if (isPlane3Error(e) && FOR_A_START.includes(e.code) && isOwn) this.#end(e);
           else if (!isHeld(e)) {
-            this.#notTaken = `shard ${index} could not be taken over: ${e}`;
+            // No detail: anybody may ask whether it is ready.
+            this.#notTaken = `shard ${index} could not be taken over: ${isPlane3Error(e) ? e.code : 'defect'}`;
             log.warn({ event: 'shard.not-taken', ...at, why: String(e) }, 'tried again');
           }
         },

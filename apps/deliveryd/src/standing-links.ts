@@ -106,6 +106,8 @@ export class StandingLinks {
       standing.accepted = read;
       standing.lacks = undefined;
       void this.#learn(standing);
+      // Its dial may have begun before an adoption, which has passed it over.
+      if (fingerprintOf(read) !== this.#fingerprintInStore(credential)) void this.#adoptIfNew();
     });
     link.onDenied(({ subject }) => {
       // An agent may name a subject for an answer, but none in the vault or under the private head.

@@ -107,7 +107,7 @@ describe('adoption', () => {
     expect(daemon.logged('credential.kept')).toBe(refusals + 1);
   });
 
-  test('one that is lost does not hide what is in force on the others', async () => {
+  test('one that is still dialling with the old does not hide what is in force, and gets that afterwards', async () => {
     const way = await world.relay();
     const connect = (o: LinkOptions) =>
       openLink(o.name.endsWith('-far') ? { ...o, servers: [way.url] } : o);
@@ -124,14 +124,23 @@ describe('adoption', () => {
       standing.stop();
       await Promise.all([near.close(), far.close()]);
     });
-    way.refuse(true);
+    const hasSent = Promise.withResolvers<void>();
+    way.onceSeen('toServer', 'CONNECT {', () => {
+      way.hold('toClient');
+      hasSent.resolve();
+    });
     way.cut();
-    await eventually(() => !far.connected);
+    await hasSent.promise;
     await renew('delivery', { lifetimeMs: 80_000 });
     expect((await standing.reload())[0]).toMatchObject({
       state: 'adopted',
       ...inForce('delivery'),
     });
+    way.release();
+    const token = tokenIn(readFileSync(file('delivery'), 'utf8'));
+    await expect
+      .poll(() => way.captured('toServer').includes(token), { timeout: 10_000 })
+      .toBe(true);
     await reload();
   });
 

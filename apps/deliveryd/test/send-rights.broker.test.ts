@@ -58,12 +58,13 @@ test('nor does one stand by that could not follow the rights', async () => {
 
 test('a standby that finds out at its turn says why it does not take over', async () => {
   const holder = await world.daemon();
-  const head = `${NAMES.prefix}.hand.`;
-  await deny('space', `${head}>`);
+  await deny('space', `${NAMES.prefix}.hand.>`);
   const spare = await world.daemon({ standby: [0], standbyMs: 200 });
   onTestFinished(() => spare.stop());
   await holder.stop();
-  await expect.poll(() => spare.delivery.status().reason).toContain(head);
+  await expect
+    .poll(() => spare.delivery.status().reason)
+    .toBe('shard 0 could not be taken over: permission-denied');
 });
 
 test.each([

@@ -51,7 +51,7 @@ export function findingsOf(f: Facts): Finding[] {
     ...credentialFindings(f),
     ...keyFindings(f),
     // Without a broker nobody can hold a lease: one cause, one finding.
-    ...(hasNoRoom || broker.some((b) => b.level === 'fault') ? [] : seatFindings(f)),
+    ...(hasNoRoom || broker.some(isCause) ? [] : seatFindings(f)),
     ...(f.status === undefined ? [] : partFindings(f)),
     ...(f.repairWanted && f.ended?.code !== 'end-lost'
       ? [ofCatalogue('end-lost', `the daemon of a shard refuses: ${ERRORS['end-lost'].message}`)]
@@ -72,6 +72,8 @@ function restoreFindings({ restoring, streams = [] }: Facts): Finding[] {
   const which = names.length === 0 ? 'into this root' : `of ${names.join(', ')}`;
   return [fault('restore-cut-off', `the restore ${which} was cut off, or still runs`, RESTORE)];
 }
+
+const isCause = ({ id, level }: Finding): boolean => level === 'fault' && id !== 'not-looked-at';
 
 /** Until it is finished `up` is refused, or gives up what is not back yet. */
 const followsFromRestore = ({ id, repair }: Finding): boolean =>
@@ -132,7 +134,8 @@ function brokerFindings(f: Facts): Finding[] {
     );
   if (unread !== undefined)
     found.push(
-      fault(
+      // What is asked of every broker goes unanswered at each orderly stop of one.
+      (streams === undefined ? fault : warning)(
         'not-looked-at',
         `streams and durables could not be looked at: ${unread}`,
         'cotal doctor',
