@@ -138,9 +138,7 @@ describe('adoption', () => {
     });
     way.release();
     const token = tokenIn(readFileSync(file('delivery'), 'utf8'));
-    await expect
-      .poll(() => way.captured('toServer').includes(token), { timeout: 10_000 })
-      .toBe(true);
+    await expect.poll(() => way.captured('toServer').includes(token)).toBe(true);
     await reload();
   });
 
