@@ -1,5 +1,5 @@
 // The real daemon of `cotal up` with a crowd of members, and what a load costs it and its broker.
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -63,7 +63,6 @@ export class DaemonUnderLoad {
     await this.operator?.close();
     await this.crowd?.link.close();
     await this.mesh.end();
-    rmSync(this.root, { recursive: true, force: true, maxRetries: 5 });
   }
 
   async #counters() {

@@ -16,7 +16,7 @@ import { Caller } from '../../packages/endpoint/dist/nats/index.js';
 import { Publisher } from '../../packages/link/dist/index.js';
 import { chatSubject, principalId } from '../../packages/protocol/dist/index.js';
 import { AdminLinks, Agents } from '../../packages/space/dist/nats/index.js';
-import { removeAtAnyEnd } from '../crash/clean-up.mjs';
+import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 import { BenchAgent } from './agent.mjs';
 import { percentiles, spaceMsOf } from './daemon-under-load.mjs';
@@ -45,7 +45,7 @@ const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
 /** A member's store keeps 10,000 unless it is told otherwise. */
 const settings = HUGE > 9_000 ? { DELIVERYD_MEMBER_ENTRIES_MAX: String(HUGE + 1_000) } : {};
 const mesh = new Mesh(root, { leaseTtlMs: 30_000, settings });
-const removeMesh = removeAtAnyEnd(mesh, root);
+const removeMesh = cleanUpAtAnyEnd(() => mesh.end());
 const say = (t) => process.stderr.write(`${t}\n`);
 const must = (o) => {
   if (o.kind !== 'done') throw new Error(JSON.stringify(o));

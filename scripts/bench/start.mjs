@@ -10,7 +10,7 @@ import { JetStreamApi, Publisher } from '../../packages/link/dist/index.js';
 import { lifecycleKey, streamIncarnation } from '../../packages/protocol/dist/index.js';
 import { encodeRow, membershipKey } from '../../packages/registry/dist/row.js';
 import { buildBundles } from '../bundles.mjs';
-import { removeAtAnyEnd } from '../crash/clean-up.mjs';
+import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, signal, usage } from '../crash/mesh.mjs';
 
 const { values: flags } = parseArgs({
@@ -84,7 +84,7 @@ const results = [];
 for (const memberships of flags.memberships.split(',').map(Number)) {
   const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-bench-'));
   const mesh = new Mesh(root, { leaseTtlMs: 2_000, settings: {} });
-  const removeMesh = removeAtAnyEnd(mesh, root);
+  const removeMesh = cleanUpAtAnyEnd(() => mesh.end());
   try {
     await mesh.up();
     await populate(mesh, memberships);

@@ -22,7 +22,7 @@ import {
 import { mint, newUid } from '../../packages/space/dist/index.js';
 import { AdminLinks, Agents, setChannel } from '../../packages/space/dist/nats/index.js';
 import { buildBundles } from '../bundles.mjs';
-import { removeAtAnyEnd } from '../crash/clean-up.mjs';
+import { cleanUpAtAnyEnd } from '../crash/clean-up.mjs';
 import { Mesh, usage } from '../crash/mesh.mjs';
 
 const { values: flags } = parseArgs({
@@ -197,7 +197,7 @@ async function main() {
   const root = mkdtempSync(path.join(os.tmpdir(), 'plane3-beside-'));
   const settings = { DELIVERYD_MENTIONS_PER_MINUTE: '1000000' };
   const mesh = new Mesh(root, { leaseTtlMs: 5_000, settings });
-  const removeMesh = removeAtAnyEnd(mesh, root);
+  const removeMesh = cleanUpAtAnyEnd(() => mesh.end());
   let results;
   try {
     await mesh.up();

@@ -1,5 +1,3 @@
-import { rmSync } from 'node:fs';
-
 /** Not through yet. */
 const open = new Set();
 let isListening = false;
@@ -42,10 +40,3 @@ export function cleanUpAtAnyEnd(cleanUp) {
   open.add(once);
   return once;
 }
-
-/** The same for a mesh and its folder. */
-export const removeAtAnyEnd = (mesh, root) =>
-  cleanUpAtAnyEnd(async () => {
-    await mesh.end();
-    rmSync(root, { recursive: true, force: true, maxRetries: 5 });
-  });

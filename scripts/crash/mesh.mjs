@@ -1,6 +1,6 @@
 // A mesh of the built command line in a folder of its own; faults go to processes by their own pid.
 import { execFile, spawn } from 'node:child_process';
-import { existsSync, openSync, readFileSync } from 'node:fs';
+import { existsSync, openSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -77,11 +77,12 @@ export class Mesh {
     }
   }
 
-  /** For good: an `up` that runs, or follows, would start the broker again. */
+  /** For good, with its folder: an `up` that runs, or follows, would start the broker again. */
   async end() {
     this.isEnded = true;
     await this.lastUp?.catch(() => {});
     await this.down();
+    rmSync(this.root, { recursive: true, force: true, maxRetries: 5 });
   }
 
   async down() {

@@ -49,9 +49,10 @@ async function renew(
   writeSecretFile(file(name), minted.creds);
 }
 const reload = () => world.askAs('manager', 'reload-creds', {});
+const dialsOf = (relay: Relay, name: string): number =>
+  relay.captured('toServer').split(`"name":"deliveryd-${name}"`).length - 1;
 /** Each credential is tried on a connection of its own before any other is touched. */
-const proofsOf = (relay: Relay): number =>
-  relay.captured('toServer').split('"name":"deliveryd-proof"').length - 1;
+const proofsOf = (relay: Relay): number => dialsOf(relay, 'proof');
 const lost = (): number => daemon.logged('link.lost');
 const inForce = (name: Name) => ({ fingerprint: fingerprintOf(readFileSync(file(name))) });
 
@@ -83,9 +84,7 @@ describe('adoption', () => {
   // An agent can see to that with the connection of presence.
   test('a connection that does not answer keeps no other from it, and none is dialled twice', async () => {
     const { relay } = daemon;
-    const dials = (name: string): number =>
-      relay.captured('toServer').split(`"name":"deliveryd-${name}"`).length - 1;
-    const before = { space: dials('space'), proofs: proofsOf(relay) };
+    const before = { space: dialsOf(relay, 'space'), proofs: proofsOf(relay) };
     const refusals = daemon.logged('credential.kept');
     const release = relay.holdFor('"name":"deliveryd-presence"');
     await renew('delivery', { lifetimeMs: 70_000 });
@@ -103,7 +102,7 @@ describe('adoption', () => {
     }
     await expect.poll(() => bears('presence')).toBe(true);
     await expect.poll(() => daemon.delivery.status().state).toBe('serving');
-    expect(dials('space')).toBe(before.space + 1);
+    expect(dialsOf(relay, 'space')).toBe(before.space + 1);
     expect(daemon.logged('credential.kept')).toBe(refusals + 1);
   });
 
