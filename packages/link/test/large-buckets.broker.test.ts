@@ -32,12 +32,15 @@ test.each([1, 4])(
 test('a view that waits for its turn stops at once, and is in nobody’s way', async () => {
   const { admin } = await filled();
   const loading = Promise.withResolvers<void>();
+  let lastRowOfFirstMs = Infinity;
   const told = (): true => {
     loading.resolve();
+    lastRowOfFirstMs = performance.now();
     return parse();
   };
-  const view = () => new BucketView(admin, 'b', { parse: told });
-  const [first, second, third] = [view(), view(), view()];
+  const first = new BucketView(admin, 'b', { parse: told });
+  const second = new BucketView(admin, 'b', { parse });
+  const third = new BucketView(admin, 'b', { parse });
   onTestFinished(async () => void (await Promise.all([first.stop(), third.stop()])));
   const starts = [first.start()];
   await loading.promise; // the broker answers questions in any order
@@ -47,5 +50,5 @@ test('a view that waits for its turn stops at once, and is in nobody’s way', a
   expect(first.state).toBe('loading');
   expect((await Promise.all(starts)).map((o) => o.kind)).toEqual(['done', 'unknown', 'done']);
   // Its contents are as of its turn, not of its first question.
-  expect(third.currentAsOfMs - first.currentAsOfMs).toBeGreaterThan(ROWS * 10);
+  expect(third.currentAsOfMs).toBeGreaterThan(lastRowOfFirstMs);
 });
