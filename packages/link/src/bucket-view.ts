@@ -380,6 +380,7 @@ export class BucketView<T> {
       },
       onGap: () => this.#lose('messages-missing'),
       change: (timeoutMs: number) => this.#changeWithin(timeoutMs),
+      wake: () => this.#notifyWaiters(),
     };
     const loaded = await loadAll(ports, filling);
     if ('answer' in loaded) {

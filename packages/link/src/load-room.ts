@@ -16,19 +16,23 @@ const rooms = new WeakMap<Link, LoadRoom>();
 /** The full loads of one connection: in the order of their asking, and together no larger than one may be (ADR 153). */
 export class LoadRoom {
   /** Those that load, then those that wait. */
-  readonly #line = new Set<{ readonly bytes: number }>();
+  readonly #line = new Set<{ readonly bytes: number; readonly onMove: () => void }>();
 
   static of(link: Link): LoadRoom {
     return rooms.getOrInsertComputed(link, () => new LoadRoom());
   }
 
-  ask(bucketBytes: number): LoadPlace {
+  /** `onMove`: another has left the line. */
+  ask(bucketBytes: number, onMove: () => void): LoadPlace {
     if (bucketBytes <= SMALL_BYTES_MAX) return { isIn: () => true, leave: () => {} };
-    const own = { bytes: Math.min(bucketBytes, AHEAD_BYTES_MAX) };
+    const own = { bytes: Math.min(bucketBytes, AHEAD_BYTES_MAX), onMove };
     this.#line.add(own);
     return {
       isIn: () => this.#bytesUpTo(own) <= AHEAD_BYTES_MAX,
-      leave: () => void this.#line.delete(own),
+      leave: () => {
+        this.#line.delete(own);
+        for (const load of this.#line) load.onMove();
+      },
     };
   }
 

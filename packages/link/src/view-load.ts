@@ -48,8 +48,9 @@ export interface LoadPorts {
   lost(): ViewReason | undefined;
   onDelivery(d: Delivery): void;
   onGap(): void;
-  /** Resolves at the next delivery, at the latest after the time. */
+  /** Resolves at the next delivery, loss or {@link wake}, at the latest after the time. */
   change(timeoutMs: number): Promise<void>;
+  wake(): void;
 }
 
 /** Why nothing is known, by what a call answered. */
@@ -69,14 +70,12 @@ const failed = (answer: NotDone<ApiRefusal>): LoadFailure => ({ reason: reasonOf
 export async function loadAll(p: LoadPorts, filling: Filling): Promise<Loaded | LoadFailure> {
   const asked = await askLeader(p);
   if ('answer' in asked) return asked;
-  const place = p.room.ask(asked.before.state.bytes);
+  const place = p.room.ask(asked.before.state.bytes, p.wake);
   try {
     if (place.isIn()) return await fill(p, filling, asked);
-    while (!place.isIn()) {
-      await p.change(LOAD_LOOK_EVERY_MS);
-      const lost = p.lost();
-      if (lost !== undefined) return failure(lost);
-    }
+    while (p.lost() === undefined && !place.isIn()) await p.change(LOAD_SILENCE_MAX_MS);
+    const lost = p.lost();
+    if (lost !== undefined) return failure(lost);
     const anew = await askLeader(p);
     return 'answer' in anew ? anew : await fill(p, filling, anew);
   } finally {
