@@ -24,6 +24,7 @@ import {
   expireTombstones,
   type IssuedAgent,
 } from '@plane3/space/nats';
+import { ask } from './ask.ts';
 import { disconnect } from './connection-verbs.ts';
 import { agentFiles, localPrincipal, type MeshContext, withAdmin } from './context.ts';
 import { keptKey } from './credentials.ts';
@@ -31,7 +32,6 @@ import { areManyPulls, pullsText } from './doctor/flood-findings.ts';
 import { SETTLE_DEADLINE_MS } from './holder.ts';
 import { hasRevoked, learnOfOtherRoots } from './kept-revoked.ts';
 import { skippedText } from './missing-durables.ts';
-import { ask } from './operator-verbs.ts';
 import { isoOf } from './output.ts';
 import { proved } from './proved.ts';
 import { revoking } from './revoking.ts';

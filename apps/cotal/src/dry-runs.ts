@@ -1,8 +1,8 @@
 import { Plane3Error } from '@plane3/protocol';
+import { ask } from './ask.ts';
 import { localAgent, localPrincipal, type MeshContext, requireAuth, withAdmin } from './context.ts';
 import { lettersOf } from './entry-verbs.ts';
 import { lookAtSeats } from './holder.ts';
-import { ask } from './operator-verbs.ts';
 import { proved } from './proved.ts';
 import { revokerOf } from './revoking.ts';
 import { seatText } from './seat.ts';

@@ -1,10 +1,9 @@
 import type { DeadLetterFacts, DeliveryCalls } from '@plane3/endpoint';
 import { isPlane3Error, Plane3Error, parseEntryId, parseJson } from '@plane3/protocol';
+import { ask, asking, askPages, DAEMON } from './ask.ts';
 import { localAgent, type MeshContext } from './context.ts';
 import { requireChannel } from './member-verbs.ts';
-import { ask, DAEMON } from './operator-verbs.ts';
 import { ago, isoOf, NOTHING_DONE, printable } from './output.ts';
-import { everyPage } from './shards.ts';
 import { table } from './table.ts';
 import { syncStore } from './unsynced.ts';
 
@@ -48,9 +47,7 @@ export async function lettersOf(
   mesh: MeshContext,
   meant: LettersMeant,
 ): Promise<DeadLetterFacts[]> {
-  const pages = await everyPage<'dead-letters'>(filterOf(meant), (more) =>
-    ask(mesh, 'dead-letters', more),
-  );
+  const pages = await askPages(mesh, 'dead-letters', filterOf(meant));
   return pages.flatMap((p) => p.letters);
 }
 
@@ -86,15 +83,15 @@ export async function deadLetters(mesh: MeshContext, meant: LettersMeant): Promi
 
 export async function deadLetterShow(mesh: MeshContext, id: number): Promise<void> {
   const parts: Buffer[] = [];
-  let letter: DeadLetterFacts | undefined;
-  for (let from = 0; letter === undefined || from < letter.bytes;) {
-    const { letters } = await ask(mesh, 'dead-letters', { id, from });
-    letter = letters[0];
-    const part = Buffer.from(letter?.body ?? '', 'base64');
-    if (letter === undefined || part.length === 0) break;
-    parts.push(part);
-    from += part.length;
-  }
+  const letter = await asking(mesh, 'dead-letters', async (askSlice) => {
+    for (let from = 0; ;) {
+      const [slice] = (await askSlice({ id, from })).letters;
+      const part = Buffer.from(slice?.body ?? '', 'base64');
+      parts.push(part);
+      from += part.length;
+      if (slice === undefined || part.length === 0 || from >= slice.bytes) return slice;
+    }
+  });
   if (letter === undefined) throw new Plane3Error('not-found', { detail: `dead letter ${id}` });
   const body = Buffer.concat(parts);
   const json = parseJson(body);
@@ -158,11 +155,13 @@ export async function onDeadLetters(
     return code === 0 ? DONE_IN_PART : code;
   };
   try {
-    await untilSignal(chosen, async (some) => {
-      const page = await ask(mesh, command, { ...whose, ...some });
-      results.push(...page.results);
-      return page.next;
-    }).finally(() => syncStore(mesh));
+    await asking(mesh, command, (askPage) =>
+      untilSignal(chosen, async (some) => {
+        const page = await askPage({ ...whose, ...some });
+        results.push(...page.results);
+        return page.next;
+      }),
+    ).finally(() => syncStore(mesh));
   } catch (e) {
     const rest = `up to ${IDS_PER_CALL} more may be ${wanted}: cotal dead-letters list`;
     if (results.length > 0) showPart(rest);

@@ -1,52 +1,12 @@
-import { type LiveSubscriptions, liveMembers, shardAskedAbout } from '@plane3/deliveryd';
-import type { DeliveryCalls, DeliveryCommand, PendingEntry } from '@plane3/endpoint';
+import { type LiveSubscriptions, liveMembers } from '@plane3/deliveryd';
+import type { DeliveryCalls, PendingEntry } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
+import { ask, asking, askPages, DAEMON } from './ask.ts';
 import { localAgent, type MeshContext, requireAuth } from './context.ts';
-import { Holder } from './holder.ts';
 import { requireChannel } from './member-verbs.ts';
 import { ago, printable } from './output.ts';
-import { refusalOf } from './refusal.ts';
-import { askEach, everyPage, merged, unservedShard } from './shards.ts';
+import { merged } from './shards.ts';
 import { table } from './table.ts';
-
-const ASK_DEADLINE_MS = 5_000;
-/** These may read all that is stored for a member, and get the most that a daemon grants. */
-const WALKS: readonly DeliveryCommand[] = [
-  'pending',
-  'explain',
-  'dead-letters',
-  'dead-letter-retry',
-];
-const WALK_DEADLINE_MS = 60_000;
-/** Who says it, where the daemon does. */
-export const DAEMON = 'the daemon';
-
-/** Asks the daemon one operator command; its refusal is the verb's failure. */
-export async function ask<C extends DeliveryCommand>(
-  mesh: MeshContext,
-  command: C,
-  args: DeliveryCalls[C]['args'],
-  deadlineMs = WALKS.includes(command) ? WALK_DEADLINE_MS : ASK_DEADLINE_MS,
-): Promise<DeliveryCalls[C]['data']> {
-  requireAuth(mesh, command);
-  const holder = await Holder.open(mesh);
-  try {
-    const count = await holder.shards();
-    const shard = shardAskedAbout(command, args, count);
-    if (shard === 'each') return await askEach(holder, count, { command, args, deadlineMs });
-    // Every daemon reads the letters of all shards.
-    const answer = await (command === 'dead-letters' && !('member' in args)
-      ? holder.callAny(command, args, deadlineMs)
-      : holder.call(command, args, deadlineMs, shard));
-    if (answer === undefined && count > 1) throw unservedShard(shard);
-    if (answer === undefined)
-      throw new Plane3Error('not-serving', { detail: 'nobody holds the lease' });
-    if (answer.ok) return answer.data;
-    throw refusalOf(answer);
-  } finally {
-    await holder.close();
-  }
-}
 
 export async function pending(mesh: MeshContext, name: string | undefined): Promise<void> {
   const member = name === undefined ? undefined : localAgent(name);
@@ -99,8 +59,7 @@ const askAll = async <C extends 'pending' | 'members'>(
   mesh: MeshContext,
   command: C,
   args: DeliveryCalls[C]['args'],
-): Promise<DeliveryCalls[C]['data']> =>
-  merged(command, await everyPage<C>(args, (more) => ask(mesh, command, more)));
+): Promise<DeliveryCalls[C]['data']> => merged(command, await askPages(mesh, command, args));
 
 const ENTRIES_PER_CALL = 200;
 /** Entries that are listed; whoever has more is looked at by its oldest. */
@@ -112,17 +71,15 @@ export async function pendingEntries(mesh: MeshContext, name: string): Promise<v
   const found: PendingEntry[] = [];
   let asOf = 0;
   let after: number | string | undefined = 0;
-  while (after !== undefined && found.length < ENTRIES_MAX) {
-    const page: DeliveryCalls['pending']['data'] = await ask(mesh, 'pending', {
-      member,
-      entriesMax: ENTRIES_PER_CALL,
-      after,
-    });
-    if (after === 0 && page.members.length === 0)
-      throw new Plane3Error('agent-unknown', { detail: member });
-    found.push(...(page.entries ?? []));
-    ({ next: after, asOf } = page);
-  }
+  await asking(mesh, 'pending', async (askPage) => {
+    while (after !== undefined && found.length < ENTRIES_MAX) {
+      const page = await askPage({ member, entriesMax: ENTRIES_PER_CALL, after });
+      if (after === 0 && page.members.length === 0)
+        throw new Plane3Error('agent-unknown', { detail: member });
+      found.push(...(page.entries ?? []));
+      ({ next: after, asOf } = page);
+    }
+  });
   const rows = found.map((e) => ({
     entry: e.entry,
     channel: e.channel,

@@ -3,9 +3,9 @@ import { Bucket, Link } from '@plane3/link';
 import { parseRequest, replySubject, spaceNames, unknown } from '@plane3/protocol';
 import { mint, readMeshRecord, spacePaths, TrustStore, writeSecretFile } from '@plane3/space';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { ask } from '../src/ask.ts';
 import { openContext, openMeshContext } from '../src/context.ts';
 import { Holder } from '../src/holder.ts';
-import { ask } from '../src/operator-verbs.ts';
 import { Output } from '../src/output.ts';
 import { Mesh } from './cli.ts';
 

@@ -1,6 +1,10 @@
 import * as deliveryd from '@plane3/deliveryd';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ask, members, pending, pendingEntries } from '../src/operator-verbs.ts';
+import { ask } from '../src/ask.ts';
+import type { MeshContext } from '../src/context.ts';
+import { deadLetterShow, deadLetters, onDeadLetters } from '../src/entry-verbs.ts';
+import { Holder } from '../src/holder.ts';
+import { members, pending, pendingEntries } from '../src/operator-verbs.ts';
 import { answering, yes } from './answering.ts';
 
 test.each([
@@ -50,4 +54,23 @@ test.each([
   );
   await members(mesh, 'team');
   expect(live.mock.calls.map(([o]) => o.roster)).toEqual([roster]);
+});
+
+test.each<[string, (mesh: MeshContext) => Promise<unknown>]>([
+  ['pending', (mesh) => pending(mesh, undefined)],
+  ['pending --entries', (mesh) => pendingEntries(mesh, 'bob')],
+  ['dead-letters list', (mesh) => deadLetters(mesh, {})],
+  ['dead-letters show', (mesh) => deadLetterShow(mesh, 1)],
+  ['dead-letters drop', (mesh) => onDeadLetters(mesh, 'drop', [1], {})],
+])('%s asks for all its pages on the same connections', async (_, verb) => {
+  const PAGES = 3;
+  const letters = [{ id: 1, bytes: PAGES, body: btoa('x') }];
+  let calls = 0;
+  const { mesh } = answering(() => {
+    const next = ++calls < PAGES ? calls : undefined;
+    return yes({ members: [{ withheld: {} }], letters, results: [], asOf: 0, next });
+  });
+  const open = vi.mocked(Holder.open).mockClear();
+  await verb(mesh);
+  expect([calls, open.mock.calls.length]).toEqual([PAGES, 1]);
 });
