@@ -67,6 +67,7 @@ export class StandingLinks {
   readonly #sinceMs = Date.now();
   readonly #timer: NodeJS.Timeout;
   #adopting: Promise<CredentialInForce[]> | undefined;
+  #hasReloaded = false;
 
   constructor(mesh: Mesh, log: Logger) {
     this.#mesh = mesh;
@@ -106,8 +107,7 @@ export class StandingLinks {
       standing.accepted = read;
       standing.lacks = undefined;
       void this.#learn(standing);
-      // Its dial may have begun before an adoption, which has passed it over.
-      if (fingerprintOf(read) !== this.#fingerprintInStore(credential)) void this.#adoptIfNew();
+      void this.#catchUp(standing);
     });
     link.onDenied(({ subject }) => {
       // An agent may name a subject for an answer, but none in the vault or under the private head.
@@ -116,11 +116,20 @@ export class StandingLinks {
     });
     link.onEvent((e) => e.kind === 'closed' && this.#standing.delete(standing));
     await this.#learn(standing);
+    if (this.#hasReloaded) void this.#catchUp(standing); // a start is not disturbed
     return link;
+  }
+
+  /** Its dial may have begun before an adoption, which has passed it over and may still run. */
+  async #catchUp({ credential, accepted }: Standing): Promise<void> {
+    if (fingerprintOf(accepted) === this.#fingerprintInStore(credential)) return;
+    await this.#adopting;
+    await this.#adoptIfNew();
   }
 
   /** Reads the store again and puts what it holds in force, or says why not. One at a time. */
   reload(): Promise<CredentialInForce[]> {
+    this.#hasReloaded = true;
     this.#adopting ??= this.#adoptAll().finally(() => {
       this.#adopting = undefined;
     });

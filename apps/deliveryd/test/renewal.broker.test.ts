@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { type LinkOptions, openLink } from '@plane3/link';
 import {
   mint,
   spacePaths,
@@ -9,16 +8,8 @@ import {
   writeSecretFile,
 } from '@plane3/space';
 import { eventually, type Relay } from '@plane3/testkit';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import {
-  createLogger,
-  fingerprintOf,
-  RenewalLease,
-  resolveMesh,
-  resolveSettings,
-  storeProof,
-} from '../src/index.ts';
-import { StandingLinks } from '../src/standing-links.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fingerprintOf, RenewalLease, storeProof } from '../src/index.ts';
 import { tokenIn } from './renewing.ts';
 import type { RunningDaemon } from './running-daemon.ts';
 import { NAMES, World } from './world.ts';
@@ -104,41 +95,6 @@ describe('adoption', () => {
     await expect.poll(() => daemon.delivery.status().state).toBe('serving');
     expect(dialsOf(relay, 'space')).toBe(before.space + 1);
     expect(daemon.logged('credential.kept')).toBe(refusals + 1);
-  });
-
-  test('one that is still dialling with the old does not hide what is in force, and gets that afterwards', async () => {
-    const way = await world.relay();
-    const connect = (o: LinkOptions) =>
-      openLink(o.name.endsWith('-far') ? { ...o, servers: [way.url] } : o);
-    const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
-    const standing = new StandingLinks(
-      { ...resolveMesh(settings), connect },
-      createLogger({ space: 'main', level: 'silent' }),
-    );
-    const [near, far] = [
-      await standing.open('near', 'delivery', []),
-      await standing.open('far', 'delivery', []),
-    ];
-    onTestFinished(async () => {
-      standing.stop();
-      await Promise.all([near.close(), far.close()]);
-    });
-    const hasSent = Promise.withResolvers<void>();
-    way.onceSeen('toServer', 'CONNECT {', () => {
-      way.hold('toClient');
-      hasSent.resolve();
-    });
-    way.cut();
-    await hasSent.promise;
-    await renew('delivery', { lifetimeMs: 80_000 });
-    expect((await standing.reload())[0]).toMatchObject({
-      state: 'adopted',
-      ...inForce('delivery'),
-    });
-    way.release();
-    const token = tokenIn(readFileSync(file('delivery'), 'utf8'));
-    await expect.poll(() => way.captured('toServer').includes(token)).toBe(true);
-    await reload();
   });
 
   test('S70 one that the broker refuses is named, and no connection is touched', async () => {

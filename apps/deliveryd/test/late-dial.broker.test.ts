@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs';
+import { type LinkOptions, openLink } from '@plane3/link';
+import { eventually, type Relay } from '@plane3/testkit';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { createLogger, fingerprintOf, resolveMesh, resolveSettings } from '../src/index.ts';
+import { StandingLinks } from '../src/standing-links.ts';
+import { fileOf, renewFiles } from './renewing.ts';
+import { World } from './world.ts';
+
+const HOUR_MS = 3_600_000;
+
+let world: World;
+beforeAll(async () => {
+  world = await World.start();
+});
+afterAll(() => world.stop());
+
+/** Resolves when the next dial has sent its credential; the answer is held back. */
+const heldDial = (relay: Relay): Promise<void> =>
+  new Promise((ok) =>
+    relay.onceSeen('toServer', 'CONNECT {', () => {
+      relay.hold('toClient');
+      ok();
+    }),
+  );
+
+// Within one second only its lifetime makes a token another one.
+test.each([
+  ['a later', 'behind', 1],
+  ['a later', 'during', 2],
+  ['its first', 'behind', 3],
+  ['its first', 'during', 4],
+])(
+  'a link that makes %s dial with the old credential, which ends %s an adoption, hides nothing and gets the new',
+  async (which, when, hours) => {
+    const [way, vaultWay] = [await world.relay(), await world.relay()];
+    const ways: Record<string, Relay> = { 'deliveryd-far': way, 'deliveryd-vault': vaultWay };
+    const connect = (o: LinkOptions) => {
+      const url = ways[o.name]?.url;
+      return openLink({
+        ...o,
+        servers: url === undefined ? o.servers : [url],
+        connectTimeoutMs: 60_000,
+      });
+    };
+    const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
+    const standing = new StandingLinks(
+      { ...resolveMesh(settings), connect },
+      createLogger({ space: 'main', level: 'silent' }),
+    );
+    onTestFinished(() => standing.stop());
+    const open = async (name: string, credential: 'delivery' | 'vault') => {
+      const link = await standing.open(name, credential, []);
+      onTestFinished(() => link.close());
+      return link;
+    };
+    await open('near', 'delivery');
+    await open('vault', 'vault');
+    const before = which === 'a later' ? await open('far', 'delivery') : undefined;
+    const dials = heldDial(way);
+    way.cut();
+    const opening = before ?? open('far', 'delivery');
+    await dials;
+
+    const [token = 'none'] = await renewFiles(world, hours * HOUR_MS);
+    const vaultDials = when === 'during' ? heldDial(vaultWay) : undefined;
+    const reloading = standing.reload();
+    await (vaultDials ?? reloading);
+    way.release();
+    const far = await opening;
+    await eventually(() => far.connected);
+    vaultWay.release();
+
+    const fingerprint = fingerprintOf(readFileSync(fileOf(world, 'delivery')));
+    expect((await reloading)[0]).toMatchObject({ state: 'adopted', fingerprint });
+    await expect.poll(() => way.captured('toServer').includes(token)).toBe(true);
+    await standing.reload();
+  },
+);
