@@ -202,9 +202,12 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ['a mute holder here', 'mute-daemon', { status: undefined, seat: mute }],
   ['a daemon that hangs and has lost its lease', 'mute-daemon', { ...silent, daemonPid: 12 }],
   [
-    'a daemon that has much to read before it serves',
+    'a daemon that has just taken the lease',
     'daemon-starts',
-    { status: undefined, seat: { kind: 'not-ready', ...held } },
+    {
+      status: undefined,
+      seat: { kind: 'not-ready', ...held, since: new Date(NOW_MS).toISOString() },
+    },
   ],
   [
     'one that says that it starts',
@@ -450,16 +453,26 @@ test('dropped mentions are told for a day', () => {
 });
 
 test.each([
-  ['streams', 'fault', undefined],
-  ['only reads of history', 'warning', WELL.streams],
+  ['streams', 'fault', { streams: undefined, issued: undefined }],
+  ['the rows of the agents', 'fault', { issued: undefined }],
+  ['only reads of history', 'warning', {}],
 ])(
   'where %s could not be looked at that is a %s, which hides no dead daemon',
-  (_, level, streams) => {
-    const found = findingsOf({ ...WELL, ...silent, streams, unread: 'timeout' });
+  (_, level, unseen) => {
+    const found = findingsOf({ ...WELL, ...silent, ...unseen, unread: 'timeout' });
     expect(found.find((f) => f.id === 'not-looked-at')).toMatchObject({ level });
     expect(found.map((f) => f.id)).toContain('no-daemon');
   },
 );
+
+test.each([
+  [5_000, 'warning'],
+  [55_000, 'fault'],
+])('a start that has taken %i ms is a %s, at whichever shard', (ms, level) => {
+  const seat: Seat = { kind: 'not-ready', ...held, since: new Date(NOW_MS - ms).toISOString() };
+  for (const facts of [{ status: undefined, seat }, { further: [{ seat }] }])
+    expect(findingsOf({ ...WELL, ...facts })).toMatchObject([{ id: 'daemon-starts', level }]);
+});
 
 test('stale presence hides no full store', () => {
   const stale = ofPart('views', { facts: { presence: 'stale: behind' } });

@@ -34,6 +34,7 @@ import type { Settings } from './settings.ts';
 import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
 import { AGAIN_MS, termPatienceMs, withPatience } from './start-patience.ts';
+import { StartSteps } from './start-steps.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Totals } from './totals.ts';
@@ -102,6 +103,7 @@ export class ShardDaemon {
   readonly #p: DaemonParts;
   readonly #sinceMs = Date.now();
   readonly #display: LeaseDisplay;
+  readonly #steps: StartSteps;
   readonly #lodger: ScheduleLodger;
   readonly #observation: Observation;
   readonly #feed: MembershipFeed;
@@ -131,6 +133,7 @@ export class ShardDaemon {
     });
     this.#display = new LeaseDisplay(p.connections.spaceWrites, p.names, p.shard.index);
     const { mesh, names, log, settings, time } = p;
+    this.#steps = new StartSteps(log);
     const { standing } = p.connections;
     this.#lodger = new ScheduleLodger({
       links: standing,
@@ -259,7 +262,7 @@ export class ShardDaemon {
     const why = awaySince === undefined ? '' : `: the broker is unreachable ${awaySince}`;
     return this.#served
       ? { state: 'in-doubt', reason: `the lease is in doubt${why}` }
-      : { state: 'starting', reason: 'the start is not through' };
+      : { state: 'starting', reason: this.#steps.reason ?? 'the start is not through' };
   }
 
   /** Nothing new is handed over; answers how many copies were not confirmed in time. */
@@ -301,7 +304,7 @@ export class ShardDaemon {
     // The fence would be that of the next term, which starts an engine of its own.
     if (this.#doubts !== doubts)
       throw new Plane3Error('lease-lost', { detail: 'in doubt while its host was told of it' });
-    const fence = await this.#lease.establishFence();
+    const fence = await this.#steps.run('fence', () => this.#lease.establishFence());
     if (fence.kind === 'refused') throw whyNot('fence', fence);
     this.#requireUnused(fence);
     let begun: Engine | undefined;

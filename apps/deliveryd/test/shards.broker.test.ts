@@ -269,6 +269,17 @@ test('a spare says that it stands by only while it sees all shards held, and tak
   expect(standsBy()).toBeUndefined();
 });
 
+test('a start says when it is at the fence, whose answer may take minutes', async () => {
+  await nobody();
+  const first = await daemon();
+  const { delivery, relay } = await daemon({ standby: '0,1', standbyMs: 0 });
+  const reason = new Promise((ok) =>
+    relay.onceSeen('toServer', 'dinbox._fence.', () => ok(delivery.status().reason)),
+  );
+  await first.stop();
+  expect(await reason).toBe('the start is at: fence');
+});
+
 test('a process that only stands by ends as well when its broker stays away', async () => {
   await nobody();
   await daemon();

@@ -105,7 +105,7 @@ export interface Facts {
     | undefined;
   /** What the broker stores no more, in words. */
   readonly failedWrite: string | undefined;
-  /** Why streams and durables are unknown. */
+  /** Why something in the broker is unknown. */
   readonly unread: string | undefined;
   /** By messages a second. Both are looked for only where answers are missing, since it takes a while. */
   readonly loudest?: Suspect | undefined;

@@ -9,7 +9,7 @@ import { type Finding, fault, NEW_DAEMON, RESTORE, warning } from './finding.ts'
 import { floodFindings } from './flood-findings.ts';
 import { keyFindings } from './key-findings.ts';
 import { NO_MAJORITY, partFindings } from './part-findings.ts';
-import { shardFindings } from './shard-findings.ts';
+import { shardFindings, starting } from './shard-findings.ts';
 import { STORE_IS_REMOVED, streamFindings } from './stream-findings.ts';
 
 /** Of the time between a renewal that is due and the end: past it nobody seems to renew. */
@@ -135,9 +135,9 @@ function brokerFindings(f: Facts): Finding[] {
   if (unread !== undefined)
     found.push(
       // What is asked of every broker goes unanswered at each orderly stop of one.
-      (streams === undefined ? fault : warning)(
+      (streams === undefined || f.issued === undefined ? fault : warning)(
         'not-looked-at',
-        `streams and durables could not be looked at: ${unread}`,
+        `not everything in the broker could be looked at: ${unread}`,
         'cotal doctor',
         NO_MAJORITY,
       ),
@@ -364,15 +364,6 @@ function seatFindings(f: Facts): Finding[] {
       return [stuck(f.daemonPid, 'it holds the lease and does not answer', f)];
   }
 }
-
-/** One that hangs loses its lease; as long as it renews it a start goes on, and ends by itself if it fails. */
-const starting = ({ nowMs }: Facts, since: string): Finding =>
-  warning(
-    'daemon-starts',
-    `a daemon took the lease ${ago(nowMs - Date.parse(since))} ago and is not ready`,
-    'cotal up',
-    'it goes on by itself; after a long absence it has much to read',
-  );
 
 function supervisionFindings({ supervised, atBoot }: Facts): Finding[] {
   if (supervised && atBoot) return [];

@@ -42,7 +42,7 @@ import { isListed } from '../names-in.ts';
 import { lastReport } from '../renewal.ts';
 import { supervision } from '../service.ts';
 import { daemonAnswer, managerPart } from '../status.ts';
-import { diskRoom, roomsOf, type StoreRoom } from '../store-room.ts';
+import { diskRoom, roomsOf } from '../store-room.ts';
 import { notedHoles } from '../torn-store.ts';
 import { isClockBehind } from '../unsynced.ts';
 import { askOfConsumers } from './agent-consumers.ts';
@@ -271,8 +271,8 @@ async function askBroker(mesh: MeshContext, links: AdminLinks): Promise<Asked> {
     return {
       version: space.serverVersion,
       streams: reports,
+      ...(await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault))),
       ...(isWhole ? await askOfAgents(mesh, links) : {}),
-      rooms: await brokerRooms(mesh, new JetStreamApi(space), new JetStreamApi(vault)),
     };
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
@@ -375,11 +375,13 @@ async function brokerRooms(
   mesh: MeshContext,
   space: JetStreamApi,
   vault: JetStreamApi,
-): Promise<StoreRoom[]> {
+): Promise<Asked> {
   const [agents, deciding] = await Promise.all([accountStorage(space), accountStorage(vault)]);
-  return roomsOf(
+  const rooms = roomsOf(
     mesh,
     agents.kind === 'done' ? agents.value : undefined,
     deciding.kind === 'done' ? deciding.value : undefined,
   );
+  const unanswered = [agents, deciding].find((o) => o.kind === 'unknown');
+  return unanswered === undefined ? { rooms } : { rooms, unread: unanswered.cause };
 }
