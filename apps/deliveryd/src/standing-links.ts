@@ -67,7 +67,8 @@ export class StandingLinks {
   readonly #sinceMs = Date.now();
   readonly #timer: NodeJS.Timeout;
   #adopting: Promise<CredentialInForce[]> | undefined;
-  #hasReloaded = false;
+  #reloads = 0;
+  #isStopped = false;
 
   constructor(mesh: Mesh, log: Logger) {
     this.#mesh = mesh;
@@ -88,11 +89,13 @@ export class StandingLinks {
     { delivers, ...o }: Pick<LinkOptions, 'echo'> & { readonly delivers?: true } = {},
   ): Promise<Link> {
     let read: Uint8Array = new Uint8Array(0);
+    let reloadsAtRead = 0;
     const link = await dial(this.#mesh, {
       ...o,
       name: `deliveryd-${name}`,
       credentials: () => {
         read = this.#mesh[credential]();
+        reloadsAtRead = this.#reloads;
         return read;
       },
       onEvent: (e) => logLink(this.#log, name, e),
@@ -107,7 +110,7 @@ export class StandingLinks {
       standing.accepted = read;
       standing.lacks = undefined;
       void this.#learn(standing);
-      void this.#catchUp(standing);
+      void this.#catchUp(reloadsAtRead);
     });
     link.onDenied(({ subject }) => {
       // An agent may name a subject for an answer, but none in the vault or under the private head.
@@ -116,20 +119,20 @@ export class StandingLinks {
     });
     link.onEvent((e) => e.kind === 'closed' && this.#standing.delete(standing));
     await this.#learn(standing);
-    if (this.#hasReloaded) void this.#catchUp(standing); // a start is not disturbed
+    void this.#catchUp(reloadsAtRead);
     return link;
   }
 
-  /** Its dial may have begun before an adoption, which has passed it over and may still run. */
-  async #catchUp({ credential, accepted }: Standing): Promise<void> {
-    if (fingerprintOf(accepted) === this.#fingerprintInStore(credential)) return;
+  /** A dial that began before an adoption was passed over by that, which may still run. */
+  async #catchUp(reloadsAtRead: number): Promise<void> {
+    if (reloadsAtRead === this.#reloads) return;
     await this.#adopting;
-    await this.#adoptIfNew();
+    if (!this.#isStopped) await this.#adoptIfNew();
   }
 
   /** Reads the store again and puts what it holds in force, or says why not. One at a time. */
   reload(): Promise<CredentialInForce[]> {
-    this.#hasReloaded = true;
+    this.#reloads++;
     this.#adopting ??= this.#adoptAll().finally(() => {
       this.#adopting = undefined;
     });
@@ -162,6 +165,7 @@ export class StandingLinks {
   }
 
   stop(): void {
+    this.#isStopped = true;
     clearInterval(this.#timer);
   }
 

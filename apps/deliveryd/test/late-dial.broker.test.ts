@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { type LinkOptions, openLink } from '@plane3/link';
 import { eventually, type Relay } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createLogger, fingerprintOf, resolveMesh, resolveSettings } from '../src/index.ts';
+import type { Mesh } from '../src/mesh.ts';
 import { StandingLinks } from '../src/standing-links.ts';
 import { fileOf, renewFiles } from './renewing.ts';
 import { World } from './world.ts';
@@ -24,6 +25,19 @@ const heldDial = (relay: Relay): Promise<void> =>
     }),
   );
 
+function standingLinks(mesh: Partial<Mesh>) {
+  const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
+  const log = createLogger({ space: 'main', level: 'silent' });
+  const standing = new StandingLinks({ ...resolveMesh(settings), ...mesh }, log);
+  onTestFinished(() => standing.stop());
+  const open = async (name: string, credential: 'delivery' | 'vault') => {
+    const link = await standing.open(name, credential, []);
+    onTestFinished(() => link.close());
+    return link;
+  };
+  return { standing, open };
+}
+
 // Within one second only its lifetime makes a token another one.
 test.each([
   ['a later', 'behind', 1],
@@ -43,17 +57,7 @@ test.each([
         connectTimeoutMs: 60_000,
       });
     };
-    const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
-    const standing = new StandingLinks(
-      { ...resolveMesh(settings), connect },
-      createLogger({ space: 'main', level: 'silent' }),
-    );
-    onTestFinished(() => standing.stop());
-    const open = async (name: string, credential: 'delivery' | 'vault') => {
-      const link = await standing.open(name, credential, []);
-      onTestFinished(() => link.close());
-      return link;
-    };
+    const { standing, open } = standingLinks({ connect });
     await open('near', 'delivery');
     await open('vault', 'vault');
     const before = which === 'a later' ? await open('far', 'delivery') : undefined;
@@ -77,3 +81,20 @@ test.each([
     await standing.reload();
   },
 );
+
+test('the dials of an adoption begin no other, also where the store has another token at each read', async () => {
+  const tokens: Uint8Array[] = [];
+  for (let hours = 11; hours < 31; hours++) {
+    await renewFiles(world, hours * HOUR_MS);
+    tokens.push(readFileSync(fileOf(world, 'delivery')));
+  }
+  let reads = 0;
+  const delivery = () => tokens[reads++ % tokens.length] as Uint8Array;
+  const { standing, open } = standingLinks({ delivery });
+  const link = await open('near', 'delivery');
+  await open('vault', 'vault');
+  const reload = vi.spyOn(standing, 'reload');
+  await standing.reload();
+  await link.flush();
+  expect(reload).toHaveBeenCalledOnce();
+});
