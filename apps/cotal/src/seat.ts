@@ -64,7 +64,14 @@ export function seatOf(
   if (process === 'gone' || process === 'other-process') return { kind: 'dead', ...held };
   if (said !== undefined && !SILENT_CODES.includes(said.code))
     return { kind: 'refuses', why: `${said.code}: ${said.message}`, ...held };
-  return { kind: ready ? 'mute' : 'not-ready', ...held };
+  if (ready) return { kind: 'mute', ...held };
+  // Behind a doubt it has taken the lease anew.
+  const unready = read.row['unreadySince'];
+  return {
+    kind: 'not-ready',
+    ...held,
+    since: typeof unready === 'number' ? new Date(unready).toISOString() : held.since,
+  };
 }
 
 /** One sentence for each. */

@@ -47,3 +47,11 @@ test('a silence of a process that is proved gone is its death; one elsewhere sta
   expect(seatOf(row(true), silence, 'unprovable', NOW_MS).kind).toBe('mute');
   expect(seatOf(row(true), { ok: true }, undefined, NOW_MS).kind).toBe('serves');
 });
+
+test('who begins anew behind a doubt is not ready since then, however long it has served before', () => {
+  const read = row(false);
+  if (read.kind === 'row') read.row['unreadySince'] = NOW_MS - 1_000;
+  expect(seatOf(read, silence, 'proved-ours', NOW_MS)).toMatchObject({
+    since: new Date(NOW_MS - 1_000).toISOString(),
+  });
+});

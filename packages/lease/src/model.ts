@@ -26,6 +26,8 @@ import type { LeaseRow, Outcome } from '@plane3/protocol';
 export interface StoredRow extends LeaseRow {
   /** Start of the attempt that wrote this row, on the writer's own monotonic clock, ms. */
   readonly attemptMs: number;
+  /** Since when it has not been ready, epoch ms: behind a doubt that is later than `since`. For readers only. */
+  readonly unreadySince?: number;
 }
 
 export type HostFacts = {

@@ -13,6 +13,7 @@ import type {
   LeaseState,
   Refusal,
   RowRefusal,
+  StoredRow,
   Timing,
 } from './model.ts';
 import type { RowNotice } from './ports.ts';
@@ -45,6 +46,7 @@ export class LeaseRuntime {
   #acquired: ((a: Acquired) => void) | undefined;
   #acquiring: Promise<Acquired> | undefined;
   #closing = false;
+  #unreadySince: number | undefined;
   #released: ((o: { rowLeft: boolean }) => void) | undefined;
   #releasing: Promise<{ rowLeft: boolean }> | undefined;
   #provers: { readonly sinceMs: number; readonly ready: boolean; done(held: boolean): void }[] = [];
@@ -303,7 +305,9 @@ export class LeaseRuntime {
         this.#ask(row.read(), (answer) => ({ kind: 'read', request: d.request, answer }));
         break;
       case 'write-row':
-        this.#ask(row.write(d.row, d.expectedRevision), (answer) => written(answer, d.request));
+        this.#ask(row.write(this.#dated(d.row), d.expectedRevision), (answer) =>
+          written(answer, d.request),
+        );
         break;
       case 'remove-row':
         this.#ask(row.remove(d.revision), (answer) => written(answer, d.request));
@@ -338,6 +342,12 @@ export class LeaseRuntime {
         this.#stop();
         this.#released?.({ rowLeft: d.rowLeft });
     }
+  }
+
+  #dated(row: StoredRow): StoredRow {
+    const unreadySince = row.ready ? undefined : (this.#unreadySince ?? this.#ports.clock.wallMs());
+    this.#unreadySince = unreadySince;
+    return unreadySince === undefined ? row : { ...row, unreadySince };
   }
 
   #acquiredWith(a: Acquired): void {

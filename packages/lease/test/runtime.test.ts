@@ -469,3 +469,19 @@ describe('giving it back', () => {
     expect(both).toEqual([{ rowLeft: false }, { rowLeft: false }]);
   });
 });
+
+test('the row says since when it is not ready: through renewals, and anew behind a doubt', async () => {
+  const rig = new Rig();
+  const d = rig.daemon('d');
+  await d.acquire();
+  const first = rig.bucket.row?.unreadySince ?? Number.NaN;
+  await rig.time.pass(3 * TTL_MS);
+  expect(first).toBeGreaterThan(0);
+  expect(rig.bucket.row?.unreadySince).toBe(first);
+  void d.lease.markReady();
+  await rig.time.pass(TTL_MS);
+  expect(rig.bucket.row).not.toHaveProperty('unreadySince');
+  d.lease.fenceRefused();
+  await rig.time.pass(TTL_MS);
+  expect(rig.bucket.row?.unreadySince).toBeGreaterThanOrEqual(first + 4 * TTL_MS);
+});
