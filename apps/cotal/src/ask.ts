@@ -1,10 +1,10 @@
 import { shardAskedAbout } from '@plane3/deliveryd';
-import type { DeliveryCalls, DeliveryCommand } from '@plane3/endpoint';
+import type { DeliveryCommand } from '@plane3/endpoint';
 import { Plane3Error } from '@plane3/protocol';
 import { type MeshContext, requireAuth } from './context.ts';
 import { Holder } from './holder.ts';
 import { refusalOf } from './refusal.ts';
-import { askEach, everyPage, unservedShard } from './shards.ts';
+import { type Args, askEach, type Data, everyPage, unservedShard } from './shards.ts';
 
 const ASK_DEADLINE_MS = 5_000;
 /** These may read all that is stored for a member, and get the most that a daemon grants. */
@@ -17,9 +17,6 @@ const WALKS: readonly DeliveryCommand[] = [
 const WALK_DEADLINE_MS = 60_000;
 /** Who says it, where the daemon does. */
 export const DAEMON = 'the daemon';
-
-type Args<C extends DeliveryCommand> = DeliveryCalls[C]['args'];
-type Data<C extends DeliveryCommand> = DeliveryCalls[C]['data'];
 
 /** Lets `work` ask the daemon one operator command, as often as it needs, on the same connections. A refusal is thrown. */
 export async function asking<C extends DeliveryCommand, T>(

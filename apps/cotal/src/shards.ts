@@ -7,7 +7,8 @@ import { seatText } from './seat.ts';
 
 /** What a space of several shards says as a whole: each of their daemons knows its own members. */
 
-type Data<C extends DeliveryCommand> = DeliveryCalls[C]['data'];
+export type Args<C extends DeliveryCommand> = DeliveryCalls[C]['args'];
+export type Data<C extends DeliveryCommand> = DeliveryCalls[C]['data'];
 type Merge<C extends DeliveryCommand> = (parts: readonly Data<C>[]) => Data<C>;
 
 const oldest = (parts: readonly { readonly asOf: number }[]): number =>
@@ -41,8 +42,8 @@ export function merged<C extends DeliveryCommand>(command: C, parts: readonly Da
 
 /** What one answer does not hold is asked for until there is no more. */
 export async function everyPage<C extends DeliveryCommand>(
-  args: DeliveryCalls[C]['args'],
-  ask: (args: DeliveryCalls[C]['args']) => Promise<Data<C>>,
+  args: Args<C>,
+  ask: (args: Args<C>) => Promise<Data<C>>,
 ): Promise<readonly Data<C>[]> {
   const pages: Data<C>[] = [];
   for (let more = args; ;) {
@@ -71,7 +72,7 @@ export async function askEach<C extends DeliveryCommand>(
   count: number,
   o: {
     readonly command: C;
-    readonly args: DeliveryCalls[C]['args'];
+    readonly args: Args<C>;
     readonly deadlineMs: number;
   },
 ): Promise<Data<C>> {
