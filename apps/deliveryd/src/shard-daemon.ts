@@ -4,7 +4,7 @@ import type { DeliveryHandlers, StatusPart } from '@plane3/endpoint';
 import type { Trials } from '@plane3/fan-out';
 import { type Acquired, type LeaseNotice, LeaseRuntime, refusalError } from '@plane3/lease';
 import { NatsFence, NatsLeaseRow } from '@plane3/lease/nats';
-import { racing, within } from '@plane3/link';
+import { within } from '@plane3/link';
 import {
   ERRORS,
   inboxFenceSubject,
@@ -35,6 +35,7 @@ import type { Shard } from './shard.ts';
 import { WITH_SHARD_0 } from './shard-report.ts';
 import { AGAIN_MS, termPatienceMs, withPatience } from './start-patience.ts';
 import { StartSteps } from './start-steps.ts';
+import type { OrStopped } from './stoppable.ts';
 import type { StreamsWatch } from './streams-watch.ts';
 import { termWrites } from './term-writes.ts';
 import type { Totals } from './totals.ts';
@@ -56,17 +57,6 @@ const FENCES_KEPT_MAX = 16;
 export interface Closed {
   /** No row of this daemon is left. False: nobody could tell, and the row ends by itself. */
   readonly leaseReleased: boolean;
-}
-
-export type OrStopped = <T>(step: Promise<T>) => Promise<T>;
-
-/** Makes a step of a start end as soon as nobody wants it any more. */
-export function stoppable(stopRequested: Promise<unknown> | undefined): OrStopped {
-  if (stopRequested === undefined) return (step) => step;
-  const stop = stopRequested.then(() => {
-    throw new Plane3Error('cancelled', { detail: 'stopped while it started' });
-  });
-  return racing(stop);
 }
 
 export interface DaemonParts {

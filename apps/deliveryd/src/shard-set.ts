@@ -13,14 +13,9 @@ import { DRAIN_WAIT_MS } from './pausing.ts';
 import { type DeliveryReport, standbyReport, startingReport } from './report.ts';
 import { sharesSpace } from './settings.ts';
 import { makeShard } from './shard.ts';
-import {
-  type Closed,
-  type DaemonParts,
-  type OrStopped,
-  ShardDaemon,
-  stoppable,
-} from './shard-daemon.ts';
+import { type Closed, type DaemonParts, ShardDaemon } from './shard-daemon.ts';
 import { reportOfAll } from './shard-report.ts';
+import { type OrStopped, stoppable } from './stoppable.ts';
 import { Vacancies } from './vacancies.ts';
 import type { Recollection } from './witness.ts';
 
