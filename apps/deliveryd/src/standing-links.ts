@@ -127,12 +127,17 @@ export class StandingLinks {
   async #catchUp(reloadsAtRead: number): Promise<void> {
     if (reloadsAtRead === this.#reloads) return;
     await this.#adopting;
-    if (!this.#isStopped) await this.#adoptIfNew();
+    if (!this.#isStopped && this.#holdsNew()) await this.reload();
   }
 
   /** Reads the store again and puts what it holds in force, or says why not. One at a time. */
-  reload(): Promise<CredentialInForce[]> {
+  async reload(): Promise<CredentialInForce[]> {
     this.#reloads++;
+    if (this.#adopting !== undefined) {
+      const told = await this.#adopting;
+      // It may have read the store before the file was there for which this is asked.
+      if (this.#isStopped || !this.#holdsNew()) return told;
+    }
     this.#adopting ??= this.#adoptAll().finally(() => {
       this.#adopting = undefined;
     });
@@ -174,12 +179,12 @@ export class StandingLinks {
     const isDue = [...this.#facts.values()].some(
       (f) => shareSpent(f, Date.now()) >= SELF_ADOPT_SHARE,
     );
-    if (isDue || this.#kept.size > 0) void this.#adoptIfNew();
+    if ((isDue || this.#kept.size > 0) && this.#holdsNew()) void this.reload();
   }
 
   /** A file that was refused once is not tried again until it is another one; one unjudged is. */
-  async #adoptIfNew(): Promise<void> {
-    const isNew = MESH_CREDENTIALS.some((name) => {
+  #holdsNew(): boolean {
+    return MESH_CREDENTIALS.some((name) => {
       const found = this.#fingerprintInStore(name);
       if (found === null) return false;
       const kept = this.#kept.get(name);
@@ -187,7 +192,6 @@ export class StandingLinks {
       const isInForce = found === this.#inForce(name);
       return kept === undefined ? !isInForce : isInForce || found !== kept.fingerprint;
     });
-    if (isNew) await this.reload();
   }
 
   async #adoptAll(): Promise<CredentialInForce[]> {

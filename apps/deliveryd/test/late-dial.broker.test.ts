@@ -25,6 +25,15 @@ const heldDial = (relay: Relay): Promise<void> =>
     }),
   );
 
+/** The links of these names go by a relay, and wait for it. */
+const through = (ways: Record<string, Relay>): Partial<Mesh> => ({
+  connect: (o: LinkOptions) => {
+    const url = ways[o.name.replace('deliveryd-', '')]?.url;
+    const servers = url === undefined ? o.servers : [url];
+    return openLink({ ...o, servers, connectTimeoutMs: 60_000 });
+  },
+});
+
 function standingLinks(mesh: Partial<Mesh>) {
   const settings = resolveSettings({ flags: { space: 'main', root: world.root }, env: {} });
   const log = createLogger({ space: 'main', level: 'silent' });
@@ -48,16 +57,7 @@ test.each([
   'a link that makes %s dial with the old credential, which ends %s an adoption, hides nothing and gets the new',
   async (which, when, hours) => {
     const [way, vaultWay] = [await world.relay(), await world.relay()];
-    const ways: Record<string, Relay> = { 'deliveryd-far': way, 'deliveryd-vault': vaultWay };
-    const connect = (o: LinkOptions) => {
-      const url = ways[o.name]?.url;
-      return openLink({
-        ...o,
-        servers: url === undefined ? o.servers : [url],
-        connectTimeoutMs: 60_000,
-      });
-    };
-    const { standing, open } = standingLinks({ connect });
+    const { standing, open } = standingLinks(through({ far: way, vault: vaultWay }));
     await open('near', 'delivery');
     await open('vault', 'vault');
     const before = which === 'a later' ? await open('far', 'delivery') : undefined;
@@ -97,4 +97,44 @@ test('the dials of an adoption begin no other, also where the store has another 
   await standing.reload();
   await link.flush();
   expect(reload).toHaveBeenCalledOnce();
+});
+
+test('a reload that finds an adoption under way is answered with the file that it was asked for', async () => {
+  const vaultWay = await world.relay();
+  const { standing, open } = standingLinks(through({ vault: vaultWay }));
+  await open('near', 'delivery');
+  await open('vault', 'vault');
+  await renewFiles(world, 41 * HOUR_MS);
+  const vaultDials = heldDial(vaultWay);
+  const first = standing.reload();
+  await vaultDials;
+
+  await renewFiles(world, 42 * HOUR_MS);
+  const second = standing.reload();
+  vaultWay.release();
+  await first;
+  expect(await second).toMatchObject(
+    (['delivery', 'delivery-vault'] as const).map((name) => ({
+      state: 'adopted',
+      fingerprint: fingerprintOf(readFileSync(fileOf(world, name))),
+    })),
+  );
+});
+
+test('a dial that ends behind the stop adopts nothing', async () => {
+  const way = await world.relay();
+  const { standing, open } = standingLinks(through({ far: way }));
+  await open('near', 'delivery');
+  await open('vault', 'vault');
+  const dials = heldDial(way);
+  const opening = open('far', 'delivery');
+  await dials;
+  await renewFiles(world, 43 * HOUR_MS);
+  await standing.reload();
+
+  standing.stop();
+  const reload = vi.spyOn(standing, 'reload');
+  way.release();
+  await (await opening).flush();
+  expect(reload).not.toHaveBeenCalled();
 });
