@@ -114,7 +114,8 @@ export class Puller {
 
   /**
    * Resolves when there were so many, or 4 MiB, or the time has passed; one at a time. After one that failed more
-   * may come: when a lost connection is back, the broker still answers it.
+   * may come: when a lost connection is back, the broker still answers it. A message does not name its pull, so those
+   * count for the next one, whose own may then come behind its end.
    */
   pull(
     countMax: number,
