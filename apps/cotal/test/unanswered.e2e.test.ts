@@ -6,6 +6,8 @@ import { streamSpecs } from '@plane3/space';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { restore } from '../src/backup/restore.ts';
 import { openContext, openMeshContext, withAdmin } from '../src/context.ts';
+import { findingsOf } from '../src/doctor/findings.ts';
+import { gather } from '../src/doctor/gather.ts';
 import { Output } from '../src/output.ts';
 import { proved } from '../src/proved.ts';
 import { provision } from '../src/whole-mesh.ts';
@@ -18,12 +20,50 @@ beforeAll(async () => {
   await mesh.ok('up');
   await mesh.ok('backup', folder);
   await mesh.ok('agent', 'add', 'bob', '--read', 'team');
+  await mesh.ok('agent', 'set', 'bob', '--read', 'other'); // revokes a key
   await mesh.ok('down', '--keep-broker');
 });
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => mesh.end());
 
 const context = () => openContext({ root: mesh.root }, new Output({ json: true, quiet: true }));
+
+const found = async () => findingsOf(await gather(openMeshContext(context()))).map((f) => f.id);
+
+test('doctor says so, whichever of its questions to JetStream goes unanswered', async () => {
+  const { onReply } = JetStreamApi.prototype;
+  const asked = new Set<string>();
+  let unanswered: string | undefined;
+  vi.spyOn(JetStreamApi.prototype, 'onReply').mockImplementation(function (
+    this: JetStreamApi,
+    call,
+    message,
+  ) {
+    const operation = /API((\.[A-Z]+(?=\.|$))+)/.exec(call.request.subject)?.[1] ?? '';
+    asked.add(operation);
+    if (operation !== unanswered) return onReply.call(this, call, message);
+    this.onFailure(call, 'timeout', '');
+    return true;
+  });
+  const answered = await found();
+  asked.delete('.CONSUMER.DELETE'); // tidies up behind a read
+  expect(asked).toContain('.CONSUMER.LIST');
+  for (unanswered of [...asked]) {
+    const more = (await found()).filter((id) => !answered.includes(id));
+    expect.soft(more.join(), unanswered).toMatch(/not-looked-at|lease-unreadable/);
+  }
+});
+
+test('and where the broker does not say whom it refuses', async () => {
+  const { nc } = await withAdmin(openMeshContext(context()), (links) => links.get('operator'));
+  const client: typeof nc = Object.getPrototypeOf(nc);
+  const { request } = client;
+  vi.spyOn(client, 'request').mockImplementation(function (this: typeof nc, ...args) {
+    const isLookUp = args[0].endsWith('.CLAIMS.LOOKUP');
+    return isLookUp ? Promise.reject(new Error('timeout')) : request.apply(this, args);
+  });
+  expect(await found()).toContain('not-looked-at');
+});
 
 test.each([
   ['whether a daemon serves elsewhere', 1],

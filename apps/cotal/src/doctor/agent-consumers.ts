@@ -19,22 +19,24 @@ const WATCH_MS = 500;
 /** By the name of the consumer, which tells its stream too. */
 type Listed = ReadonlyMap<string, { readonly given: number; readonly waiting: number }>;
 
-/** What is not answered shows nobody. */
+/** `unread`: why a list lacks, and so may somebody. */
 export async function askOfConsumers(
   { streams }: SpaceNames,
   links: AdminLinks,
   living: readonly Agent[],
-): Promise<{ replays: Replay[]; waitingPulls: WaitingPulls[] }> {
+): Promise<{ replays: Replay[]; waitingPulls: WaitingPulls[]; unread?: string }> {
   const api = new JetStreamApi(await links.get('deprovisioner'));
+  const lacks: { unread?: string } = {};
   const list = async (...of: string[]): Promise<Listed> => {
     const listed = new Map<string, { given: number; waiting: number }>();
-    await Promise.all(
+    const lists = await Promise.all(
       of.map((stream) =>
         api.consumerList(stream, (c) =>
           listed.set(c.name, { given: c.delivered.consumer_seq, waiting: c.num_waiting }),
         ),
       ),
     );
+    for (const o of lists) if (o.kind === 'unknown') lacks.unread ??= o.cause;
     return listed;
   };
   const chat = await new JetStreamApi(await links.get('operator')).streamInfo(streams.chat);
@@ -45,7 +47,7 @@ export async function askOfConsumers(
   const postsMax = chat.kind === 'done' ? chat.value.state.messages + BEYOND_POSTS : Infinity;
   const given = (listed: Listed, a: Agent) => listed.get(historyDurable(a.lifecycle))?.given ?? 0;
   const circling = living.filter((a) => given(before, a) > postsMax);
-  if (circling.length === 0) return { replays: [], waitingPulls };
+  if (circling.length === 0) return { replays: [], waitingPulls, ...lacks };
   await sleep(WATCH_MS);
   const after = await list(streams.chat);
   const seconds = (performance.now() - fromMs) / 1_000;
@@ -53,7 +55,7 @@ export async function askOfConsumers(
     principal: principalId(a.lifecycle),
     postsPerS: (given(after, a) - given(before, a)) / seconds,
   }));
-  return { replays, waitingPulls };
+  return { replays, waitingPulls, ...lacks };
 }
 
 /** Each can have the broker send a thousand heartbeats a second anywhere (ADR 144). */

@@ -5,6 +5,7 @@ import {
   handOverDurable,
   handOverDurableConfig,
   isPlane3Error,
+  type Outcome,
   roleDurable,
   samePrincipal,
 } from '@plane3/protocol';
@@ -81,6 +82,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     // A refused key has its own finding.
     const hidden = asked.streams && (await hiddenReads(links).catch(() => undefined));
     const away = asked.streams && (await absentBroker(links, asked.streams));
+    const missed = asked.streams && (await unrefusedKeys(links));
     const further = answer?.looks?.slice(1) ?? [];
     const wanted =
       further.length > 0 ? await isRepairWanted(links).catch(() => undefined) : undefined;
@@ -91,7 +93,8 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       refused: asked.refused,
       failedWrite: isDown ? undefined : await failedWriteText(links),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
-      unread: asked.unread ?? (hidden?.kind === 'unknown' ? hidden.cause : away?.unread),
+      unread:
+        asked.unread ?? [hidden, missed].find((o) => o?.kind === 'unknown')?.cause ?? away?.unread,
       ...(isDown || getsAnswers(asked, answer?.data) ? {} : await suspects(links)),
       replays: asked.replays,
       waitingPulls: asked.waitingPulls,
@@ -120,7 +123,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       issued: asked.issued,
       revokedKeys: asked.revokedKeys ?? 0,
       hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
-      unrefused: asked.streams && (await unrefusedKeys(links)),
+      unrefused: missed?.kind === 'done' ? missed.value : undefined,
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
       atBoot: supervised.at_boot,
@@ -153,11 +156,10 @@ async function takesOldKey(links: AdminLinks): Promise<boolean> {
   return takes?.kind === 'done' && takes.value;
 }
 
-async function unrefusedKeys(links: AdminLinks): Promise<Facts['unrefused']> {
-  if (!hasRevoked(links.trust)) return 0;
+async function unrefusedKeys(links: AdminLinks): Promise<Outcome<number, string> | undefined> {
+  if (!hasRevoked(links.trust)) return undefined;
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
-  const missed = link && (await missedRevocations(link, links.trust, { learns: false }));
-  return missed?.kind === 'done' ? missed.value : undefined;
+  return link && missedRevocations(link, links.trust, { learns: false });
 }
 
 async function absentBroker(
@@ -287,7 +289,7 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
   const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
   const newest = files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX);
   const filed = await readFiled(newest);
-  // The repairs name an agent of this owner.
+  // The repairs name an agent of this owner. A listing that lacks some is no finding: a long one is often torn.
   const connected = (await connectedKeys(links)).filter((k) => k.lifecycle.owner === 'local');
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done')
