@@ -28,6 +28,8 @@ interface Standing {
   readonly link: Link;
   readonly credential: MeshCredential;
   accepted: Uint8Array;
+  /** Of that, a moment later. */
+  facts?: CredentialFacts;
   /** The first subject that delivery needed and the broker refused since it has accepted that. */
   lacks?: string | undefined;
 }
@@ -62,7 +64,8 @@ export class StandingLinks {
   readonly #mesh: Mesh;
   readonly #log: Logger;
   readonly #standing = new Set<Standing>();
-  readonly #facts = new Map<MeshCredential, CredentialFacts>();
+  /** Of the last connect: for while no connection stands. */
+  readonly #lastFacts = new Map<MeshCredential, CredentialFacts>();
   readonly #kept = new Map<MeshCredential, Kept>();
   readonly #sinceMs = Date.now();
   readonly #timer: NodeJS.Timeout;
@@ -150,7 +153,9 @@ export class StandingLinks {
     const facts: Record<string, string> = {};
     const counters: Record<string, number> = {};
     const bad: string[] = [];
-    for (const [credential, own] of this.#facts) {
+    for (const credential of MESH_CREDENTIALS) {
+      const own = this.#factsOf(credential);
+      if (own === undefined) continue;
       const name = SHOWN[credential];
       const kept = this.#kept.get(credential);
       if (kept !== undefined) bad.push(`${name} in the store is not in force: ${kept.reason}`);
@@ -176,8 +181,8 @@ export class StandingLinks {
 
   /** Also while a file in the store is refused: whoever repairs it need not ask. */
   #look(): void {
-    const isDue = [...this.#facts.values()].some(
-      (f) => shareSpent(f, Date.now()) >= SELF_ADOPT_SHARE,
+    const isDue = MESH_CREDENTIALS.map((name) => this.#factsOf(name)).some(
+      (f) => f !== undefined && shareSpent(f, Date.now()) >= SELF_ADOPT_SHARE,
     );
     if ((isDue || this.#kept.size > 0) && this.#holdsNew()) void this.reload();
   }
@@ -203,7 +208,7 @@ export class StandingLinks {
       else this.#kept.set(name, kept);
       const state = typeof kept === 'string' ? kept : 'kept';
       const reason = typeof kept === 'string' ? {} : { reason: kept.reason.slice(0, 1_024) };
-      const own = this.#facts.get(name);
+      const own = this.#factsOf(name);
       const told: CredentialInForce = {
         name: SHOWN[name],
         state,
@@ -236,6 +241,7 @@ export class StandingLinks {
       if (!s.link.connected || fingerprintOf(s.accepted) === fingerprint) continue;
       const dialled = await s.link.redial();
       if (dialled.kind === 'unknown' && this.#standing.has(s)) undialled ??= dialled.cause;
+      await this.#learn(s); // the answer tells when it ends
     }
     return undialled === undefined ? 'adopted' : this.#unreached(name, fingerprint, undialled);
   }
@@ -259,14 +265,24 @@ export class StandingLinks {
     await proof.close();
   }
 
-  /** Fingerprint that all connections of a credential were accepted with. A lost one counts only where all are. */
-  #inForce(name: MeshCredential): string | undefined {
+  /** The connections of a credential. A lost one counts only where all are: it reads the store when it comes back. */
+  #counted(name: MeshCredential): Standing[] {
     const own = [...this.#standing].filter((s) => s.credential === name);
     const connected = own.filter((s) => s.link.connected);
-    const all = new Set(
-      (connected.length > 0 ? connected : own).map((s) => fingerprintOf(s.accepted)),
-    );
+    return connected.length > 0 ? connected : own;
+  }
+
+  /** Fingerprint that all of them were accepted with. */
+  #inForce(name: MeshCredential): string | undefined {
+    const all = new Set(this.#counted(name).map((s) => fingerprintOf(s.accepted)));
     return all.size === 1 ? [...all][0] : undefined;
+  }
+
+  /** Of the one that the broker ends first: another may have come back with a renewed file. */
+  #factsOf(name: MeshCredential): CredentialFacts | undefined {
+    const endOf = (f: CredentialFacts): number => f.expiresAtMs ?? Number.MAX_SAFE_INTEGER;
+    const all = this.#counted(name).flatMap((s) => s.facts ?? []);
+    return all.sort((a, b) => endOf(a) - endOf(b))[0] ?? this.#lastFacts.get(name);
   }
 
   /** `null`: there is none that can be read. */
@@ -278,8 +294,9 @@ export class StandingLinks {
     }
   }
 
-  async #learn({ credential, accepted }: Standing): Promise<void> {
-    this.#facts.set(credential, await credentialFacts(accepted));
+  async #learn(s: Standing): Promise<void> {
+    s.facts = await credentialFacts(s.accepted);
+    this.#lastFacts.set(s.credential, s.facts);
   }
 
   #tell(c: CredentialInForce): void {

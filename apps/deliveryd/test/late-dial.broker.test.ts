@@ -138,3 +138,24 @@ test('a dial that ends behind the stop adopts nothing', async () => {
   await (await opening).flush();
   expect(reload).not.toHaveBeenCalled();
 });
+
+test('a link that comes back with the new credential hides not that another has the old', async () => {
+  await renewFiles(world, 50 * HOUR_MS);
+  const way = await world.relay();
+  const { standing, open } = standingLinks(through({ far: way }));
+  await open('near', 'delivery');
+  const far = await open('far', 'delivery');
+  await open('vault', 'vault');
+  await renewFiles(world, 100 * HOUR_MS);
+  const back = new Promise<void>((ok) => far.onRestored(() => ok()));
+  way.cut();
+  await back;
+  await far.flush();
+  const leftHours = () => (standing.part().counters?.['delivery.left_seconds'] ?? 0) / 3_600;
+  expect(leftHours()).toBeCloseTo(50, 0);
+
+  const laterMs = Date.now() + 41 * HOUR_MS;
+  const now = vi.spyOn(Date, 'now').mockReturnValue(laterMs);
+  onTestFinished(() => now.mockRestore());
+  await expect.poll(leftHours).toBeCloseTo(59, 0);
+});
