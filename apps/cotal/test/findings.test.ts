@@ -474,6 +474,21 @@ test.each([
     expect(findingsOf({ ...WELL, ...facts })).toMatchObject([{ id: 'daemon-starts', level }]);
 });
 
+test('a new start of the first shard hides no long one of another in the same process', () => {
+  const [seat, other] = [5_000, 55_000].map(
+    (ms): Seat => ({ kind: 'not-ready', ...held, since: new Date(NOW_MS - ms).toISOString() }),
+  ) as [Seat, Seat];
+  const levels = (...further: Seat[]) =>
+    findingsOf({
+      ...WELL,
+      status: undefined,
+      seat,
+      further: further.map((seat) => ({ seat })),
+    }).map((f) => f.level);
+  expect(levels(seat)).toEqual(['warning']);
+  expect(levels(other)).toContain('fault');
+});
+
 test('stale presence hides no full store', () => {
   const stale = ofPart('views', { facts: { presence: 'stale: behind' } });
   const fan_out = { state: 'degraded', since: 0, facts: { trouble: 'store-full' } } as const;

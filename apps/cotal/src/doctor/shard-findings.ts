@@ -24,6 +24,10 @@ export function starting({ nowMs }: Facts, since: string): Finding {
 const holderOf = (seat: Seat | undefined): string | undefined =>
   seat !== undefined && 'process' in seat ? seat.process : undefined;
 
+/** A start that has taken too long is another state than one that has not. */
+const stateOf = (f: Facts, seat: Seat | undefined): string | undefined =>
+  seat?.kind === 'not-ready' ? starting(f, seat.since).level : seat?.kind;
+
 /** What is wrong with the shards behind the first, and not said of an earlier one already. */
 export function shardFindings(f: Facts): Finding[] {
   const said = new Set(partFindings(f).map((x) => x.what));
@@ -33,7 +37,9 @@ export function shardFindings(f: Facts): Finding[] {
     const shard = i + 1;
     const isWithFirst = holderOf(seat) === holderOf(f.seat);
     if (status === undefined)
-      return isWithFirst && seat.kind === f.seat?.kind ? [] : [unserved(f, shard, seat)];
+      return isWithFirst && stateOf(f, seat) === stateOf(f, f.seat)
+        ? []
+        : [unserved(f, shard, seat)];
     const own = partFindings({ ...f, status }).filter(isNew);
     for (const { what } of own) said.add(what);
     return own.map((x) => ({
