@@ -6,6 +6,7 @@ import {
   type AdminLinks,
   Agents,
   endForbiddenReads,
+  endLatePulls,
   holdsOldBars,
   missedRevocations,
   unheardBrokers,
@@ -14,12 +15,14 @@ import { type MeshContext, withAdmin } from './context.ts';
 import { onceReady } from './once-ready.ts';
 import { otherRootRefusal } from './other-root.ts';
 import { proved } from './proved.ts';
+import { PullsDue } from './pulls-due.ts';
 import { ReadsDue } from './reads-due.ts';
 
-/** What `up` and the manager do so that a revoked key stays out, and what it has begun ends (ADR 75, 76). */
+/** What `up` and the manager do so that a revoked key stays out, and what it has begun ends (ADR 75, 76, 154). */
 
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
+const SOME_BROKER = '';
 
 export const hasRevoked = (trust: Trust): boolean =>
   Object.keys(trust.revocations('space')).length > 0;
@@ -54,13 +57,21 @@ export async function requireRevoked(
 ): Promise<void> {
   if (record.broker === 'own' && !hasRevoked(links.trust)) return;
   try {
-    const missed = await tellMissed(links);
+    const keys = await tellMissed(links);
+    const missed = keys.length;
     if (missed === 0) return;
     out.warn(
       record.broker === 'own'
         ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
         : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
     );
+    const pulls = await endLatePulls(links, keys);
+    const [failed] = pulls.kind === 'done' ? pulls.value.left.values() : [pulls];
+    // Without the rights there are no durables either.
+    if (failed !== undefined && (failed.kind === 'unknown' || failed.reason !== 'not-found'))
+      out.warn(
+        `a pull that such a key has left may go on (${causeOf(failed)}): “cotal agent set” of its agent ends it`,
+      );
   } catch (e) {
     if (!isPlane3Error(e) || (e.code !== 'credential-refused' && e.code !== 'conflict')) throw e;
     // To deliver nothing would keep no revoked key out.
@@ -75,7 +86,7 @@ export async function requireRevoked(
 /** Before a backup, which has what the root has recorded. It keeps none from being made. */
 export async function learnRevoked({ out, paths }: MeshContext, links: AdminLinks): Promise<void> {
   const { trust } = links;
-  const why = await countMissed(links).then(
+  const why = await missedKeys(links).then(
     () => {
       const known = Object.keys(trust.revocations('space')); // first: another command may revoke in between
       const recorded = new Set(trust.revokedKeys());
@@ -97,22 +108,22 @@ export async function learnOfOtherRoots(
   if (mesh.record.broker === 'own') return;
   const known = await new Agents(links).find(who);
   if (known.kind !== 'done' || known.value === undefined) return; // the act tells of either
-  await countMissed(links).catch((e: Error) =>
+  await missedKeys(links).catch((e: Error) =>
     mesh.out.warn(
       `if another root has revoked its key, the new credential is refused: ${e.message}`,
     ),
   );
 }
 
-/** Answers how many revoked keys the broker had let in. */
-export async function tellMissed(links: AdminLinks): Promise<number> {
-  const missed = await countMissed(links);
-  if (missed > 0) proved(await links.push('space'));
+/** Answers the revoked keys that the broker had let in. */
+export async function tellMissed(links: AdminLinks): Promise<string[]> {
+  const missed = await missedKeys(links);
+  if (missed.length > 0) proved(await links.push('space'));
   return missed;
 }
 
-/** How many revoked keys the broker lets in. Those that only it knows of are recorded. */
-async function countMissed(links: AdminLinks): Promise<number> {
+/** The revoked keys that the broker lets in. Those that only it knows of are recorded. */
+async function missedKeys(links: AdminLinks): Promise<string[]> {
   const link = await links.get('claims-pusher');
   const missed = await onceReady(link, () =>
     missedRevocations(link, links.trust, { learns: true }),
@@ -125,6 +136,17 @@ async function countMissed(links: AdminLinks): Promise<number> {
   return proved(missed);
 }
 
+/** What fails stays due. */
+async function endDuePulls(links: AdminLinks, due: PullsDue, log: Logger): Promise<void> {
+  if (due.keys.length === 0) return;
+  const pulls = await endLatePulls(links, due.keys);
+  if (pulls.kind !== 'done') return;
+  const { ended: durables, left } = pulls.value;
+  due.ended(left);
+  if (durables > 0)
+    log.warn({ event: 'manager.pulls-ended', component: 'manager', durables }, 'ended pulls');
+}
+
 /** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
 export async function keepRevoked(
   mesh: MeshContext,
@@ -133,19 +155,21 @@ export async function keepRevoked(
 ): Promise<void> {
   const isOwn = mesh.record.broker === 'own';
   const due = new ReadsDue();
+  const pulls = new PullsDue();
   let isPushFailing = false;
   /** The last look has proved that the broker refuses all. */
   let isTold = false;
   const revokeAgain = async (links: AdminLinks): Promise<boolean> => {
-    const keys = await countMissed(links);
-    if (keys === 0) {
+    const keys = await missedKeys(links);
+    if (keys.length === 0) {
       isPushFailing = false;
       return true;
     }
     const pushed = await links.push('space').catch((e: Error) => unknown(e.message));
-    const told = { component: 'manager', keys };
+    const told = { component: 'manager', keys: keys.length };
     if (pushed.kind === 'done') {
       due.hurry();
+      pulls.toldAgain(keys);
       log.warn({ event: 'manager.revoked-again', ...told }, 'revoked again');
     } else if (!isPushFailing)
       log.error(
@@ -159,9 +183,13 @@ export async function keepRevoked(
     // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
     isTold = await (isOwn ? revokeAgain(links).catch(() => false) : revokeAgain(links));
     if (due.awaitsBroker || due.isDue(performance.now())) {
-      const away = await unheardBrokers(links);
-      if (away.kind === 'done') due.away(away.value);
+      const unheard = await unheardBrokers(links);
+      // No answer comes while the one that has gone is replaced as leader.
+      const away = unheard.kind === 'done' ? unheard.value : [SOME_BROKER];
+      due.away(away);
+      pulls.away(away, Object.keys(links.trust.revocations('space')));
     }
+    await endDuePulls(links, pulls, log);
     if (!due.isDue(performance.now())) return;
     const reads = await endForbiddenReads(links);
     if (reads.kind !== 'unknown' || isOwn) due.looked(performance.now(), reads);
@@ -183,11 +211,12 @@ export async function keepRevoked(
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
       const revoked = Object.keys(trust.revocations('space'));
-      const isDue = !isTold || due.isDue(performance.now());
+      const isDue = !isTold || due.isDue(performance.now()) || pulls.keys.length > 0;
       if (revoked.length > 0 && (!isOwn || (isDue && (await isOurs()))))
         await withAdmin(mesh, look, trust);
       // For the next look, when its command is through.
       due.revoked(revoked);
+      pulls.revoked(revoked);
       told = undefined;
     } catch (e) {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.

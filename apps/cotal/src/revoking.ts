@@ -51,7 +51,7 @@ async function warnOfUnheard({ out }: MeshContext, links: AdminLinks): Promise<v
   const unheard = await unheardBrokers(links).catch(() => undefined);
   if (unheard?.kind !== 'done' || unheard.value.length === 0) return;
   out.warn(
-    `no answer of ${unheard.value.join(', ')}: a read of history there may give out posts until some seconds after it is back`,
+    `no answer of ${unheard.value.join(', ')}: a read of history there, or a pull that the old key begins there, may give out messages until the manager ends it, some seconds after that broker is back`,
   );
 }
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
-import { historyDurable, type Plane3Error, spaceNames } from '@plane3/protocol';
+import { directDurable, historyDurable, type Plane3Error, spaceNames } from '@plane3/protocol';
 import { serverConfig, spacePaths, TrustStore } from '@plane3/space';
 import { type NatsProc, startNats } from '@plane3/testkit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -72,9 +72,10 @@ test('without one the doctor finds that, and `up` mends it', async () => {
   await mesh.ok('down');
 });
 
-test('a read of history that such a key has begun ends with it', async () => {
+test('a read of history that such a key has begun ends with it, and its pull for another', async () => {
   await mesh.ok('up');
   const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret,team');
+  await mesh.ok('agent', 'add', 'pal', '--read', 'team');
   const old = credentialOf('bob');
   await mesh.ok('agent', 'set', 'bob', '--read', 'team');
   await mesh.ok('down');
@@ -88,14 +89,23 @@ test('a read of history that such a key has begun ends with it', async () => {
     `CONSUMER.CREATE.${streams.chat}.${name}.${filter}`,
     { stream_name: streams.chat, config },
   );
-  await before.close();
   expect(made).toMatchObject({ kind: 'done' });
+  const pal = await dial(credentialOf('pal'));
+  const reply = `${pal.inboxPrefix}.stolen`;
+  await pal.subscribe(reply, () => {});
+  const direct = directDurable({ owner: 'local', actor: 'bob', uid });
+  before.publish(`$JS.API.CONSUMER.MSG.NEXT.${streams.dm}.${direct}`, Buffer.from('9'), { reply });
+  const pullsBy = (link: Link) => new JetStreamApi(link).consumerInfo(streams.dm, direct);
+  await expect.poll(() => pullsBy(before)).toMatchObject({ value: { num_waiting: 1 } });
+  await before.close();
   await mesh.ok('up');
   const now = await dial(credentialOf('bob'));
   const found = await new JetStreamApi(now).consumerInfo(streams.chat, name);
-  await now.close();
+  const pulls = await pullsBy(now);
+  await Promise.all([now.close(), pal.close()]);
   await mesh.ok('down');
   expect(found).toMatchObject({ reason: 'not-found' });
+  expect(pulls).toMatchObject({ value: { num_waiting: 0 } });
 });
 
 test('a root that lacks a revocation learns it, and so pushes no token without it', async () => {

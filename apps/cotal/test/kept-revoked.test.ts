@@ -25,26 +25,32 @@ test.each([
 });
 
 /** So many looks of the manager at a broker that lets a revoked key in, and answers pushes so. */
-async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], missed = 1) {
+async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], missed = ['U']) {
   const stop = new AbortController();
   const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
   const links = {
+    trust,
     get: async () => ({}),
     push: async () => pushes.shift(),
   } as unknown as nats.AdminLinks;
   vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
   vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(undefined);
   vi.spyOn(context, 'withAdmin').mockImplementation((_, look) => look(links));
-  const asks = vi.spyOn(nats, 'missedRevocations').mockResolvedValue(done(missed));
+  const asks = vi
+    .spyOn(nats, 'missedRevocations')
+    .mockImplementation(async () => done(pushes.length > 0 ? missed : []));
   vi.spyOn(nats, 'holdsOldBars').mockResolvedValue(done(false));
   const endReads = vi.spyOn(nats, 'endForbiddenReads').mockResolvedValue(done(0));
+  const endPulls = vi
+    .spyOn(nats, 'endLatePulls')
+    .mockResolvedValue(done({ ended: 0, left: new Map() }));
   let left = looks;
   vi.spyOn(link, 'pause').mockImplementation(async () => void (--left === 0 && stop.abort()));
   const events: string[] = [];
   const tell = ({ event }: { event: string }) => events.push(event);
   const mesh = { root: '/mesh', space: 'main', record: { broker } } as context.MeshContext;
   await keepRevoked(mesh, { warn: tell, error: tell } as unknown as Logger, stop.signal);
-  return { events, asks, endReads };
+  return { events, asks, endReads, endPulls };
 }
 
 const TIMEOUT = unknown('timeout');
@@ -73,7 +79,7 @@ test.each([
       done(undefined),
     ]);
     expect(events.at(-1)).toBe('manager.revoked-again');
-    expect(asks).toHaveBeenCalledTimes(4);
+    expect(asks).toHaveBeenCalledTimes(5); // the last is for the pulls
   },
 );
 
@@ -81,6 +87,34 @@ test('the manager replaces a token whose bars have had their time, and no other 
   vi.spyOn(ReadsDue.prototype, 'isDue').mockReturnValue(true);
   vi.spyOn(nats, 'holdsOldBars').mockResolvedValueOnce(TIMEOUT).mockResolvedValueOnce(done(true));
   const pushes = [done(undefined), done(undefined)];
-  const { events } = await looksAt('own', 4, pushes, 0);
+  const { events } = await looksAt('own', 4, pushes, []);
   expect([events, pushes.length]).toEqual([[], 1]);
 });
+
+test.each([
+  ['was heard all along', [done([]), done([])], 0],
+  ['stays away', Array(6).fill(done(['n1'])), 0],
+  ['was away', [done(['n1']), done(['n1'])], 2],
+  ['may have been away', [TIMEOUT], 2],
+])(
+  'where a broker %s the manager ends the pulls of revoked keys so often',
+  async (_, said, times) => {
+    const unheard = vi.spyOn(nats, 'unheardBrokers');
+    for (const answer of said) unheard.mockResolvedValueOnce(answer);
+    const { endPulls } = await looksAt('external', 6, [], []);
+    expect(endPulls.mock.calls.map(([, keys]) => keys)).toEqual(Array(times).fill(['U']));
+  },
+);
+
+test.each(['own', 'external'])(
+  'so it does where an %s broker had let them in, until that has worked twice',
+  async (broker) => {
+    vi.spyOn(nats, 'missedRevocations').mockResolvedValueOnce(done(['U']));
+    vi.spyOn(nats, 'endLatePulls')
+      .mockResolvedValueOnce(TIMEOUT)
+      .mockResolvedValueOnce(done({ ended: 1, left: new Map([['U', TIMEOUT]]) }));
+    const { endPulls, events } = await looksAt(broker, 8, [done(undefined)], []);
+    expect(endPulls).toHaveBeenCalledTimes(4);
+    expect(events).toEqual(['manager.revoked-again', 'manager.pulls-ended']);
+  },
+);

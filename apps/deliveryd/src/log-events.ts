@@ -116,6 +116,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.durables-moved':
     'a broker of the cluster follows that stream no more: so many of the `found` durables that it led were `moved` to another',
   'manager.reads-ended': 'so many reads of history that no rights cover were ended',
+  'manager.pulls-ended':
+    'a broker may have let revoked keys in: all pulls at so many durables of their agents were ended',
   'manager.read-stays':
     'a read of history that no rights bound cannot be ended; it says what to do',
   'manager.exit': 'the manager ended',

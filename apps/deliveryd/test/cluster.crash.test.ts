@@ -32,6 +32,7 @@ import { streamSpec, streamSpecs } from '@plane3/space';
 import {
   Agents,
   copyOut,
+  endLatePulls,
   endSilentWalks,
   failedReplica,
   hiddenReads,
@@ -396,6 +397,32 @@ async function makeWalk(): Promise<string | undefined> {
   });
   return must(made).cluster?.leader;
 }
+
+test('ADR 154: late pulls end by an election, at the durables of that agent alone', async () => {
+  const [eve, pal] = [await cluster.present('puller'), await cluster.present('pal_of_puller')];
+  const reply = `${pal.link.inboxPrefix}.stolen`;
+  must(await pal.link.subscribe(reply, () => {}));
+  const durables = [eve, pal].flatMap(({ link, lifecycle }) => [
+    { link, stream: names.streams.dlv, name: handOverDurable(lifecycle) },
+    { link, stream: names.streams.dm, name: directDurable(lifecycle) },
+  ]);
+  const api = new JetStreamApi(await cluster.links.get('deprovisioner'), PATIENT);
+  const infos = () =>
+    Promise.all(durables.map((d) => answered(() => api.consumerInfo(d.stream, d.name))));
+  const waiting = async () => (await infos()).map((c) => c.cluster?.leader && c.num_waiting);
+  await expect.poll(waiting, ELECTED).toEqual([0, 0, 0, 0]);
+  await pal.link.flush();
+  for (const { link, stream, name } of durables)
+    link.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${name}`, bytes('99'), { reply });
+  await expect.poll(waiting, ELECTED).toEqual([1, 1, 1, 1]);
+  const made = (await infos()).map((c) => c.created);
+
+  const found = await answered(() => new Agents(cluster.links).find(eve.lifecycle));
+  const keys = found?.row.keys.map((k) => k.key) ?? [];
+  await eventually(async () => must(await endLatePulls(cluster.links, keys)).left.size === 0);
+  await expect.poll(waiting, ELECTED).toEqual([0, 0, 1, 1]);
+  expect((await infos()).map((c) => c.created)).toEqual(made);
+});
 
 test('ADR 129: each broker says how far it has the streams of both accounts', async () => {
   const holders = async (stream: string) =>

@@ -123,7 +123,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       issued: asked.issued,
       revokedKeys: asked.revokedKeys ?? 0,
       hidden: hidden?.kind === 'done' ? hidden.value[0] : undefined,
-      unrefused: missed?.kind === 'done' ? missed.value : undefined,
+      unrefused: missed?.kind === 'done' ? missed.value.length : undefined,
       rooms: [...diskRoom(mesh), ...(asked.rooms ?? [])],
       supervised: supervised.state === 'supervised',
       atBoot: supervised.at_boot,
@@ -156,7 +156,7 @@ async function takesOldKey(links: AdminLinks): Promise<boolean> {
   return takes?.kind === 'done' && takes.value;
 }
 
-async function unrefusedKeys(links: AdminLinks): Promise<Outcome<number, string> | undefined> {
+async function unrefusedKeys(links: AdminLinks): Promise<Outcome<string[]> | undefined> {
   if (!hasRevoked(links.trust)) return undefined;
   const link = await links.get('claims-pusher').catch(() => undefined); // that has its own finding
   return link && missedRevocations(link, links.trust, { learns: false });

@@ -107,7 +107,7 @@ async function pushOver(
     const token = await trust.accountJwt(account, undefined, held.value, changes);
     const takenAt = await tell(systemLink, token, quorum);
     if (takenAt.kind !== 'done') return takenAt;
-    if (missedBy(token, trust.revocations(account)) > 0) continue;
+    if (missedBy(token, trust.revocations(account)).length > 0) continue;
     behind.push(() => trust.forgetExpired(takenAt.value));
     return done(undefined);
   }
@@ -130,7 +130,7 @@ async function heldToken(
 }
 
 /**
- * How many revoked keys of agents the broker would let in. One that has lost its resolver's folder goes by the token
+ * The revoked keys of agents that the broker would let in. One that has lost its resolver's folder goes by the token
  * in its configuration; {@link pushAccount} mends that. No answer comes from one whose resolver takes no token.
  *
  * @param o.learns records those that only the broker knows of. Whoever may push has to: on a cluster the next answer
@@ -140,7 +140,7 @@ export async function missedRevocations(
   systemLink: Link,
   trust: Trust,
   o: { readonly learns: boolean },
-): Promise<Outcome<number, PushRefusal>> {
+): Promise<Outcome<string[], PushRefusal>> {
   const known = trust.revocations('space');
   const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
@@ -148,9 +148,9 @@ export async function missedRevocations(
   return done(missedBy(held.value, known));
 }
 
-function missedBy(token: string, known: Readonly<Record<string, number>>): number {
+function missedBy(token: string, known: Readonly<Record<string, number>>): string[] {
   const told = revocationsIn(token);
-  return Object.entries(known).filter(([key, untilS]) => (told[key] ?? 0) < untilS).length;
+  return Object.entries(known).flatMap(([key, untilS]) => ((told[key] ?? 0) < untilS ? key : []));
 }
 
 /** Whether the broker holds bars that have all had their time. They slow it until the next {@link pushAccount}. */

@@ -98,14 +98,14 @@ async function leadersInfo(
 }
 
 /** One whose inbox went with its connection does not count. Only the end of the durable ends the others. */
-async function withWaitingPulls(api: JetStreamApi, stream: string, name: string) {
+export async function withWaitingPulls(api: JetStreamApi, stream: string, name: string) {
   const found = await leadersInfo(api, stream, name);
   if (found.kind === 'refused' && found.reason === 'not-found') return done(undefined);
   return found.kind === 'done' && found.value.num_waiting === 0 ? done(undefined) : found;
 }
 
 /** The daemon, or the next credential, makes it again. */
-async function endHandOverPulls(
+export async function endHandOverPulls(
   links: AdminLinks,
   api: JetStreamApi,
   member: Lifecycle,
@@ -118,7 +118,7 @@ async function endHandOverPulls(
 }
 
 /** Made again behind what was confirmed. Cut off in between, the next credential makes it from the lifecycle's begin. */
-async function endDirectPulls(
+export async function endDirectPulls(
   links: AdminLinks,
   api: JetStreamApi,
   member: Lifecycle,
