@@ -1,27 +1,37 @@
 import type { Logger } from '@plane3/deliveryd';
 import { pause } from '@plane3/link';
-import { causeOf, isPlane3Error, Plane3Error, type Principal, unknown } from '@plane3/protocol';
+import {
+  causeOf,
+  isPlane3Error,
+  type Outcome,
+  Plane3Error,
+  type Principal,
+  unknown,
+} from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
 import {
   type AdminLinks,
   Agents,
   endForbiddenReads,
-  endLatePulls,
   holdsOldBars,
+  LatePulls,
+  type LatePullsLook,
   missedRevocations,
   unheardBrokers,
 } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
+import { KeysLetIn } from './keys-let-in.ts';
 import { onceReady } from './once-ready.ts';
 import { otherRootRefusal } from './other-root.ts';
 import { proved } from './proved.ts';
-import { PullsDue } from './pulls-due.ts';
 import { ReadsDue } from './reads-due.ts';
 
 /** What `up` and the manager do so that a revoked key stays out, and what it has begun ends (ADR 75, 76, 154). */
 
 /** For so long a revoked key can be used at a broker that has forgotten it. */
 const REVOCATIONS_LOOK_MS = 5_000;
+/** A broker that is back takes about a second to learn of the revocations, and a look may come sooner. */
+const PULLS_LOOKS = 2;
 const SOME_BROKER = '';
 
 export const hasRevoked = (trust: Trust): boolean =>
@@ -65,13 +75,10 @@ export async function requireRevoked(
         ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
         : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
     );
-    const pulls = await endLatePulls(links, keys);
-    const [failed] = pulls.kind === 'done' ? pulls.value.left.values() : [pulls];
-    // Without the rights there are no durables either.
-    if (failed !== undefined && (failed.kind === 'unknown' || failed.reason !== 'not-found'))
-      out.warn(
-        `a pull that such a key has left may go on (${causeOf(failed)}): “cotal agent set” of its agent ends it`,
-      );
+    const pulls = new LatePulls(1);
+    pulls.add(keys);
+    const failed = failureOf(await pulls.look(links));
+    if (failed !== undefined) out.warn(failed);
   } catch (e) {
     if (!isPlane3Error(e) || (e.code !== 'credential-refused' && e.code !== 'conflict')) throw e;
     // To deliver nothing would keep no revoked key out.
@@ -136,15 +143,13 @@ async function missedKeys(links: AdminLinks): Promise<string[]> {
   return proved(missed);
 }
 
-/** What fails stays due. */
-async function endDuePulls(links: AdminLinks, due: PullsDue, log: Logger): Promise<void> {
-  if (due.keys.length === 0) return;
-  const pulls = await endLatePulls(links, due.keys);
-  if (pulls.kind !== 'done') return;
-  const { ended: durables, left } = pulls.value;
-  due.ended(left);
-  if (durables > 0)
-    log.warn({ event: 'manager.pulls-ended', component: 'manager', durables }, 'ended pulls');
+/** What a look for late pulls has left undone, in words. Without the rights there are no durables either. */
+function failureOf(look: Outcome<LatePullsLook>): string | undefined {
+  const failed = look.kind === 'done' ? look.value.failed : look;
+  if (failed === undefined || (look.kind === 'refused' && look.reason === 'not-found'))
+    return undefined;
+  const agent = (look.kind === 'done' && look.value.failed?.member.actor) || 'NAME';
+  return `a pull that a revoked key has left may go on (${causeOf(failed)}); to end it: cotal agent set ${agent}`;
 }
 
 /** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
@@ -155,7 +160,9 @@ export async function keepRevoked(
 ): Promise<void> {
   const isOwn = mesh.record.broker === 'own';
   const due = new ReadsDue();
-  const pulls = new PullsDue();
+  const letIn = new KeysLetIn();
+  const pulls = new LatePulls(PULLS_LOOKS);
+  let arePullsFailing = false;
   let isPushFailing = false;
   /** The last look has proved that the broker refuses all. */
   let isTold = false;
@@ -169,7 +176,7 @@ export async function keepRevoked(
     const told = { component: 'manager', keys: keys.length };
     if (pushed.kind === 'done') {
       due.hurry();
-      pulls.toldAgain(keys);
+      letIn.add(keys);
       log.warn({ event: 'manager.revoked-again', ...told }, 'revoked again');
     } else if (!isPushFailing)
       log.error(
@@ -179,18 +186,7 @@ export async function keepRevoked(
     isPushFailing = pushed.kind !== 'done';
     return !isPushFailing;
   };
-  const look = async (links: AdminLinks): Promise<void> => {
-    // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
-    isTold = await (isOwn ? revokeAgain(links).catch(() => false) : revokeAgain(links));
-    if (due.awaitsBroker || due.isDue(performance.now())) {
-      const unheard = await unheardBrokers(links);
-      // No answer comes while the one that has gone is replaced as leader.
-      const away = unheard.kind === 'done' ? unheard.value : [SOME_BROKER];
-      due.away(away);
-      pulls.away(away, Object.keys(links.trust.revocations('space')));
-    }
-    await endDuePulls(links, pulls, log);
-    if (!due.isDue(performance.now())) return;
+  const endReads = async (links: AdminLinks): Promise<void> => {
     const reads = await endForbiddenReads(links);
     if (reads.kind !== 'unknown' || isOwn) due.looked(performance.now(), reads);
     if (reads.kind === 'refused')
@@ -203,6 +199,30 @@ export async function keepRevoked(
     const old = await holdsOldBars(await links.get('claims-pusher'), links.trust);
     if (old.kind === 'done' && old.value) await links.push('space'); // or at the next look
   };
+  const endPulls = async (links: AdminLinks): Promise<void> => {
+    const looked = await pulls.look(links);
+    const durables = looked.kind === 'done' ? looked.value.ended : 0;
+    if (durables > 0)
+      log.warn({ event: 'manager.pulls-ended', component: 'manager', durables }, 'ended pulls');
+    const failed = failureOf(looked);
+    if (failed !== undefined && !arePullsFailing)
+      log.warn({ event: 'manager.pull-stays', component: 'manager' }, failed);
+    arePullsFailing = failed !== undefined;
+  };
+  const look = async (links: AdminLinks): Promise<void> => {
+    // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
+    isTold = await (isOwn ? revokeAgain(links).catch(() => false) : revokeAgain(links));
+    if (due.awaitsBroker || due.isDue(performance.now())) {
+      const unheard = await unheardBrokers(links);
+      // No answer comes while the one that has gone is replaced as leader.
+      const away = unheard.kind === 'done' ? unheard.value : [SOME_BROKER];
+      due.away(away);
+      letIn.away(away, Object.keys(links.trust.revocations('space')));
+    }
+    if (due.isDue(performance.now())) await endReads(links);
+    pulls.add(letIn.take());
+    if (pulls.isDue) await endPulls(links);
+  };
   // While ours is dead the broker of a copy may have its address: each would take on the other's revocations (ADR 81).
   const isOurs = async () =>
     (await otherRootRefusal(mesh.root, mesh.space, 'manager')) === undefined;
@@ -211,12 +231,12 @@ export async function keepRevoked(
     try {
       const trust = new TrustStore(mesh.root).open(mesh.space);
       const revoked = Object.keys(trust.revocations('space'));
-      const isDue = !isTold || due.isDue(performance.now()) || pulls.keys.length > 0;
+      const isDue = !isTold || due.isDue(performance.now()) || letIn.isAny || pulls.isDue;
       if (revoked.length > 0 && (!isOwn || (isDue && (await isOurs()))))
         await withAdmin(mesh, look, trust);
       // For the next look, when its command is through.
       due.revoked(revoked);
-      pulls.revoked(revoked);
+      letIn.revoked(revoked);
       told = undefined;
     } catch (e) {
       // That the broker is away the renewal tells, and `cotal doctor` what it still lets in.

@@ -1,6 +1,6 @@
 import type { Logger } from '@plane3/deliveryd';
 import * as link from '@plane3/link';
-import { done, type Outcome, Plane3Error, refused, unknown } from '@plane3/protocol';
+import { done, type Outcome, Plane3Error, refused, spaceNames, unknown } from '@plane3/protocol';
 import { type Trust, TrustStore } from '@plane3/space';
 import * as nats from '@plane3/space/nats';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -30,6 +30,7 @@ async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], m
   const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
   const links = {
     trust,
+    names: spaceNames('main'),
     get: async () => ({}),
     push: async () => pushes.shift(),
   } as unknown as nats.AdminLinks;
@@ -41,16 +42,15 @@ async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], m
     .mockImplementation(async () => done(pushes.length > 0 ? missed : []));
   vi.spyOn(nats, 'holdsOldBars').mockResolvedValue(done(false));
   const endReads = vi.spyOn(nats, 'endForbiddenReads').mockResolvedValue(done(0));
-  const endPulls = vi
-    .spyOn(nats, 'endLatePulls')
-    .mockResolvedValue(done({ ended: 0, left: new Map() }));
+  const endPulls = vi.spyOn(nats.LatePulls.prototype, 'add');
+  vi.spyOn(nats.Agents.prototype, 'list').mockResolvedValue(done([]));
   let left = looks;
   vi.spyOn(link, 'pause').mockImplementation(async () => void (--left === 0 && stop.abort()));
   const events: string[] = [];
   const tell = ({ event }: { event: string }) => events.push(event);
   const mesh = { root: '/mesh', space: 'main', record: { broker } } as context.MeshContext;
   await keepRevoked(mesh, { warn: tell, error: tell } as unknown as Logger, stop.signal);
-  return { events, asks, endReads, endPulls };
+  return { events, asks, endReads, pulled: endPulls.mock.calls.flat(2) };
 }
 
 const TIMEOUT = unknown('timeout');
@@ -79,7 +79,7 @@ test.each([
       done(undefined),
     ]);
     expect(events.at(-1)).toBe('manager.revoked-again');
-    expect(asks).toHaveBeenCalledTimes(5); // the last is for the pulls
+    expect(asks).toHaveBeenCalledTimes(4);
   },
 );
 
@@ -92,29 +92,23 @@ test('the manager replaces a token whose bars have had their time, and no other 
 });
 
 test.each([
-  ['was heard all along', [done([]), done([])], 0],
-  ['stays away', Array(6).fill(done(['n1'])), 0],
-  ['was away', [done(['n1']), done(['n1'])], 2],
-  ['may have been away', [TIMEOUT], 2],
-])(
-  'where a broker %s the manager ends the pulls of revoked keys so often',
-  async (_, said, times) => {
-    const unheard = vi.spyOn(nats, 'unheardBrokers');
-    for (const answer of said) unheard.mockResolvedValueOnce(answer);
-    const { endPulls } = await looksAt('external', 6, [], []);
-    expect(endPulls.mock.calls.map(([, keys]) => keys)).toEqual(Array(times).fill(['U']));
-  },
-);
+  ['was heard all along', [done([]), done([])], []],
+  ['stays away', Array(6).fill(done(['n1'])), []],
+  ['was away', [done(['n1']), done(['n1'])], ['U']],
+  ['may have been away', [TIMEOUT], ['U']],
+])('the pulls of revoked keys where a broker %s', async (_, said, keys) => {
+  const unheard = vi.spyOn(nats, 'unheardBrokers');
+  for (const answer of said) unheard.mockResolvedValueOnce(answer);
+  expect((await looksAt('external', 6, [], [])).pulled).toEqual(keys);
+});
 
 test.each(['own', 'external'])(
-  'so it does where an %s broker had let them in, until that has worked twice',
+  'those of keys that an %s broker had let in are looked at until that works, and a failure is said once',
   async (broker) => {
-    vi.spyOn(nats, 'missedRevocations').mockResolvedValueOnce(done(['U']));
-    vi.spyOn(nats, 'endLatePulls')
-      .mockResolvedValueOnce(TIMEOUT)
-      .mockResolvedValueOnce(done({ ended: 1, left: new Map([['U', TIMEOUT]]) }));
-    const { endPulls, events } = await looksAt(broker, 8, [done(undefined)], []);
-    expect(endPulls).toHaveBeenCalledTimes(4);
-    expect(events).toEqual(['manager.revoked-again', 'manager.pulls-ended']);
+    const looks = vi.spyOn(nats.LatePulls.prototype, 'look');
+    looks.mockResolvedValueOnce(TIMEOUT).mockResolvedValueOnce(TIMEOUT);
+    const { pulled, events } = await looksAt(broker, 8, [done(undefined)]);
+    expect([pulled, looks.mock.calls.length]).toEqual([['U'], 3]);
+    expect(events).toEqual(['manager.revoked-again', 'manager.pull-stays']);
   },
 );

@@ -32,10 +32,10 @@ import { streamSpec, streamSpecs } from '@plane3/space';
 import {
   Agents,
   copyOut,
-  endLatePulls,
   endSilentWalks,
   failedReplica,
   hiddenReads,
+  LatePulls,
   provisionStreams,
   replicaEnds,
 } from '@plane3/space/nats';
@@ -418,8 +418,9 @@ test('ADR 154: late pulls end by an election, at the durables of that agent alon
   const made = (await infos()).map((c) => c.created);
 
   const found = await answered(() => new Agents(cluster.links).find(eve.lifecycle));
-  const keys = found?.row.keys.map((k) => k.key) ?? [];
-  await eventually(async () => must(await endLatePulls(cluster.links, keys)).left.size === 0);
+  const pulls = new LatePulls(1);
+  pulls.add(found?.row.keys.map((k) => k.key) ?? []);
+  await eventually(async () => must(await pulls.look(cluster.links)) && !pulls.isDue, PATIENT);
   await expect.poll(waiting, ELECTED).toEqual([0, 0, 1, 1]);
   expect((await infos()).map((c) => c.created)).toEqual(made);
 });

@@ -117,11 +117,15 @@ export async function endHandOverPulls(
   return purged.kind === 'done' ? api.consumerDelete(dlv, name) : purged;
 }
 
-/** Made again behind what was confirmed. Cut off in between, the next credential makes it from the lifecycle's begin. */
+/**
+ * Made again behind what was confirmed. Cut off in between, the next credential makes it from the lifecycle's begin.
+ * `onRemoving` is told beforehand what it is to be.
+ */
 export async function endDirectPulls(
   links: AdminLinks,
   api: JetStreamApi,
   member: Lifecycle,
+  onRemoving?: (again: NamedConsumerConfig) => void,
 ): Promise<Outcome<unknown, ApiRefusal>> {
   const [{ dm }, name] = [links.names.streams, directDurable(member)];
   const found = await withWaitingPulls(api, dm, name);
@@ -129,8 +133,8 @@ export async function endDirectPulls(
   const { config, ack_floor: floor } = found.value;
   const frontier = Math.max((config.opt_start_seq ?? 1) - 1, floor.stream_seq);
   const maker = new JetStreamApi(await links.get('provisioner'));
+  const again = directDurableConfig(links.names, member, frontier) as NamedConsumerConfig;
+  onRemoving?.(again);
   const gone = await api.consumerDelete(dm, name);
-  if (gone.kind !== 'done') return gone;
-  const again = directDurableConfig(links.names, member, frontier);
-  return maker.durableCreate(dm, again as NamedConsumerConfig);
+  return gone.kind === 'done' ? maker.durableCreate(dm, again) : gone;
 }

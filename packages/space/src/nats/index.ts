@@ -19,7 +19,7 @@ export { type FailedWrite, failedReplica, failedWrites } from './failed-writes.t
 export { isHeard } from './followers.ts';
 export { endForbiddenReads, endListedReads } from './forbidden-reads.ts';
 export { type HiddenRead, hiddenReads, unheardBrokers } from './hidden-reads.ts';
-export { endLatePulls, type LatePulls } from './late-pulls.ts';
+export { LatePulls, type LatePullsLook } from './late-pulls.ts';
 export { putRows, readLaterRows, savedRow } from './later-rows.ts';
 export { AdminLinks, type AdminOptions, type PlainProfile } from './links.ts';
 export {

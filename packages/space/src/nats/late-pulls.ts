@@ -1,5 +1,11 @@
 // A revoked key that a broker lets in for a moment can leave a pull in another's inbox, and that waits for ever (ADR 154).
-import { type ApiRefusal, heardOf, JetStreamApi } from '@plane3/link';
+import {
+  type ApiRefusal,
+  type ConsumerInfo,
+  heardOf,
+  JetStreamApi,
+  type NamedConsumerConfig,
+} from '@plane3/link';
 import {
   directDurable,
   done,
@@ -9,75 +15,141 @@ import {
   type Outcome,
   unknown,
 } from '@plane3/protocol';
-import { isLiving } from '../lives.ts';
+import { type Agent, isLiving } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { Agents } from './agents.ts';
 import { endDirectPulls, endHandOverPulls, withWaitingPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 
-const AGENTS_AT_ONCE = 32;
+const DURABLES_AT_ONCE = 64;
 
-export interface LatePulls {
+interface Due {
+  readonly member: Lifecycle;
+  readonly stream: string;
+  readonly name: string;
+  looksLeft: number;
+  /** It may have been removed, and is to be made so. */
+  unmade?: NamedConsumerConfig | undefined;
+}
+
+export interface LatePullsLook {
   /** Durables whose pulls were ended. */
   readonly ended: number;
-  /** Those of the keys for which it has to be repeated, each with why. */
-  readonly left: ReadonlyMap<string, NotDone>;
+  /** One of those that stay due for a failure. */
+  readonly failed: (NotDone & { readonly member: Lifecycle }) | undefined;
 }
 
 /**
- * Ends every pull that waits at the durables of the living agents whose keys these were. Nobody can tell whose a pull
- * is, so those of their new keys end too: only for keys that a broker may have let in behind their revocation.
+ * Ends every pull that waits at the durables of the agents whose keys it is given. Nobody can tell whose a pull is, so
+ * those of their new keys end too: only for keys that a broker may have let in behind their revocation.
  */
-export async function endLatePulls(
-  links: AdminLinks,
-  keys: readonly string[],
-): Promise<Outcome<LatePulls, AgentRefusal>> {
-  const agents = await new Agents(links).list();
-  if (agents.kind !== 'done') return agents;
-  const asked = new Set(keys);
-  const theirs = agents.value
-    .filter(isLiving)
-    .map(({ lifecycle, row }) => ({ lifecycle, own: row.keys.filter((k) => asked.has(k.key)) }))
-    .filter(({ own }) => own.length > 0);
-  let ended = 0;
-  const left = new Map<string, NotDone>();
-  for (let i = 0; i < theirs.length; i += AGENTS_AT_ONCE)
-    await Promise.all(
-      theirs.slice(i, i + AGENTS_AT_ONCE).map(async ({ lifecycle, own }) => {
-        for (const o of await endPulls(links, lifecycle))
-          if (o.kind !== 'done') for (const { key } of own) left.set(key, o);
-          else if (o.value !== undefined) ended++;
-      }),
-    );
-  return done({ ended, left });
+export class LatePulls {
+  readonly #looks: number;
+  readonly #keys = new Set<string>();
+  /** By name. */
+  readonly #due = new Map<string, Due>();
+
+  /** @param looks so many have to work for each durable */
+  constructor(looks: number) {
+    this.#looks = looks;
+  }
+
+  get isDue(): boolean {
+    return this.#keys.size + this.#due.size > 0;
+  }
+
+  add(keys: readonly string[]): void {
+    for (const key of keys) this.#keys.add(key);
+  }
+
+  /** One at a time. Not done where the agents' rows cannot be read; all stays due then. */
+  async look(links: AdminLinks): Promise<Outcome<LatePullsLook, AgentRefusal>> {
+    const agents = new Agents(links);
+    const before = await agents.list();
+    if (before.kind !== 'done') return before;
+    this.#addDurables(links, before.value);
+    const all = [...this.#due.values()];
+    const answers: Outcome<unknown, ApiRefusal>[] = [];
+    for (let i = 0; i < all.length; i += DURABLES_AT_ONCE) {
+      const some = all.slice(i, i + DURABLES_AT_ONCE);
+      answers.push(...(await Promise.all(some.map((due) => endPulls(links, due)))));
+    }
+    // A retirement writes the row first. What it has removed before this look, the look may have made again.
+    const after = await agents.list();
+    if (after.kind !== 'done') return after;
+    const retired = new Set(after.value.filter((a) => !isLiving(a)).map((a) => a.lifecycle.uid));
+    let failed: LatePullsLook['failed'];
+    for (const [i, due] of all.entries()) {
+      const { member, name } = due;
+      const isRetired = retired.has(member.uid);
+      const o = isRetired ? await remove(links, due) : answers[i];
+      if (o !== undefined && o.kind !== 'done') failed = { ...o, member };
+      else if (isRetired || --due.looksLeft === 0) this.#due.delete(name);
+    }
+    const ended = answers.filter((o) => o.kind === 'done' && o.value !== undefined).length;
+    return done({ ended, failed });
+  }
+
+  #addDurables({ names: { streams } }: AdminLinks, agents: readonly Agent[]): void {
+    const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
+    // A row drops its revoked keys with the next credential: such a one may be anybody's.
+    const isAnybodys = !this.#keys.isSubsetOf(named);
+    for (const { lifecycle: member, row } of agents.filter(isLiving)) {
+      if (!isAnybodys && !row.keys.some((k) => this.#keys.has(k.key))) continue;
+      for (const [stream, name] of [
+        [streams.dlv, handOverDurable(member)],
+        [streams.dm, directDurable(member)],
+      ] as const)
+        this.#due.set(name, {
+          ...this.#due.get(name),
+          member,
+          stream,
+          name,
+          looksLeft: this.#looks,
+        });
+    }
+    this.#keys.clear();
+  }
 }
 
-/** Of each durable; `undefined`: none waited there. An election keeps what is confirmed, and cannot leave the durable missing. */
-async function endPulls(
-  links: AdminLinks,
-  member: Lifecycle,
-): Promise<Outcome<unknown, ApiRefusal>[]> {
+const remove = async (links: AdminLinks, { stream, name }: Due) =>
+  new JetStreamApi(await links.get('deprovisioner')).consumerDelete(stream, name);
+
+/** `undefined`: none waited there. */
+async function endPulls(links: AdminLinks, due: Due): Promise<Outcome<unknown, ApiRefusal>> {
+  const { member, stream, name } = due;
+  if (due.unmade !== undefined) {
+    const maker = new JetStreamApi(await links.get('provisioner'));
+    const made = await maker.durableCreate(stream, due.unmade);
+    if (made.kind === 'unknown' || (made.kind === 'refused' && made.reason !== 'conflict'))
+      return made;
+    due.unmade = undefined;
+  }
   const api = new JetStreamApi(await links.get('deprovisioner'));
-  const { dlv, dm } = links.names.streams;
-  const durables = [
-    { stream: dlv, name: handOverDurable(member), remove: endHandOverPulls },
-    { stream: dm, name: directDurable(member), remove: endDirectPulls },
-  ];
-  return Promise.all(
-    durables.map(async ({ stream, name, remove }) => {
-      const found = await withWaitingPulls(api, stream, name);
-      if (found.kind !== 'done' || found.value === undefined) return found;
-      if (!found.value.cluster?.replicas?.length) return remove(links, api, member);
-      const mover = new JetStreamApi(await links.get('durable-mover'));
-      const info = await mover.streamInfo(stream);
-      if (info.kind !== 'done') return info;
-      // The broker that is just back may still hold copies that were taken back (ADR 123).
-      const { leader, replicas = [] } = info.value.cluster ?? {};
-      const level = [leader, ...replicas.filter((p) => p.current && !p.lag).map((p) => p.name)];
-      const followers = heardOf(found.value).slice(1);
-      const successor = level.find((broker) => followers.includes(broker ?? ''));
-      if (successor === undefined) return unknown(`no other broker is fit to lead ${name}`);
-      return mover.consumerStepDown(stream, name, successor);
-    }),
-  );
+  const found = await withWaitingPulls(api, stream, name);
+  if (found.kind !== 'done' || found.value === undefined) return found;
+  if (found.value.cluster?.replicas?.length) return electAnew(links, found.value);
+  if (stream === links.names.streams.dlv) return endHandOverPulls(links, api, member);
+  const ended = await endDirectPulls(links, api, member, (config) => {
+    due.unmade = config;
+  });
+  if (ended.kind === 'done') due.unmade = undefined;
+  return ended;
+}
+
+/** That keeps what is confirmed, and cannot leave the durable missing. */
+async function electAnew(
+  links: AdminLinks,
+  durable: ConsumerInfo,
+): Promise<Outcome<unknown, ApiRefusal>> {
+  const api = new JetStreamApi(await links.get('durable-mover'));
+  const info = await api.streamInfo(durable.stream_name);
+  if (info.kind !== 'done') return info;
+  // The broker that is just back may still hold copies that were taken back (ADR 123).
+  const { leader, replicas = [] } = info.value.cluster ?? {};
+  const level = [leader, ...replicas.filter((p) => p.current && !p.lag).map((p) => p.name)];
+  const followers = heardOf(durable).slice(1);
+  const successor = level.find((broker) => followers.includes(broker ?? ''));
+  if (successor === undefined) return unknown(`no other broker is fit to lead ${durable.name}`);
+  return api.consumerStepDown(durable.stream_name, durable.name, successor);
 }

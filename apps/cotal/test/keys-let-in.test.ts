@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { PullsDue } from '../src/pulls-due.ts';
+import { KeysLetIn } from '../src/keys-let-in.ts';
 
-/** The keys that are due behind looks, each of which finds these keys revoked and these brokers away. */
-function dueAfter(...looks: (readonly [keys: string, away: string])[]): PullsDue {
-  const due = new PullsDue();
+/** Behind looks, each of which finds these keys revoked and these brokers away. */
+function after(...looks: (readonly [keys: string, away: string])[]): KeysLetIn {
+  const letIn = new KeysLetIn();
   for (const [keys, away] of looks) {
-    due.away([...away], [...keys]);
-    due.revoked([...keys]);
+    letIn.away([...away], [...keys]);
+    letIn.revoked([...keys]);
   }
-  return due;
+  return letIn;
 }
 
 // biome-ignore format: a table
@@ -22,21 +22,13 @@ test.each([
   ['one is back and another away', 'b', [['a', ''], ['a', ''], ['ab', '1'], ['ab', '2']]],
   ['one was away at the first look', 'ab', [['ab', '1'], ['ab', '']]],
 ] as const)('where %s, pulls are ended for “%s”', (_, keys, looks) => {
-  expect(dueAfter(...looks).keys).toEqual([...keys]);
+  expect(after(...looks).take()).toEqual([...keys]);
 });
 
-test('of keys that a broker had let in, a new one is left to its command', () => {
-  const due = dueAfter(['a', '']);
-  due.toldAgain(['a', 'b']);
-  expect(due.keys).toEqual(['a']);
-});
-
-test('each is due until it has worked twice', () => {
-  const due = new PullsDue();
-  due.toldAgain(['a', 'b']);
-  const after = ['b', '', ''].map((left) => {
-    due.ended(new Set(left));
-    return due.keys.join('');
-  });
-  expect(after).toEqual(['ab', 'b', '']);
+test('each is taken once, and a new one a look later', () => {
+  const letIn = after(['a', '']);
+  letIn.add(['a', 'b']);
+  expect([letIn.take(), letIn.take(), letIn.isAny]).toEqual([['a'], [], true]);
+  letIn.revoked(['a', 'b']);
+  expect([letIn.take(), letIn.isAny]).toEqual([['b'], false]);
 });
