@@ -94,7 +94,14 @@ test('ADR 74: no daemon starts beside a stream with one replica, which gets more
   await expect.poll(replicas, ELECTED).toBe(3);
 }, 240_000);
 
-test('ADR 88: a hidden read is also ended where the channel stream has one replica', async () => {
+const NO_STAND_IN = 'before 2.15.1 such a read is not ended';
+const takesNoStandIn = async (): Promise<boolean> =>
+  !atLeast((await cluster.links.get('provisioner')).serverVersion, '2.15.1');
+
+test('ADR 88: a hidden read is also ended where the channel stream has one replica', async ({
+  skip,
+}) => {
+  skip(await takesNoStandIn(), NO_STAND_IN);
   const { link, lifecycle } = await cluster.present('lone_hider');
   const provisioner = await cluster.links.get('provisioner');
   const api = new JetStreamApi(provisioner, PATIENT);
@@ -330,7 +337,10 @@ test('a copy that was taken back is given to no later pull by a follower that la
   await expect.poll(sentinels).toEqual([]);
 });
 
-test('ADR 88: a revocation ends reads of history that the cluster does not know, whichever broker holds them', async () => {
+test('ADR 88: a revocation ends reads of history that the cluster does not know, whichever broker holds them', async ({
+  skip,
+}) => {
+  skip(await takesNoStandIn(), NO_STAND_IN);
   const { link, lifecycle } = await cluster.present('hider');
   const pal = await cluster.present('hiders_pal', { channel: 'pals' });
   const poster = await cluster.present('hiders_poster');
