@@ -6,6 +6,7 @@ import { type Minted, newUserKey } from '@plane3/space';
 import { type AdminLinks, Agents, missedRevocations } from '@plane3/space/nats';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
+import { value } from './support/value.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -23,11 +24,6 @@ afterAll(async () => {
 });
 afterEach(() => void vi.restoreAllMocks());
 
-async function value<T>(asked: Promise<Outcome<T>>): Promise<T> {
-  const o = await asked;
-  if (o.kind !== 'done') throw new Error(JSON.stringify(o));
-  return o.value;
-}
 let count = 0;
 const add = () =>
   value(agents.add({ owner: 'local', actor: `a${++count}`, read: ['team'], write: [] }));

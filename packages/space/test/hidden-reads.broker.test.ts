@@ -11,7 +11,6 @@ import {
   handOverSubject,
   historyDurable,
   lifecycleKey,
-  type Outcome,
   roleDurable,
   unknown,
 } from '@plane3/protocol';
@@ -26,6 +25,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { noPostFilter } from '../src/grants/operator.ts';
 import { endHiddenReads } from '../src/nats/hidden-reads.ts';
 import { SpaceBroker } from './support/broker.ts';
+import { value } from './support/value.ts';
 
 let broker: SpaceBroker;
 let links: AdminLinks;
@@ -40,11 +40,6 @@ afterAll(async () => {
   await broker.stop();
 });
 
-async function value<T>(asked: Promise<Outcome<T>>): Promise<T> {
-  const o = await asked;
-  if (o.kind !== 'done') throw new Error(JSON.stringify(o));
-  return o.value;
-}
 let count = 0;
 const add = (read: string[], write: string[] = []) =>
   value(agents.add({ owner: 'local', actor: `a${++count}`, read, write }));

@@ -1,9 +1,10 @@
 // Pulls that a revoked key has left behind its revocation, on a single broker (ADR 154).
 import { JetStreamApi } from '@plane3/link';
-import { directDurable, handOverDurable, type Outcome, unknown } from '@plane3/protocol';
+import { directDurable, handOverDurable, unknown } from '@plane3/protocol';
 import { type AdminLinks, Agents, LatePulls } from '@plane3/space/nats';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
+import { value } from './support/value.ts';
 
 let broker: SpaceBroker;
 let links: AdminLinks;
@@ -20,12 +21,6 @@ afterAll(async () => {
   await links.close();
   await broker.stop();
 });
-
-async function value<T>(asked: Promise<Outcome<T>>): Promise<T> {
-  const o = await asked;
-  if (o.kind !== 'done') throw new Error(JSON.stringify(o));
-  return o.value;
-}
 
 let count = 0;
 /** An agent at both of whose durables a pull waits. */

@@ -1,7 +1,7 @@
 // A connection that has stopped reading is still heard when it is closed (ADR 131, 132).
 import type { Socket } from 'node:net';
 import { JetStreamApi } from '@plane3/link';
-import { done, historyDurable, lifecycleKey, type Outcome } from '@plane3/protocol';
+import { done, historyDurable, lifecycleKey } from '@plane3/protocol';
 import {
   Agents,
   endListedReads,
@@ -12,6 +12,7 @@ import {
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { BAR_S } from '../src/bars.ts';
 import { SpaceBroker } from './support/broker.ts';
+import { value } from './support/value.ts';
 
 /** Their answers are more than the kernel keeps for a socket. */
 const PINGS = 'PING\r\n'.repeat(3_000_000);
@@ -24,11 +25,6 @@ beforeAll(async () => {
 });
 afterAll(() => broker.stop());
 
-async function value<T>(asked: Promise<Outcome<T>>): Promise<T> {
-  const o = await asked;
-  if (o.kind !== 'done') throw new Error(JSON.stringify(o));
-  return o.value;
-}
 let count = 0;
 const add = (read: string[]) =>
   value(agents.add({ owner: 'local', actor: `a${++count}`, read, write: [] }));
