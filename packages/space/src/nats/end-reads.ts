@@ -16,6 +16,7 @@ import {
   type Outcome,
   roleDurable,
   roleDurableConfig,
+  type SpaceNames,
   unknown,
 } from '@plane3/protocol';
 import { takeBack } from './agent-durables.ts';
@@ -43,8 +44,11 @@ export async function endReads(
     }
   }
   for (const member of members)
-    for (const end of [endHandOverPulls, endDirectPulls]) {
-      const ended = await end(links, api, member);
+    for (const { stream, name } of pulledDurables(links.names, member)) {
+      const found = await withWaitingPulls(api, stream, name);
+      if (found.kind !== 'done') return found;
+      if (found.value === undefined) continue;
+      const ended = await endByRemoval(links, member, found.value);
       if (ended.kind !== 'done') return ended;
     }
   const hidden = await endHiddenReads(links);
@@ -104,37 +108,32 @@ export async function withWaitingPulls(api: JetStreamApi, stream: string, name: 
   return found.kind === 'done' && found.value.num_waiting === 0 ? done(undefined) : found;
 }
 
-/** The daemon, or the next credential, makes it again. */
-export async function endHandOverPulls(
-  links: AdminLinks,
-  api: JetStreamApi,
-  member: Lifecycle,
-): Promise<Outcome<unknown, ApiRefusal>> {
-  const [{ dlv }, name] = [links.names.streams, handOverDurable(member)];
-  const found = await withWaitingPulls(api, dlv, name);
-  if (found.kind !== 'done' || found.value === undefined) return found;
-  const purged = await takeBack(links, member, 'deprovisioner');
-  return purged.kind === 'done' ? api.consumerDelete(dlv, name) : purged;
-}
+/** Those at which only the member's keys may pull. */
+export const pulledDurables = ({ streams }: SpaceNames, member: Lifecycle) => [
+  { stream: streams.dlv, name: handOverDurable(member) },
+  { stream: streams.dm, name: directDurable(member) },
+];
 
 /**
- * Made again behind what was confirmed. Cut off in between, the next credential makes it from the lifecycle's begin.
- * `onRemoving` is told beforehand what it is to be.
+ * Ends the pulls at one of those. That for hand-overs the daemon, or the next credential, makes again. That for direct
+ * messages is made again behind what was confirmed, as `onRemoving` is told beforehand; cut off in between, the next
+ * credential makes it from the lifecycle's begin.
  */
-export async function endDirectPulls(
+export async function endByRemoval(
   links: AdminLinks,
-  api: JetStreamApi,
   member: Lifecycle,
+  { stream_name: stream, name, config, ack_floor: floor }: ConsumerInfo,
   onRemoving?: (again: NamedConsumerConfig) => void,
 ): Promise<Outcome<unknown, ApiRefusal>> {
-  const [{ dm }, name] = [links.names.streams, directDurable(member)];
-  const found = await withWaitingPulls(api, dm, name);
-  if (found.kind !== 'done' || found.value === undefined) return found;
-  const { config, ack_floor: floor } = found.value;
+  const api = new JetStreamApi(await links.get('deprovisioner'));
+  if (stream === links.names.streams.dlv) {
+    const purged = await takeBack(links, member, 'deprovisioner');
+    return purged.kind === 'done' ? api.consumerDelete(stream, name) : purged;
+  }
   const frontier = Math.max((config.opt_start_seq ?? 1) - 1, floor.stream_seq);
   const maker = new JetStreamApi(await links.get('provisioner'));
   const again = directDurableConfig(links.names, member, frontier) as NamedConsumerConfig;
   onRemoving?.(again);
-  const gone = await api.consumerDelete(dm, name);
-  return gone.kind === 'done' ? maker.durableCreate(dm, again) : gone;
+  const gone = await api.consumerDelete(stream, name);
+  return gone.kind === 'done' ? maker.durableCreate(stream, again) : gone;
 }

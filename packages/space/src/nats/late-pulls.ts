@@ -6,19 +6,11 @@ import {
   JetStreamApi,
   type NamedConsumerConfig,
 } from '@plane3/link';
-import {
-  directDurable,
-  done,
-  handOverDurable,
-  type Lifecycle,
-  type NotDone,
-  type Outcome,
-  unknown,
-} from '@plane3/protocol';
+import { done, type Lifecycle, type NotDone, type Outcome, unknown } from '@plane3/protocol';
 import { type Agent, isLiving } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { Agents } from './agents.ts';
-import { endDirectPulls, endHandOverPulls, withWaitingPulls } from './end-reads.ts';
+import { endByRemoval, pulledDurables, withWaitingPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 const DURABLES_AT_ONCE = 64;
@@ -90,16 +82,13 @@ export class LatePulls {
     return done({ ended, failed });
   }
 
-  #addDurables({ names: { streams } }: AdminLinks, agents: readonly Agent[]): void {
+  #addDurables({ names }: AdminLinks, agents: readonly Agent[]): void {
     const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
     // A row drops its revoked keys with the next credential: such a one may be anybody's.
     const isAnybodys = !this.#keys.isSubsetOf(named);
     for (const { lifecycle: member, row } of agents.filter(isLiving)) {
       if (!isAnybodys && !row.keys.some((k) => this.#keys.has(k.key))) continue;
-      for (const [stream, name] of [
-        [streams.dlv, handOverDurable(member)],
-        [streams.dm, directDurable(member)],
-      ] as const)
+      for (const { stream, name } of pulledDurables(names, member))
         this.#due.set(name, {
           ...this.#due.get(name),
           member,
@@ -129,8 +118,7 @@ async function endPulls(links: AdminLinks, due: Due): Promise<Outcome<unknown, A
   const found = await withWaitingPulls(api, stream, name);
   if (found.kind !== 'done' || found.value === undefined) return found;
   if (found.value.cluster?.replicas?.length) return electAnew(links, found.value);
-  if (stream === links.names.streams.dlv) return endHandOverPulls(links, api, member);
-  const ended = await endDirectPulls(links, api, member, (config) => {
+  const ended = await endByRemoval(links, member, found.value, (config) => {
     due.unmade = config;
   });
   if (ended.kind === 'done') due.unmade = undefined;
