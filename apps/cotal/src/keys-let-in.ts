@@ -1,38 +1,36 @@
-/** Which keys a broker may have let in behind their revocation, by what the manager's looks find (ADR 154). Pure. */
+/** When the manager ends the pulls of keys that a broker has let in behind their revocation (ADR 155). Pure. */
 export class KeysLetIn {
-  /** As of the look before: their commands are through, or cut off. */
   #revoked: ReadonlySet<string> = new Set();
-  /** Those that were revoked while every broker was heard. */
-  #heardByAll: ReadonlySet<string> = new Set();
-  #away: readonly string[] = [];
-  #letIn: ReadonlySet<string> = new Set();
-
-  get isAny(): boolean {
-    return this.#letIn.size > 0;
-  }
+  /** By key: how many brokers may have let it in at the last look. */
+  #brokers = new Map<string, number>();
 
   /** All keys that are revoked, behind each look. */
   revoked(keys: readonly string[]): void {
     this.#revoked = new Set(keys);
   }
 
-  /** The brokers that cannot be asked now, and all keys that are revoked now. */
-  away(brokers: readonly string[], revoked: readonly string[]): void {
-    if (this.#away.some((b) => !brokers.includes(b)))
-      this.add(revoked.filter((key) => !this.#heardByAll.has(key)));
-    // Not the newest: a broker is missed only after some seconds.
-    if (brokers.length === 0) this.#heardByAll = this.#revoked;
-    this.#away = brokers;
+  /** Of the noted keys. One that was revoked since the last look waits: its command may be at the same durables now. */
+  ripe(noted: readonly string[], revoked: readonly string[]): string[] {
+    return [...new Set(noted).difference(new Set(revoked).difference(this.#revoked))];
   }
 
-  add(keys: readonly string[]): void {
-    this.#letIn = this.#letIn.union(new Set(keys));
+  /**
+   * Answers those whose pulls are to be ended now: at first, and whenever one more broker refuses them.
+   * @param brokers for each ripe key, how many may let it in
+   */
+  take(brokers: ReadonlyMap<string, number>): string[] {
+    const due = [...brokers].filter(([key, n]) => n < (this.#brokers.get(key) ?? Infinity));
+    this.#brokers = new Map(brokers);
+    return due.map(([key]) => key);
   }
 
-  /** Each once. A new one waits for the next look: its command may be at the same durables now. */
-  take(): string[] {
-    const taken = [...this.#letIn.intersection(this.#revoked)];
-    this.#letIn = this.#letIn.difference(this.#revoked);
-    return taken;
+  /** No broker let them in at the last look: once their pulls are ended, no new one can come. */
+  get refusedByAll(): string[] {
+    return [...this.#brokers].filter(([, n]) => n === 0).map(([key]) => key);
+  }
+
+  /** What comes of them from now on is a new case. */
+  forget(keys: readonly string[]): void {
+    for (const key of keys) this.#brokers.delete(key);
   }
 }

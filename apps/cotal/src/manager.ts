@@ -3,9 +3,9 @@ import { createFileLogger } from '@plane3/deliveryd';
 import { pause, racing } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
 import { keepMoving } from './kept-moving.ts';
-import { keepRevoked } from './kept-revoked.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
+import { keepRevoked } from './revocation-keeper.ts';
 
 /**
  * The process that renews the space's standing credentials: signs each again, for the same key,

@@ -2,10 +2,16 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { JetStreamApi, Link } from '@plane3/link';
-import { directDurable, historyDurable, type Plane3Error, spaceNames } from '@plane3/protocol';
+import {
+  directDurable,
+  historyDurable,
+  type Lifecycle,
+  type Plane3Error,
+  spaceNames,
+} from '@plane3/protocol';
 import { serverConfig, spacePaths, TrustStore } from '@plane3/space';
 import { type NatsProc, startNats } from '@plane3/testkit';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Mesh } from './cli.ts';
 
 const mesh = new Mesh();
@@ -72,40 +78,69 @@ test('without one the doctor finds that, and `up` mends it', async () => {
   await mesh.ok('down');
 });
 
-test('a read of history that such a key has begun ends with it, and its pull for another', async () => {
+const { prefix, streams } = spaceNames('main');
+
+/** Narrows the rights of a new agent, and has the broker forget that while no manager runs. Answers a link by the old key. */
+async function letInAgain(actor: string) {
   await mesh.ok('up');
-  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', 'bob', '--read', 'secret,team');
+  const { uid } = await mesh.ok<{ uid: string }>('agent', 'add', actor, '--read', 'secret,team');
   await mesh.ok('agent', 'add', 'pal', '--read', 'team');
-  const old = credentialOf('bob');
-  await mesh.ok('agent', 'set', 'bob', '--read', 'team');
+  const old = credentialOf(actor);
+  await mesh.ok('agent', 'set', actor, '--read', 'team');
   await mesh.ok('down');
   await backWithout(ofBroker.resolverFolder);
-  const { prefix, streams } = spaceNames('main');
-  const name = historyDurable({ owner: 'local', actor: 'bob', uid });
+  return { lifecycle: { owner: 'local', actor, uid }, before: await dial(old) };
+}
+
+/** Leaves a pull in the inbox of another agent, and answers how to count those that wait. */
+async function pullForPal(before: Link, lifecycle: Lifecycle): Promise<() => Promise<unknown>> {
+  const pal = await dial(credentialOf('pal'));
+  onTestFinished(() => pal.close());
+  const reply = `${pal.inboxPrefix}.stolen`;
+  await pal.subscribe(reply, () => {});
+  const direct = directDurable(lifecycle);
+  before.publish(`$JS.API.CONSUMER.MSG.NEXT.${streams.dm}.${direct}`, Buffer.from('9'), { reply });
+  const waiting = async () => {
+    const link = await dial(credentialOf(lifecycle.actor));
+    const info = await new JetStreamApi(link).consumerInfo(streams.dm, direct);
+    await link.close();
+    return info.kind === 'done' && info.value.num_waiting;
+  };
+  await expect.poll(waiting).toBe(1);
+  await before.close();
+  return waiting;
+}
+
+test('a read of history that such a key has begun ends with it, and its pull for another', async () => {
+  const { lifecycle, before } = await letInAgain('bob');
+  const name = historyDurable(lifecycle);
   const filter = `${prefix}.chat.*.*.secret`;
   const config = { name, durable_name: name, filter_subject: filter, ack_policy: 'none' };
-  const before = await dial(old);
   const made = await new JetStreamApi(before).call(
     `CONSUMER.CREATE.${streams.chat}.${name}.${filter}`,
     { stream_name: streams.chat, config },
   );
   expect(made).toMatchObject({ kind: 'done' });
-  const pal = await dial(credentialOf('pal'));
-  const reply = `${pal.inboxPrefix}.stolen`;
-  await pal.subscribe(reply, () => {});
-  const direct = directDurable({ owner: 'local', actor: 'bob', uid });
-  before.publish(`$JS.API.CONSUMER.MSG.NEXT.${streams.dm}.${direct}`, Buffer.from('9'), { reply });
-  const pullsBy = (link: Link) => new JetStreamApi(link).consumerInfo(streams.dm, direct);
-  await expect.poll(() => pullsBy(before)).toMatchObject({ value: { num_waiting: 1 } });
-  await before.close();
+  const waiting = await pullForPal(before, lifecycle);
   await mesh.ok('up');
   const now = await dial(credentialOf('bob'));
   const found = await new JetStreamApi(now).consumerInfo(streams.chat, name);
-  const pulls = await pullsBy(now);
-  await Promise.all([now.close(), pal.close()]);
+  const pulls = await waiting();
+  await now.close();
   await mesh.ok('down');
-  expect(found).toMatchObject({ reason: 'not-found' });
-  expect(pulls).toMatchObject({ value: { num_waiting: 0 } });
+  expect([found, pulls]).toMatchObject([{ reason: 'not-found' }, 0]);
+});
+
+test('that pull ends too where another command has told the broker first (ADR 155)', async () => {
+  const { lifecycle, before } = await letInAgain('carl');
+  const waiting = await pullForPal(before, lifecycle);
+  await mesh.ok('agent', 'add', 'third', '--read', 'team');
+  await mesh.run('agent', 'retire', 'third'); // no daemon confirms it
+  expect([await eveDials(), await waiting()]).toEqual(['credential-refused', 1]);
+  await mesh.ok('up');
+  const pulls = await waiting();
+  await mesh.ok('down');
+  expect(pulls).toBe(0);
 });
 
 test('a root that lacks a revocation learns it, and so pushes no token without it', async () => {
@@ -114,7 +149,7 @@ test('a root that lacks a revocation learns it, and so pushes no token without i
   rmSync(paths.revokedFolder, { recursive: true });
   await mesh.ok('up');
   await mesh.ok('down');
-  expect([all.length, known()]).toEqual([2, all]);
+  expect([all.length, known()]).toEqual([4, all]);
 });
 
 test('and renews no key that another root has revoked', async () => {

@@ -5,18 +5,26 @@ import { type Trust, TrustStore } from '@plane3/space';
 import * as nats from '@plane3/space/nats';
 import { afterEach, expect, test, vi } from 'vitest';
 import * as context from '../src/context.ts';
-import { keepRevoked } from '../src/kept-revoked.ts';
 import * as otherRoot from '../src/other-root.ts';
 import { ReadsDue } from '../src/reads-due.ts';
+import { keepRevoked } from '../src/revocation-keeper.ts';
 
 afterEach(() => void vi.restoreAllMocks());
+
+/** Of a root that has revoked one key. */
+function trustWith(noted: Set<string>): Trust {
+  const letIn = {
+    list: () => [...noted],
+    remove: (keys: string[]) => keys.every((key) => noted.delete(key)),
+  };
+  return { revocations: () => ({ U: 1 }), letIn } as unknown as Trust;
+}
 
 test.each([
   ['its own broker', undefined, 1],
   ['no broker of a copy of its root', new Plane3Error('failed-precondition'), 0],
 ])('the manager compares revocations with %s', async (_, refusal, looks) => {
-  const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
-  vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
+  vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trustWith(new Set()));
   vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(refusal);
   const look = vi.spyOn(context, 'withAdmin').mockResolvedValue(undefined);
   const mesh = { root: '/mesh', space: 'main', record: { broker: 'own' } } as context.MeshContext;
@@ -24,15 +32,27 @@ test.each([
   expect(look).toHaveBeenCalledTimes(looks);
 });
 
-/** So many looks of the manager at a broker that lets a revoked key in, and answers pushes so. */
-async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], missed = ['U']) {
+/**
+ * So many looks of the manager at a broker that lets a revoked key in, and answers pushes so.
+ * `lettingIn`: the key is noted, and so many brokers let it in at each question; then none.
+ */
+async function looksAt(
+  broker: string,
+  looks: number,
+  pushes: Outcome<void>[],
+  missed = ['U'],
+  lettingIn: number[] = [],
+) {
   const stop = new AbortController();
-  const trust = { revocations: () => ({ U: 1 }) } as unknown as Trust;
+  const noted = new Set(lettingIn.length > 0 ? ['U'] : []);
+  const trust = trustWith(noted);
   const links = {
     trust,
     names: spaceNames('main'),
     get: async () => ({}),
     push: async () => pushes.shift(),
+    brokersLettingIn: async (keys: string[]) =>
+      new Map(keys.map((k) => [k, lettingIn.shift() ?? 0])),
   } as unknown as nats.AdminLinks;
   vi.spyOn(TrustStore.prototype, 'open').mockReturnValue(trust);
   vi.spyOn(otherRoot, 'otherRootRefusal').mockResolvedValue(undefined);
@@ -50,7 +70,7 @@ async function looksAt(broker: string, looks: number, pushes: Outcome<void>[], m
   const tell = ({ event }: { event: string }) => events.push(event);
   const mesh = { root: '/mesh', space: 'main', record: { broker } } as context.MeshContext;
   await keepRevoked(mesh, { warn: tell, error: tell } as unknown as Logger, stop.signal);
-  return { events, asks, endReads, pulled: endPulls.mock.calls.flat(2) };
+  return { events, asks, endReads, noted, pulled: endPulls.mock.calls.flat(2) };
 }
 
 const TIMEOUT = unknown('timeout');
@@ -91,15 +111,35 @@ test('the manager replaces a token whose bars have had their time, and no other 
   expect([events, pushes.length]).toEqual([[], 1]);
 });
 
-test.each([
-  ['was heard all along', [done([]), done([])], []],
-  ['stays away', Array(6).fill(done(['n1'])), []],
-  ['was away', [done(['n1']), done(['n1'])], ['U']],
-  ['may have been away', [TIMEOUT], ['U']],
-])('the pulls of revoked keys where a broker %s', async (_, said, keys) => {
-  const unheard = vi.spyOn(nats, 'unheardBrokers');
-  for (const answer of said) unheard.mockResolvedValueOnce(answer);
-  expect((await looksAt('external', 6, [], [])).pulled).toEqual(keys);
+test.each(
+  ['own', 'external'].flatMap(
+    (broker) =>
+      [
+        [broker, 'all refuse it', [0], 1, 0],
+        [broker, 'one stays away', Array(8).fill(1), 1, 1],
+        [broker, 'one is back', [1, 1, 1], 2, 0],
+        [broker, 'of two that were away one is back', [2, 2, ...Array(6).fill(1)], 2, 1],
+      ] as const,
+  ),
+)(
+  'the pulls of a noted key beside an %s broker, where %s (ADR 155)',
+  async (broker, _, lettingIn, ends, left) => {
+    const { pulled, noted } = await looksAt(broker, 8, [], [], [...lettingIn]);
+    expect([pulled.length, noted.size]).toEqual([ends, left]);
+  },
+);
+
+test('a key stays noted while its pulls cannot be ended', async () => {
+  vi.spyOn(nats.LatePulls.prototype, 'look').mockResolvedValue(TIMEOUT);
+  expect((await looksAt('own', 8, [], [], [0])).noted.size).toBe(1);
+});
+
+test('the pulls of a noted key end again where a broker has to be told of it again', async () => {
+  const ok = done(undefined);
+  expect((await looksAt('external', 8, [ok, ok, ok], ['U'], Array(8).fill(1))).pulled).toEqual([
+    'U',
+    'U',
+  ]);
 });
 
 test.each(['own', 'external'])(
@@ -107,7 +147,7 @@ test.each(['own', 'external'])(
   async (broker) => {
     const looks = vi.spyOn(nats.LatePulls.prototype, 'look');
     looks.mockResolvedValueOnce(TIMEOUT).mockResolvedValueOnce(TIMEOUT);
-    const { pulled, events } = await looksAt(broker, 8, [done(undefined)]);
+    const { pulled, events } = await looksAt(broker, 8, [done(undefined)], ['U'], [0]);
     expect([pulled, looks.mock.calls.length]).toEqual([['U'], 3]);
     expect(events).toEqual(['manager.revoked-again', 'manager.pull-stays']);
   },

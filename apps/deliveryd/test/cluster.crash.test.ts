@@ -30,6 +30,7 @@ import {
 import { NatsDurables, NatsHandOver } from '@plane3/reader/nats';
 import { streamSpec, streamSpecs } from '@plane3/space';
 import {
+  AdminLinks,
   Agents,
   copyOut,
   endSilentWalks,
@@ -434,6 +435,37 @@ test('ADR 154: late pulls end by an election, at the durables of that agent alon
   await expect.poll(waiting, ELECTED).toEqual([0, 0, 1, 1]);
   expect((await infos()).map((c) => c.created)).toEqual(made);
 });
+
+test('ADR 155: a key stays noted where a broker has missed its revocation, and only there', async () => {
+  const hub = cluster.node('hub');
+  // Four, and none of these connections goes to the hub.
+  const servers = [...cluster.stores, cluster.node('n0')].map((node) => node.url);
+  const { trust } = cluster;
+  const links = new AdminLinks({
+    trust,
+    names,
+    servers,
+    transport: { kind: 'plain' },
+    replicas: 3,
+  });
+  onTestFinished(() => links.close());
+  const [heard, missed] = [await cluster.present('heard'), await cluster.present('missed')];
+  const revoke = async ({ lifecycle }: ForeignAgent) => {
+    const keys = await answered(() => new Agents(links).revoke(lifecycle), PATIENT);
+    return { keys, noted: keys.filter((key) => trust.letIn.list().includes(key)) };
+  };
+  // On a slow machine a broker may answer too late for one try.
+  await eventually(async () => (await revoke(heard)).noted.length === 0, PATIENT);
+
+  hub.pause(); // it has no replica, so no stream misses it
+  onTestFinished(() => hub.resume());
+  const { keys, noted } = await revoke(missed);
+  expect([keys.length, noted]).toEqual([1, keys]);
+  const lettingIn = async () => [...(await links.brokersLettingIn(keys)).values()];
+  await expect.poll(lettingIn, ELECTED).toEqual([1]);
+  hub.resume();
+  await expect.poll(lettingIn, ELECTED).toEqual([0]);
+}, 240_000);
 
 test('ADR 129: each broker says how far it has the streams of both accounts', async () => {
   const holders = async (stream: string) =>

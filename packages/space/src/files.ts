@@ -22,7 +22,7 @@ import { dirname, sep } from 'node:path';
  * Files that hold secrets or that another process may read at any moment. A reader sees the old
  * bytes or the new ones, never a part; names reach the disk after their bytes, and before a write returns.
  */
-const SECRET_FILE_MODE = 0o600;
+export const SECRET_FILE_MODE = 0o600;
 const SECRET_FOLDER_MODE = 0o700;
 /** Below a root: what belongs to its meshes. */
 export const COTAL_FOLDER = '.cotal';

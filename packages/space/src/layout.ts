@@ -38,6 +38,8 @@ export interface SpacePaths {
   readonly trustFile: string;
   /** One file per revoked user key. */
   readonly revokedFolder: string;
+  /** One file per revoked key that may have left a pull. */
+  readonly letInFolder: string;
   /** 0700: the credential files. */
   readonly credentialsFolder: string;
   readonly agentsFolder: string;
@@ -83,6 +85,7 @@ export function spacePaths(root: string, space: string): SpacePaths {
     authFolder: join(cotal, 'auth'),
     trustFile: join(cotal, 'auth', `trust.${key}.json`),
     revokedFolder: join(cotal, 'auth', `revoked.${key}`),
+    letInFolder: join(cotal, 'auth', `let-in.${key}`),
     credentialsFolder: credentials,
     agentsFolder: agents,
     deliveryPid: join(cotal, `delivery.${key}.pid`),

@@ -95,12 +95,17 @@ export class RevokedKeys {
 
   /** Of all accounts, by the names of their files: an unreadable one stands in nobody's way. */
   keys(): string[] {
-    try {
-      return readdirSync(this.#folder).filter((name) => USER_KEY.test(name));
-    } catch (e) {
-      if (isErrno(e, 'ENOENT')) return [];
-      throw e;
-    }
+    return userKeysIn(this.#folder);
+  }
+}
+
+/** The names in that folder that are keys of users. */
+export function userKeysIn(folder: string): string[] {
+  try {
+    return readdirSync(folder).filter((name) => USER_KEY.test(name));
+  } catch (e) {
+    if (isErrno(e, 'ENOENT')) return [];
+    throw e;
   }
 }
 

@@ -7,6 +7,7 @@ import { newPrivateHead, spaceImports, systemExports, vaultImports } from './api
 import { type ReadChange, withBars } from './bars.ts';
 import { readFileIfPresent, writeSecretFile } from './files.ts';
 import type { SpacePaths } from './layout.ts';
+import { LetInKeys } from './let-in-keys.ts';
 import { circleExports, circleImports } from './own-services.ts';
 import { claimsOf, mappingsIn, outranking, PRELOADED_TAG, revocationsIn } from './revocations.ts';
 import { RevokedKeys } from './revoked-keys.ts';
@@ -21,6 +22,7 @@ export const ACCOUNTS: readonly Account[] = ['space', 'vault', 'system'];
 export class Trust {
   readonly space: string;
   readonly operatorJwt: string;
+  readonly letIn: LetInKeys;
   readonly #paths: SpacePaths;
   readonly #file: TrustFile;
   readonly #revoked: RevokedKeys;
@@ -29,6 +31,7 @@ export class Trust {
   constructor(paths: SpacePaths, file: TrustFile) {
     this.space = file.space;
     this.operatorJwt = file.operator.jwt;
+    this.letIn = new LetInKeys(paths.letInFolder);
     this.#paths = paths;
     this.#file = file;
     this.#revoked = new RevokedKeys(paths.revokedFolder);

@@ -111,3 +111,25 @@ test('none stays of an agent that is retired in between', async () => {
   await value(due(eve.keys).look(links));
   expect(await eve.waiting()).toEqual(['missing', 'missing']);
 });
+
+test('a revoked key is noted from before the push until its command has ended its pulls (ADR 155)', async () => {
+  const [eve, other] = [await pulling(), await pulling()];
+  const { letIn } = links.trust;
+  vi.spyOn(JetStreamApi.prototype, 'consumerDelete').mockResolvedValue(unknown('timeout'));
+  expect(await agents.revoke(eve.lifecycle)).toMatchObject({ kind: 'unknown' });
+  vi.restoreAllMocks();
+  await value(agents.revoke(other.lifecycle));
+  expect(letIn.list()).toEqual(eve.keys);
+  await value(agents.revoke(eve.lifecycle));
+  expect(letIn.list()).toEqual([]);
+});
+
+test('so is one of a command that was killed before its push, by whoever tells the broker', async () => {
+  const [eve, other] = [await pulling(), await pulling()];
+  const [key = ''] = eve.keys;
+  links.trust.revoke('space', key, Date.now() + 3_600_000);
+  expect(await links.brokersLettingIn([key])).toEqual(new Map([[key, 1]]));
+  await value(agents.revoke(other.lifecycle));
+  expect(links.trust.letIn.list()).toEqual([key]);
+  expect(await links.brokersLettingIn([key])).toEqual(new Map([[key, 0]]));
+});

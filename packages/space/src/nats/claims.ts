@@ -105,6 +105,7 @@ async function pushOver(
   // Repeated while other revocations were recorded meanwhile: of two pushes without a turn the last names them all.
   for (let round = 0; round < PUSH_ROUNDS_MAX; round++) {
     const token = await trust.accountJwt(account, undefined, held.value, changes);
+    if (account === 'space') trust.letIn.add(missedBy(held.value, revocationsIn(token)));
     const takenAt = await tell(systemLink, token, quorum);
     if (takenAt.kind !== 'done') return takenAt;
     if (missedBy(token, trust.revocations(account)).length > 0) continue;
@@ -133,7 +134,8 @@ async function heldToken(
  * The revoked keys of agents that the broker would let in. One that has lost its resolver's folder goes by the token
  * in its configuration; {@link pushAccount} mends that. No answer comes from one whose resolver takes no token.
  *
- * @param o.learns records those that only the broker knows of. Whoever may push has to: on a cluster the next answer
+ * @param o.learns notes them in `trust.letIn`, and records those that only the broker knows of.
+ * Whoever may push has to: on a cluster the next answer
  * can be that of a broker which has forgotten them, and the push would take them from all others.
  */
 export async function missedRevocations(
@@ -144,8 +146,26 @@ export async function missedRevocations(
   const known = trust.revocations('space');
   const held = await ask(systemLink, lookupSubject(trust), '');
   if (held.kind !== 'done') return held;
-  if (o.learns) trust.learn(held.value);
-  return done(missedBy(held.value, known));
+  const missed = missedBy(held.value, known);
+  if (o.learns) {
+    trust.letIn.add(missed);
+    trust.learn(held.value);
+  }
+  return done(missed);
+}
+
+/** For each of the revoked keys: how many of so many brokers do not show that they refuse it (ADR 155). */
+export async function brokersLettingIn(
+  systemLink: Link,
+  trust: Trust,
+  keys: readonly string[],
+  brokers: number,
+): Promise<Map<string, number>> {
+  if (keys.length === 0) return new Map();
+  const known = trust.revocations('space'); // one that it lacks has expired
+  const tokens = await tokensOf(systemLink, lookupSubject(trust), brokers);
+  const missed = tokens.kind === 'done' ? tokens.value.map((t) => new Set(missedBy(t, known))) : [];
+  return new Map(keys.map((key) => [key, brokers - missed.filter((m) => !m.has(key)).length]));
 }
 
 function missedBy(token: string, known: Readonly<Record<string, number>>): string[] {
@@ -188,18 +208,29 @@ const ask = (systemLink: Link, subject: string, body: string) =>
   );
 
 /** Of the tokens of a majority, or of those who answer. A broker that is just back has an old one, without the latest bars. */
-const newestOf = (systemLink: Link, subject: string, quorum: number) =>
-  asking(systemLink, subject, async (): Promise<Outcome<string, PushRefusal>> => {
+async function newestOf(
+  systemLink: Link,
+  subject: string,
+  quorum: number,
+): Promise<Outcome<string, PushRefusal>> {
+  const tokens = await tokensOf(systemLink, subject, quorum);
+  if (tokens.kind !== 'done') return tokens;
+  const dateOf = (token: string): number => claimsOf(token)?.iat ?? 0;
+  const [newest] = tokens.value.sort((a, b) => dateOf(b) - dateOf(a));
+  return newest === undefined ? unknown('timeout') : done(newest);
+}
+
+/** Of the first so many brokers, or of those who answer. */
+const tokensOf = (systemLink: Link, subject: string, brokers: number) =>
+  asking(systemLink, subject, async () => {
     const tokens: string[] = [];
     const answers = await systemLink.nc.requestMany(subject, '', {
       maxWait: PUSH_TIMEOUT_MS,
       strategy: 'stall',
       stall: NEXT_ANSWER_WITHIN_MS,
     });
-    for await (const answer of answers) if (tokens.push(answer.string()) === quorum) break;
-    const dateOf = (token: string): number => claimsOf(token)?.iat ?? 0;
-    const [newest] = tokens.sort((a, b) => dateOf(b) - dateOf(a));
-    return newest === undefined ? unknown('timeout') : done(newest);
+    for await (const answer of answers) if (tokens.push(answer.string()) === brokers) break;
+    return done(tokens);
   });
 
 /** Each broker that hears it answers for itself. Gives the time of one of them in ms; 0 where that tells none. */

@@ -41,7 +41,11 @@ export async function cutOff(
   const told = await links.push('space', trust, changes);
   if (told.kind !== 'done') return told;
   const members = agents.map((a) => a.lifecycle);
+  // First: a key that a broker still lets in can pull again. It stays noted then, for the manager (ADR 155).
+  const own = keys.map((k) => k.key);
+  const lettingIn = (await links.brokers()) === 1 ? undefined : await links.brokersLettingIn(own);
   const reads = await insisting(() => endReads(links, members));
+  if (reads.kind === 'done') trust.letIn.remove(own.filter((key) => !lettingIn?.get(key)));
   const isSpared = sparesOthers && agents.some((a) => a.row.role !== undefined);
   const all = isSpared ? await insisting(listAll) : done([]);
   if (all.kind !== 'done') return all;

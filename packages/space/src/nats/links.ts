@@ -5,7 +5,7 @@ import { PROFILES, type ProfileArguments, type ProfileName } from '../grants.ts'
 import { mint } from '../mint.ts';
 import type { StreamSpec } from '../streams.ts';
 import type { Account, Trust } from '../trust.ts';
-import { type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
+import { brokersLettingIn, type PushRefusal, type PushTurn, pushAccount } from './claims.ts';
 
 /** Profiles that need nothing but a lifecycle. */
 export type PlainProfile = {
@@ -85,6 +85,22 @@ export class AdminLinks {
       replicas,
       changes,
     });
+  }
+
+  /** How many are known: those in `servers`, and no fewer than a stream has replicas. */
+  async brokers(): Promise<number> {
+    const { servers, replicas = 1 } = this.#options;
+    return (await this.get('claims-pusher')).isClustered ? Math.max(servers.length, replicas) : 1;
+  }
+
+  /** For each of these revoked keys: how many of the {@link brokers} may still let it in. */
+  async brokersLettingIn(keys: readonly string[]): Promise<Map<string, number>> {
+    return brokersLettingIn(
+      await this.get('claims-pusher'),
+      this.trust,
+      keys,
+      await this.brokers(),
+    );
   }
 
   async close(): Promise<void> {
