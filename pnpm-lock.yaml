@@ -301,8 +301,8 @@ importers:
   apps/deliveryd:
     dependencies:
       '@hono/node-server':
-        specifier: 2.2.0
-        version: 2.2.0(hono@5.0.10)
+        specifier: 2.2.1
+        version: 2.2.1(hono@5.0.10)
       '@plane3/broker':
         specifier: workspace:*
         version: link:../../packages/broker
@@ -983,8 +983,8 @@ packages:
   '@gerrit0/mini-shiki@3.23.0':
     resolution: {integrity: sha512-bEMORlG0cqdjVyCEuU0cDQbORWX+kYCeo0kV1lbxF5bt4r7SID2l9bqsxJEM0zndaxpOUT7riCyIVEuqq/Ynxg==}
 
-  '@hono/node-server@2.2.0':
-    resolution: {integrity: sha512-eRiJ2DMgLE5RPSUmU/MApJpXf5TqK3RnGdqXldPExzX/90FdXN4o92r4TDSXowMSEJ6HSNJB6XfBiuiGsqdP4g==}
+  '@hono/node-server@2.2.1':
+    resolution: {integrity: sha512-+QkkvjjC2x+i3WZ6dVjnb39ahAq4ouV4wzd+SDvjqpI4myAyegObZr/WOIjKdNsJHFcYhBZ3vE29DrlsABDF8Q==}
     engines: {node: '>=22.12.0'}
     peerDependencies:
       hono: ^4 || ^5.0.0-0
@@ -3130,7 +3130,7 @@ snapshots:
       '@shikijs/types': 3.23.0
       '@shikijs/vscode-textmate': 10.1.0
 
-  '@hono/node-server@2.2.0(hono@5.0.10)':
+  '@hono/node-server@2.2.1(hono@5.0.10)':
     dependencies:
       hono: 5.0.10
 
