@@ -135,6 +135,7 @@ export function failureOf(look: Outcome<LatePullsLook>): string | undefined {
   const failed = look.kind === 'done' ? look.value.failed : look;
   if (failed === undefined || (look.kind === 'refused' && look.reason === 'not-found'))
     return undefined;
-  const agent = (look.kind === 'done' && look.value.failed?.member.actor) || 'NAME';
-  return `a pull that a revoked key has left may go on (${causeOf(failed)}); to end it: cotal agent set ${agent}`;
+  const member = look.kind === 'done' ? look.value.failed?.member : undefined;
+  const where = member === undefined ? '' : ` at a durable of ${member.actor}`;
+  return `a pull that a revoked key has left may go on${where} (${causeOf(failed)}); the manager tries until it is ended`;
 }

@@ -1,11 +1,14 @@
 import { removePidRecord } from '@plane3/broker';
 import { createFileLogger } from '@plane3/deliveryd';
-import { pause, racing } from '@plane3/link';
+import { pause, racing, within } from '@plane3/link';
 import { type Context, openMeshContext } from './context.ts';
 import { keepMoving } from './kept-moving.ts';
 import { claimRecord } from './mesh-lock.ts';
 import { Renewal } from './renewal.ts';
 import { keepRevoked } from './revocation-keeper.ts';
+
+/** At a stop, for a durable that has just been removed to be made again. `down` kills after twice that. */
+const LAST_LOOK_MS = 1_500;
 
 /**
  * The process that renews the space's standing credentials: signs each again, for the same key,
@@ -19,7 +22,7 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
   log.info({ event: 'manager.started', component: 'manager' }, 'renews the standing credentials');
   const mesh = openMeshContext(ctx);
   const renewal = new Renewal(mesh, log);
-  void keepRevoked(mesh, log, stop);
+  const keeping = keepRevoked(mesh, log, stop);
   if (mesh.record.replicas > 1) void keepMoving(mesh, log, stop);
   const stopped = new Promise<number>((ok) => {
     stop.addEventListener('abort', () => ok(0), { once: true });
@@ -30,6 +33,7 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
       const waitMs = await orStopped(renewal.pass());
       await pause(waitMs, stop);
     }
+    await within(LAST_LOOK_MS, keeping);
     log.info({ event: 'manager.exit', component: 'manager', exit: 0 }, 'stopped by a signal');
   } finally {
     await renewal.close();

@@ -27,7 +27,7 @@ export async function keepRevoked(
   log: Logger,
   stop: AbortSignal,
 ): Promise<void> {
-  const keeper = new RevocationKeeper(mesh, log);
+  const keeper = new RevocationKeeper(mesh, log, stop);
   let told: string | undefined;
   for (; !stop.aborted; await pause(REVOCATIONS_LOOK_MS, stop))
     try {
@@ -48,6 +48,7 @@ export async function keepRevoked(
 class RevocationKeeper {
   readonly #mesh: MeshContext;
   readonly #log: Logger;
+  readonly #stop: AbortSignal;
   readonly #isOwn: boolean;
   readonly #reads = new ReadsDue();
   readonly #letIn = new KeysLetIn();
@@ -57,7 +58,8 @@ class RevocationKeeper {
   /** The last look has proved that the broker refuses all. */
   #isTold = false;
 
-  constructor(mesh: MeshContext, log: Logger) {
+  constructor(mesh: MeshContext, log: Logger, stop: AbortSignal) {
+    this.#stop = stop;
     this.#mesh = mesh;
     this.#log = log;
     this.#isOwn = mesh.record.broker === 'own';
@@ -138,7 +140,7 @@ class RevocationKeeper {
   }
 
   async #endPulls(links: AdminLinks): Promise<void> {
-    const looked = await this.#pulls.look(links);
+    const looked = await this.#pulls.look(links, this.#stop);
     const durables = looked.kind === 'done' ? looked.value.ended : 0;
     const component = 'manager';
     if (durables > 0)

@@ -17,7 +17,7 @@ function trustWith(noted: Set<string>): Trust {
     list: () => [...noted],
     remove: (keys: string[]) => keys.every((key) => noted.delete(key)),
   };
-  return { revocations: () => ({ U: 1 }), letIn } as unknown as Trust;
+  return { revocations: () => ({ U: 1 }), uidOfRevoked: () => 'uid', letIn } as unknown as Trust;
 }
 
 test.each([

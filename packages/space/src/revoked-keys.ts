@@ -14,6 +14,8 @@ const revocationSchema = z.object({
   account: z.enum(['space', 'vault', 'system']),
   /** Seconds since the epoch: until then the key is refused, afterwards its token by its own expiry. */
   expiresAtS: z.number().int(),
+  /** Of the lifecycle that had the key, where that is known: its row drops a revoked one. */
+  uid: z.string().optional(),
 });
 type Revocation = z.infer<typeof revocationSchema>;
 
@@ -37,21 +39,27 @@ export class RevokedKeys {
     this.#folder = folder;
   }
 
-  add(account: Revocation['account'], userKey: string, expiresAtMs: number): void {
+  add(account: Revocation['account'], userKey: string, expiresAtMs: number, uid?: string): void {
     if (!USER_KEY.test(userKey))
       throw new Plane3Error('defect', { detail: 'not a user key', context: { userKey } });
-    const entry: Revocation = { account, expiresAtS: Math.ceil(expiresAtMs / 1000) };
-    if (entry.expiresAtS < this.expiredBeforeS()) return; // the broker's token still has it
+    const expiresAtS = Math.ceil(expiresAtMs / 1000);
+    if (expiresAtS < this.expiredBeforeS()) return; // the broker's token still has it
     const path = join(this.#folder, userKey);
+    const known = readRevocation(path);
     // Whoever read the key's end before a renewal must not shorten it.
-    if ((readRevocation(path)?.expiresAtS ?? 0) > entry.expiresAtS) return;
+    if ((known?.expiresAtS ?? 0) > expiresAtS) return;
+    const entry: Revocation = { account, expiresAtS, uid: uid ?? known?.uid };
     writeSecretFile(path, JSON.stringify(entry));
+  }
+
+  uidOf(userKey: string): string | undefined {
+    return readRevocation(join(this.#folder, userKey))?.uid;
   }
 
   /** What another root has in a file of that name. */
   adopt(name: string, record: Uint8Array): void {
-    const { account, expiresAtS } = recorded(record);
-    if (this.lacks(name, record)) this.add(account, name, expiresAtS * 1000);
+    const { account, expiresAtS, uid } = recorded(record);
+    if (this.lacks(name, record)) this.add(account, name, expiresAtS * 1000, uid);
   }
 
   lacks(name: string, record: Uint8Array): boolean {

@@ -160,10 +160,15 @@ export class Trust {
   /**
    * Records that `userKey` is refused for good. Repeating it is harmless. The broker learns it when
    * the account's token is pushed to it. One file per key, so that two revocations at once cannot
-   * undo each other.
+   * undo each other. `uid`: of the lifecycle that had the key.
    */
-  revoke(account: Account, userKey: string, expiresAtMs: number): void {
-    this.#revoked.add(account, userKey, expiresAtMs);
+  revoke(account: Account, userKey: string, expiresAtMs: number, uid?: string): void {
+    this.#revoked.add(account, userKey, expiresAtMs, uid);
+  }
+
+  /** Of the lifecycle that had a revoked key; `undefined` where {@link revoke} was not told. */
+  uidOfRevoked(userKey: string): string | undefined {
+    return this.#revoked.uidOf(userKey);
   }
 
   /**

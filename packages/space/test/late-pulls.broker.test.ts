@@ -60,7 +60,7 @@ function due(keys: readonly string[], looks = 1): LatePulls {
 /** The daemon makes that for hand-overs again. */
 const ENDED = ['missing', 0];
 
-test('those of the agent whose key it was end, and of all where no row names the key any more', async () => {
+test('those of the agent whose key it was end, and of all where nothing tells whose it was', async () => {
   const [eve, other] = [await pulling(), await pulling()];
   expect(await value(due(eve.keys).look(links))).toEqual({ ended: 2, failed: undefined });
   expect([await eve.waiting(), await other.waiting()]).toEqual([ENDED, [1, 1]]);
@@ -133,3 +133,37 @@ test('so is one of a command that was killed before its push, by whoever tells t
   expect(links.trust.letIn.list()).toEqual([key]);
   expect(await links.brokersLettingIn([key])).toEqual(new Map([[key, 0]]));
 });
+
+test('the record of a revocation tells whose key it was, when the row has dropped it', async () => {
+  const [eve, other] = [await pulling(), await pulling()];
+  await value(agents.revoke(eve.lifecycle));
+  const { row } = await value(agents.renew(eve.lifecycle));
+  expect(row.keys.map((k) => k.key)).not.toContain(eve.keys[0]);
+  links.trust.revoke('space', String(eve.keys[0]), Date.UTC(2099, 0)); // as learned from a broker
+  await value(due(eve.keys).look(links));
+  expect(await other.waiting()).toEqual([1, 1]);
+});
+
+test.each(['a stop', 'a silent broker'])(
+  'direct messages lack their durable one agent at a time, and behind %s no further one',
+  async (fault) => {
+    const three = [await pulling(), await pulling(), await pulling()];
+    const direct = async () => (await Promise.all(three.map((a) => a.waiting()))).map((w) => w[1]);
+    const stop = new AbortController();
+    const { durableCreate } = JetStreamApi.prototype;
+    vi.spyOn(JetStreamApi.prototype, 'durableCreate').mockImplementation(async function (
+      this: JetStreamApi,
+      ...args
+    ) {
+      if (fault !== 'a stop') return unknown('timeout');
+      stop.abort();
+      return durableCreate.apply(this, args);
+    });
+    const pulls = due(three.flatMap((a) => a.keys));
+    await value(pulls.look(links, stop.signal));
+    expect((await direct()).sort()).toEqual(fault === 'a stop' ? [0, 1, 1] : [1, 1, 'missing']);
+    vi.restoreAllMocks();
+    await value(pulls.look(links));
+    expect([await direct(), pulls.isDue]).toEqual([[0, 0, 0], false]);
+  },
+);

@@ -223,7 +223,7 @@ export async function keepShutOut(r: Restoring): Promise<void> {
   const out = changedSince(agents, issued, links.trust.revocations('space'), Date.now());
   if (out.length === 0) return;
   for (const k of out.flatMap((o) => o.newer))
-    links.trust.revoke('space', k.publicKey, k.expiresAtMs);
+    links.trust.revoke('space', k.publicKey, k.expiresAtMs, k.lifecycle.uid);
   await tellBroker(r, false);
   mesh.out.warn(
     `these have rights again, and no key that is not revoked: ${out.map((o) => o.actor).join(', ')}. Who was retired or changed since has to be so again: cotal agent retire NAME, cotal agent set NAME --read CH`,
@@ -262,9 +262,9 @@ async function lackingCredentials(r: Restoring, areRightsPutBack: boolean) {
 
 /** A row does not say which of its keys were revoked: all but the last may have had other rights. */
 export function revokeReplacedKeys({ trust }: AdminLinks, agents: readonly Agent[]): void {
-  for (const { row } of agents)
+  for (const { row, lifecycle } of agents)
     for (const k of row.retiredAt === undefined ? row.keys.slice(0, -1) : row.keys)
-      trust.revoke('space', k.key, k.expiresAt);
+      trust.revoke('space', k.key, k.expiresAt, lifecycle.uid);
 }
 
 /** What the rights tell of the revocations that were lost with the keys. */
@@ -283,5 +283,5 @@ async function revokeReplaced(r: Restoring, rights: StreamCopy, found: Found): P
   const filed = [...(await readFiled(agentFiles(mesh))), ...(await copiedCredentials(r))];
   for (const k of issuedKeys(filed))
     if (!named.has(k.publicKey))
-      links.trust.revoke('space', k.publicKey, Math.max(k.expiresAtMs, untilMs));
+      links.trust.revoke('space', k.publicKey, Math.max(k.expiresAtMs, untilMs), k.lifecycle.uid);
 }

@@ -267,7 +267,8 @@ export class Agents {
     if (known.kind !== 'unknown') return known;
     const issued = await this.#issuedTo(who);
     const meant = issued.filter((k) => (who.uid ?? k.lifecycle.uid) === k.lifecycle.uid);
-    for (const k of meant) this.#links.trust.revoke('space', k.publicKey, k.expiresAtMs);
+    for (const k of meant)
+      this.#links.trust.revoke('space', k.publicKey, k.expiresAtMs, k.lifecycle.uid);
     const isOut = meant.length > 0 && (await this.#links.push('space')).kind === 'done';
     return isOut ? insisting(() => this.lives(who)) : known;
   }

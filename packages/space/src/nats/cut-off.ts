@@ -33,7 +33,8 @@ export async function cutOff(
   if (room.kind !== 'done') return room;
   // Also those that look expired: the broker goes by its own clock.
   // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
-  for (const k of keys) trust.revoke('space', k.key, k.expiresAt);
+  const uids = new Map(agents.flatMap((a) => a.row.keys.map((k) => [k.key, a.lifecycle.uid])));
+  for (const k of keys) trust.revoke('space', k.key, k.expiresAt, uids.get(k.key));
   const changes = agents.flatMap(({ lifecycle, row }): ReadChange[] => {
     if (keeps === 'never again') return [{ lifecycle, had: ['>'], keeps: [] }];
     return keeps === undefined ? [] : [{ lifecycle, had: row.issuedAllowSubscribe, keeps }];

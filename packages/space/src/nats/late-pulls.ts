@@ -6,7 +6,14 @@ import {
   JetStreamApi,
   type NamedConsumerConfig,
 } from '@plane3/link';
-import { done, type Lifecycle, type NotDone, type Outcome, unknown } from '@plane3/protocol';
+import {
+  done,
+  type Lifecycle,
+  type NotDone,
+  OneAtATime,
+  type Outcome,
+  unknown,
+} from '@plane3/protocol';
 import { type Agent, isLiving } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { Agents } from './agents.ts';
@@ -23,6 +30,10 @@ interface Due {
   /** It may have been removed, and is to be made so. */
   unmade?: NamedConsumerConfig | undefined;
 }
+
+/** `undefined`: none waited there. */
+type Ended = Outcome<unknown, ApiRefusal>;
+type InTurn = (step: () => Promise<Ended>) => Promise<Ended>;
 
 export interface LatePullsLook {
   /** Durables whose pulls were ended. */
@@ -54,17 +65,21 @@ export class LatePulls {
     for (const key of keys) this.#keys.add(key);
   }
 
-  /** One at a time. Not done where the agents' rows cannot be read; all stays due then. */
-  async look(links: AdminLinks): Promise<Outcome<LatePullsLook, AgentRefusal>> {
+  /**
+   * One at a time. Not done where the agents' rows cannot be read; all stays due then.
+   * @param stop no further durable for direct messages is removed; wait for the answer, so that the last is made again
+   */
+  async look(links: AdminLinks, stop?: AbortSignal): Promise<Outcome<LatePullsLook, AgentRefusal>> {
     const agents = new Agents(links);
     const before = await agents.list();
     if (before.kind !== 'done') return before;
     this.#addDurables(links, before.value);
     const all = [...this.#due.values()];
-    const answers: Outcome<unknown, ApiRefusal>[] = [];
+    const answers: Ended[] = [];
+    const inTurn = untilUnanswered(stop);
     for (let i = 0; i < all.length; i += DURABLES_AT_ONCE) {
       const some = all.slice(i, i + DURABLES_AT_ONCE);
-      answers.push(...(await Promise.all(some.map((due) => endPulls(links, due)))));
+      answers.push(...(await Promise.all(some.map((due) => endPulls(links, due, inTurn)))));
     }
     // A retirement writes the row first. What it has removed before this look, the look may have made again.
     const after = await agents.list();
@@ -82,12 +97,13 @@ export class LatePulls {
     return done({ ended, failed });
   }
 
-  #addDurables({ names }: AdminLinks, agents: readonly Agent[]): void {
-    const named = new Set(agents.flatMap((a) => a.row.keys.map((k) => k.key)));
-    // A row drops its revoked keys with the next credential: such a one may be anybody's.
-    const isAnybodys = !this.#keys.isSubsetOf(named);
-    for (const { lifecycle: member, row } of agents.filter(isLiving)) {
-      if (!isAnybodys && !row.keys.some((k) => this.#keys.has(k.key))) continue;
+  #addDurables({ names, trust }: AdminLinks, agents: readonly Agent[]): void {
+    const named = new Map(agents.flatMap((a) => a.row.keys.map((k) => [k.key, a.lifecycle.uid])));
+    const uids = new Set([...this.#keys].map((key) => named.get(key) ?? trust.uidOfRevoked(key)));
+    // As one that was learned from a broker's token.
+    const isAnybodys = uids.has(undefined);
+    for (const { lifecycle: member } of agents.filter(isLiving)) {
+      if (!isAnybodys && !uids.has(member.uid)) continue;
       for (const { stream, name } of pulledDurables(names, member))
         this.#due.set(name, {
           ...this.#due.get(name),
@@ -104,32 +120,54 @@ export class LatePulls {
 const remove = async (links: AdminLinks, { stream, name }: Due) =>
   new JetStreamApi(await links.get('deprovisioner')).consumerDelete(stream, name);
 
-/** `undefined`: none waited there. */
-async function endPulls(links: AdminLinks, due: Due): Promise<Outcome<unknown, ApiRefusal>> {
-  const { member, stream, name } = due;
-  if (due.unmade !== undefined) {
-    const maker = new JetStreamApi(await links.get('provisioner'));
-    const made = await maker.durableCreate(stream, due.unmade);
-    if (made.kind === 'unknown' || (made.kind === 'refused' && made.reason !== 'conflict'))
-      return made;
+/** What was confirmed of direct messages only we know while their durable is gone: so is one at most, whatever fails. */
+function untilUnanswered(stop: AbortSignal | undefined): InTurn {
+  const turns = new OneAtATime<void>();
+  let unanswered: Ended | undefined;
+  return (step) =>
+    turns.run(undefined, async () => {
+      if (stop?.aborted) return unknown('stopped');
+      const ended = unanswered ?? (await step());
+      if (ended.kind === 'unknown') unanswered = ended;
+      return ended;
+    });
+}
+
+async function endPulls(links: AdminLinks, due: Due, inTurn: InTurn): Promise<Ended> {
+  const { stream, name, unmade } = due;
+  if (unmade !== undefined) {
+    const made = await inTurn(() => makeAgain(links, stream, unmade));
+    if (made.kind !== 'done') return made;
     due.unmade = undefined;
   }
   const api = new JetStreamApi(await links.get('deprovisioner'));
   const found = await withWaitingPulls(api, stream, name);
   if (found.kind !== 'done' || found.value === undefined) return found;
   if (found.value.cluster?.replicas?.length) return electAnew(links, found.value);
-  const ended = await endByRemoval(links, member, found.value, (config) => {
-    due.unmade = config;
+  if (stream !== links.names.streams.dm) return endByRemoval(links, due.member, found.value);
+  return inTurn(async () => {
+    const now = await withWaitingPulls(api, stream, name); // more may be confirmed by now
+    if (now.kind !== 'done' || now.value === undefined) return now;
+    const ended = await endByRemoval(links, due.member, now.value, (config) => {
+      due.unmade = config;
+    });
+    if (ended.kind === 'done') due.unmade = undefined;
+    return ended;
   });
-  if (ended.kind === 'done') due.unmade = undefined;
-  return ended;
+}
+
+/** Somebody else may have, or it was not removed. */
+async function makeAgain(
+  links: AdminLinks,
+  stream: string,
+  config: NamedConsumerConfig,
+): Promise<Ended> {
+  const made = await new JetStreamApi(await links.get('provisioner')).durableCreate(stream, config);
+  return made.kind === 'refused' && made.reason === 'conflict' ? done(undefined) : made;
 }
 
 /** That keeps what is confirmed, and cannot leave the durable missing. */
-async function electAnew(
-  links: AdminLinks,
-  durable: ConsumerInfo,
-): Promise<Outcome<unknown, ApiRefusal>> {
+async function electAnew(links: AdminLinks, durable: ConsumerInfo): Promise<Ended> {
   const api = new JetStreamApi(await links.get('durable-mover'));
   const info = await api.streamInfo(durable.stream_name);
   if (info.kind !== 'done') return info;
