@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { NO_LEADER } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
 import type { ReadChange } from '../bars.ts';
@@ -9,6 +11,9 @@ import { roomToRevoke } from './revocation-room.ts';
 
 /** Tries of a step that clears up behind a revocation. */
 const UNANSWERED_MAX = 3;
+/** Tries that are told at once that nobody leads, and the pause behind each: an election takes up to nine seconds. */
+const LEADERLESS_MAX = 10;
+const LEADERLESS_PAUSE_MS = 1_000;
 
 export interface CutOffOptions {
   /** The pulls for a role that others have too stay: only all can be ended (ADR 79). Default: true. */
@@ -57,12 +62,16 @@ export async function cutOff(
   return reads;
 }
 
-/** An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off. */
+/**
+ * An agent can make the broker drop answers, and what it has sent goes on doing so when it is cut off.
+ * To give up leaves the agent without a key, and its reads as they are.
+ */
 export async function insisting<T>(
   step: () => Promise<Outcome<T, AgentRefusal>>,
 ): Promise<Outcome<T, AgentRefusal>> {
-  for (let attempt = 1; ; attempt++) {
+  for (let unanswered = 0, leaderless = 0; ;) {
     const answer = await step();
-    if (answer.kind !== 'unknown' || attempt === UNANSWERED_MAX) return answer;
+    if (answer === NO_LEADER && ++leaderless < LEADERLESS_MAX) await sleep(LEADERLESS_PAUSE_MS);
+    else if (answer.kind !== 'unknown' || ++unanswered === UNANSWERED_MAX) return answer;
   }
 }
