@@ -25,7 +25,7 @@ export async function takeTurn(
     } catch (e) {
       const isBusy = isPlane3Error(e) && e.code === 'conflict';
       if (!isBusy || e.context['standing'] === 'unprovable' || performance.now() > untilMs) throw e;
-      if (!told) out.note(`${e.message}; waiting for it`);
+      if (!told) out.note(`${e.detail}; waiting for it`);
       told = true;
     }
     await sleep(LOOK_EVERY_MS);

@@ -196,7 +196,7 @@ export const ERRORS = {
     'lease',
     'stop',
     4,
-    'this daemon has lost its lease, or cannot be sure of it',
+    'this process has lost its lease, or cannot be sure of it',
     'nothing, if another one serves; else: cotal up',
   ),
   'lease-expiry-broken': e(
