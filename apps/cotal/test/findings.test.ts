@@ -79,6 +79,7 @@ const WELL: Facts = {
   failedWrite: undefined,
   repairWanted: false,
   absent: undefined,
+  unrouted: undefined,
   hidden: undefined,
   clocksApart: undefined,
   rooms: [{ name: 'the disk', usedBytes: 1, maxBytes: 100 }],
@@ -303,6 +304,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   ['many revoked keys', 'many-revoked', { revokedKeys: 6_001 }],
   ['a clock that is ahead', 'clocks-apart', { clocksApart: '90 s ahead' }],
   ['a hidden read', 'hidden-read', { hidden: { name: 'chathist_local-eve', broker: 'n1' } }],
+  [
+    'two brokers without a route',
+    'route-down',
+    { unrouted: ['n1', 'n3'], failedWrite: 'broker n1 runs and does not follow' },
+  ],
   ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
   ['revoked keys that are let in', 'revoked-let-in', { unrefused: 2 }],
   ['a write that has failed', 'write-failed', { failedWrite: 'nothing is stored' }],
@@ -349,6 +355,7 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
 
 /** What only a person can do: no command repairs it, and the note says what to do. */
 const BY_HAND = [
+  'route-down',
   'clock-behind',
   'many-revoked',
   'stream-unanswered',

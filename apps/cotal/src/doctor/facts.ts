@@ -1,7 +1,7 @@
 import type { StatusData } from '@plane3/endpoint';
 import type { ErrorCode, Lifecycle } from '@plane3/protocol';
 import type { StreamReport } from '@plane3/space';
-import type { HiddenRead } from '@plane3/space/nats';
+import type { BrokerPair, HiddenRead } from '@plane3/space/nats';
 import type { CertificateTerm } from '../certificate.ts';
 import type { CredentialState } from '../credentials.ts';
 import type { RenewalReport } from '../renewal.ts';
@@ -151,6 +151,8 @@ export interface Facts {
   readonly hidden: HiddenRead | undefined;
   /** A broker of the cluster that the streams miss, in words. */
   readonly absent: string | undefined;
+  /** Two brokers of the cluster that do not reach each other. */
+  readonly unrouted: BrokerPair | undefined;
   /** Revoked keys that the broker would let in. */
   readonly unrefused: number | undefined;
   readonly rooms: readonly StoreRoom[];

@@ -122,7 +122,9 @@ function brokerFindings(f: Facts): Finding[] {
   const found: Finding[] = [];
   if (clocksApart !== undefined) found.push(warning('clocks-apart', clocksApart, null, SET_CLOCKS));
   const anew = brokerAnew(broker);
-  if (f.failedWrite !== undefined) found.push(writeFailed(f.failedWrite, broker));
+  // A broker without a route to a leader looks the same.
+  if (f.failedWrite !== undefined && f.unrouted === undefined)
+    found.push(writeFailed(f.failedWrite, broker));
   if (broker.kind === 'not-ours')
     found.push(
       warning(
@@ -130,6 +132,15 @@ function brokerFindings(f: Facts): Finding[] {
         `the broker at ${address} was not started by “cotal up”, which would start it again`,
         anew,
         'agents reconnect by themselves',
+      ),
+    );
+  if (f.unrouted !== undefined)
+    found.push(
+      fault(
+        'route-down',
+        `brokers ${f.unrouted.join(' and ')} have no route to each other: their clients do not hear each other, and leaves and changes of rights can wait or fail`,
+        null,
+        'mend the network between them, or stop one of the two until then',
       ),
     );
   if (unread !== undefined)

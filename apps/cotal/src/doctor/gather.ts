@@ -22,6 +22,7 @@ import {
   Agents,
   hiddenReads,
   missedRevocations,
+  missingRoute,
   replicaEnds,
   takesOtherSigner,
   verifyStreams,
@@ -67,6 +68,9 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
     const broker = await brokerFacts(mesh);
     const certificate = endingCertificate(mesh, trust); // a silent broker takes its time
     certificate.catch(() => {}); // awaited below
+    // A refused key has its own finding.
+    const unrouted =
+      broker.kind === 'down' ? undefined : missingRoute(links).catch(() => undefined);
     const asked = broker.kind === 'down' ? {} : await askBroker(mesh, links);
     const version = asked.version ?? null;
     const isDown = broker.kind === 'down' || asked.refused !== undefined;
@@ -117,6 +121,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       restoring: isRootMarked(paths),
       streams: asked.streams,
       absent: away?.absent,
+      unrouted: await unrouted,
       durables: asked.durables,
       unrecorded: asked.unrecorded,
       wrongFiles: asked.wrongFiles,

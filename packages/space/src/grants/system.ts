@@ -23,9 +23,11 @@ export const claimsPusherLines = (account: string, userKey: string): GrantLine[]
 ];
 
 export const HEALTH_SUBJECT = '$SYS.REQ.SERVER.PING.HEALTHZ';
+export const ROUTES_SUBJECT = '$SYS.REQ.SERVER.PING.ROUTEZ';
 
 export const healthReaderLines = (userKey: string): GrantLine[] => [
   ownInbox(userKey),
   pub(HEALTH_SUBJECT, 'finds the streams whose write has failed'),
   pub('$SYS.REQ.ACCOUNT.*.JSZ', 'finds the replicas that are behind'),
+  pub(ROUTES_SUBJECT, 'finds two brokers that do not reach each other'),
 ];

@@ -31,6 +31,7 @@ export {
 } from './provision.ts';
 export { type ReplicaEnd, replicaAhead, replicaBehind, replicaEnds } from './replica-ends.ts';
 export { REVOKED_KEYS_MAX } from './revocation-room.ts';
+export { type BrokerPair, missingRoute } from './routes.ts';
 export { copyIn, copyOut, endSilentWalks, type SnapshotHead } from './snapshots.ts';
 export { moveStranded, type Stranded, type StuckReplica, stuckReplica } from './stranded.ts';
 export { StreamApi, type StreamState } from './stream-api.ts';
