@@ -55,15 +55,16 @@ export async function requireRevoked(
   if (record.broker === 'own' && !hasRevoked(links.trust)) return;
   try {
     const missed = await tellMissed(links);
-    if (missed > 0)
+    const count = missed.length;
+    if (count > 0)
       out.warn(
         record.broker === 'own'
-          ? `the broker had not been told of ${missed} revoked keys, and refuses them now; repeat the command that was cut off`
-          : `the broker had forgotten ${missed} revoked keys, and refuses them again; keep the folder of its resolver`,
+          ? `the broker had not been told of ${count} revoked keys, and refuses them now; repeat the command that was cut off`
+          : `the broker had forgotten ${count} revoked keys, and refuses them again; keep the folder of its resolver`,
       );
     // Before a daemon hands over again. The keys stay noted, for the manager to see that all brokers refuse them.
     const pulls = new LatePulls(1);
-    pulls.add(links.trust.letIn.list());
+    pulls.add([...missed, ...notedKeys(links.trust, (why) => out.warn(why))]);
     const failed = pulls.isDue ? failureOf(await pulls.look(links)) : undefined;
     if (failed !== undefined) out.warn(failed);
   } catch (e) {
@@ -109,11 +110,11 @@ export async function learnOfOtherRoots(
   );
 }
 
-/** Answers how many revoked keys the broker had let in. */
-export async function tellMissed(links: AdminLinks): Promise<number> {
+/** Answers the revoked keys that the broker had let in. */
+export async function tellMissed(links: AdminLinks): Promise<string[]> {
   const missed = await missedKeys(links);
   if (missed.length > 0) proved(await links.push('space'));
-  return missed.length;
+  return missed;
 }
 
 /** The revoked keys that the broker lets in. Those that only it knows of are recorded. */
@@ -128,6 +129,18 @@ export async function missedKeys(links: AdminLinks): Promise<string[]> {
       help: 'no key can be revoked unless its configuration has: resolver { type: full }',
     });
   return proved(missed);
+}
+
+/** Those that a broker may have let in. None where the notes cannot be read: that must stop no revocation and no start. */
+export function notedKeys(trust: Trust, onUnread: (why: string) => void): string[] {
+  try {
+    return trust.letIn.list();
+  } catch (e) {
+    onUnread(
+      `a pull that a revoked key has left may go on (${(e as Error).message}); make that folder readable`,
+    );
+    return [];
+  }
 }
 
 /** What a look for late pulls has left undone, in words. Without the rights there are no durables either. */

@@ -7,15 +7,9 @@ const READS_LOOK_MS = 60_000;
 export class ReadsDue {
   #dueMs = 0;
   #revoked = '';
-  #away: readonly string[] = [];
 
   isDue(nowMs: number): boolean {
     return nowMs >= this.#dueMs;
-  }
-
-  /** A broker could not be asked at the last look, and gives out what it holds as soon as it is back. */
-  get awaitsBroker(): boolean {
-    return this.#away.length > 0;
   }
 
   hurry(): void {
@@ -33,11 +27,5 @@ export class ReadsDue {
     const revoked = [...keys].sort().join();
     if (revoked !== this.#revoked) this.hurry();
     this.#revoked = revoked;
-  }
-
-  /** The brokers that cannot be asked now. */
-  away(brokers: readonly string[]): void {
-    if (this.#away.some((b) => !brokers.includes(b))) this.hurry();
-    this.#away = brokers;
   }
 }

@@ -9,8 +9,9 @@ import {
   LatePulls,
   unheardBrokers,
 } from '@plane3/space/nats';
+import { Absences } from './absences.ts';
 import { type MeshContext, withAdmin } from './context.ts';
-import { failureOf, missedKeys } from './kept-revoked.ts';
+import { failureOf, missedKeys, notedKeys } from './kept-revoked.ts';
 import { KeysLetIn } from './keys-let-in.ts';
 import { otherRootRefusal } from './other-root.ts';
 import { ReadsDue } from './reads-due.ts';
@@ -19,7 +20,8 @@ import { ReadsDue } from './reads-due.ts';
 const REVOCATIONS_LOOK_MS = 5_000;
 /** At the end of a cut an older token can replace the one that all brokers have just shown, for a few seconds. */
 const PULLS_LOOKS = 2;
-const SOME_BROKER = '';
+/** No answer comes while a broker that has gone is replaced as leader. */
+const SOME_BROKER = new Map([['', Infinity]]);
 
 /** The manager's part, until it stops: nobody runs `up` when a broker elsewhere starts again, or a read is begun late. */
 export async function keepRevoked(
@@ -51,8 +53,10 @@ class RevocationKeeper {
   readonly #stop: AbortSignal;
   readonly #isOwn: boolean;
   readonly #reads = new ReadsDue();
+  readonly #absences = new Absences(0.9 * REVOCATIONS_LOOK_MS);
   readonly #letIn = new KeysLetIn();
   readonly #pulls = new LatePulls(PULLS_LOOKS);
+  #areNotesUnread = false;
   #arePullsFailing = false;
   #isPushFailing = false;
   /** The last look has proved that the broker refuses all. */
@@ -67,13 +71,26 @@ class RevocationKeeper {
 
   async lookIfDue(trust: Trust): Promise<void> {
     const revoked = revokedIn(trust);
-    const arePullsDue = this.#pulls.isDue || trust.letIn.list().length > 0;
+    const arePullsDue = this.#arePullsDue(trust);
     const isDue = !this.#isTold || this.#reads.isDue(performance.now()) || arePullsDue;
     if ((revoked.length > 0 || arePullsDue) && (!this.#isOwn || (isDue && (await this.#isOurs()))))
       await withAdmin(this.#mesh, (links) => this.#look(links), trust);
     // For the next look, when its command is through.
     this.#reads.revoked(revoked);
     this.#letIn.revoked(revoked);
+  }
+
+  #arePullsDue(trust: Trust): boolean {
+    return this.#pulls.isDue || this.#letIn.isAnyUnnoted || this.#noted(trust).length > 0;
+  }
+
+  #noted(trust: Trust): string[] {
+    const wereUnread = this.#areNotesUnread;
+    this.#areNotesUnread = false;
+    return notedKeys(trust, (why) => {
+      this.#areNotesUnread = true;
+      if (!wereUnread) this.#log.warn({ event: 'manager.pull-stays', component: 'manager' }, why);
+    });
   }
 
   /** While ours is dead the broker of a copy may have its address: each would take on the other's revocations (ADR 81). */
@@ -85,17 +102,22 @@ class RevocationKeeper {
     const telling = this.#revokeAgain(links);
     // An own broker forgets none, but a command may be killed before its push. Reads are ended also where this fails.
     this.#isTold = await (this.#isOwn ? telling.catch(() => false) : telling);
-    if (this.#reads.awaitsBroker || this.#reads.isDue(performance.now())) {
-      const unheard = await unheardBrokers(links);
-      // No answer comes while the one that has gone is replaced as leader.
-      this.#reads.away(unheard.kind === 'done' ? unheard.value : [SOME_BROKER]);
-    }
+    const wasAnyBack = await this.#wasAnyBack(links);
+    if (wasAnyBack) this.#reads.hurry();
+    // Before the reads, whose end may fail: the return would be forgotten.
+    await this.#takeLetIn(links, wasAnyBack);
     if (this.#reads.isDue(performance.now())) await this.#endReads(links);
-    await this.#takeLetIn(links);
     if (this.#pulls.isDue) await this.#endPulls(links);
     if (this.#pulls.isDue) return;
     const settled = this.#letIn.refusedByAll;
-    if (links.trust.letIn.remove(settled)) this.#letIn.forget(settled);
+    if (links.trust.letIn.remove(settled)) this.#letIn.settled(settled);
+  }
+
+  async #wasAnyBack(links: AdminLinks): Promise<boolean> {
+    const isOfUse = this.#reads.isDue(performance.now()) || this.#arePullsDue(links.trust);
+    if (!isOfUse && !this.#absences.isAny) return false;
+    const unheard = await unheardBrokers(links);
+    return this.#absences.wasAnyBack(unheard.kind === 'done' ? unheard.value : SOME_BROKER);
   }
 
   async #revokeAgain(links: AdminLinks): Promise<boolean> {
@@ -104,11 +126,12 @@ class RevocationKeeper {
       this.#isPushFailing = false;
       return true;
     }
+    this.#letIn.missed(keys, this.#noted(links.trust));
     const pushed = await links.push('space').catch((e: Error) => unknown(e.message));
     const told = { component: 'manager', keys: keys.length };
     if (pushed.kind === 'done') {
       this.#reads.hurry();
-      this.#letIn.forget(keys);
+      this.#letIn.toldAgain(keys);
       this.#log.warn({ event: 'manager.revoked-again', ...told }, 'revoked again');
     } else if (!this.#isPushFailing)
       this.#log.error(
@@ -133,10 +156,10 @@ class RevocationKeeper {
     if (old.kind === 'done' && old.value) await links.push('space'); // or at the next look
   }
 
-  async #takeLetIn(links: AdminLinks): Promise<void> {
+  async #takeLetIn(links: AdminLinks, wasAnyBack: boolean): Promise<void> {
     const { trust } = links;
-    const keys = this.#letIn.ripe(trust.letIn.list(), revokedIn(trust));
-    this.#pulls.add(this.#letIn.take(await links.brokersLettingIn(keys)));
+    const keys = this.#letIn.ripe(this.#noted(trust), revokedIn(trust));
+    this.#pulls.add(this.#letIn.take(await links.brokersLettingIn(keys), wasAnyBack));
   }
 
   async #endPulls(links: AdminLinks): Promise<void> {

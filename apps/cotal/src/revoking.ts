@@ -49,9 +49,9 @@ const isRotatedSince = ({ root, space }: MeshContext, then: Trust): boolean =>
 /** The act is done, and its new key is not given out yet: nothing here fails it. */
 async function warnOfUnheard({ out }: MeshContext, links: AdminLinks): Promise<void> {
   const unheard = await unheardBrokers(links).catch(() => undefined);
-  if (unheard?.kind !== 'done' || unheard.value.length === 0) return;
+  if (unheard?.kind !== 'done' || unheard.value.size === 0) return;
   out.warn(
-    `no answer of ${unheard.value.join(', ')}: a read of history there, or a pull that the old key begins there, may give out messages until the manager ends it, some seconds after that broker is back`,
+    `no answer of ${[...unheard.value.keys()].join(', ')}: a read of history there, or a pull that the old key begins there, may give out messages until the manager ends it, some seconds after that broker is back`,
   );
 }
 

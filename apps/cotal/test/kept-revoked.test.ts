@@ -15,7 +15,7 @@ afterEach(() => void vi.restoreAllMocks());
 function trustWith(noted: Set<string>): Trust {
   const letIn = {
     list: () => [...noted],
-    remove: (keys: string[]) => keys.every((key) => noted.delete(key)),
+    remove: (keys: string[]) => keys.map((key) => noted.delete(key)),
   };
   return { revocations: () => ({ U: 1 }), uidOfRevoked: () => 'uid', letIn } as unknown as Trust;
 }
@@ -42,10 +42,12 @@ async function looksAt(
   pushes: Outcome<void>[],
   missed = ['U'],
   lettingIn: number[] = [],
+  areNotesUnread = false,
 ) {
   const stop = new AbortController();
   const noted = new Set(lettingIn.length > 0 ? ['U'] : []);
   const trust = trustWith(noted);
+  if (areNotesUnread) vi.spyOn(trust.letIn, 'list').mockThrow(new Error('EACCES'));
   const links = {
     trust,
     names: spaceNames('main'),
@@ -152,3 +154,16 @@ test.each(['own', 'external'])(
     expect(events).toEqual(['manager.revoked-again', 'manager.pull-stays']);
   },
 );
+
+test('they end again where a broker has come and gone between two looks', async () => {
+  const unheard = vi.spyOn(nats, 'unheardBrokers');
+  for (const s of [5, 10, 15, 4, 9, 14])
+    unheard.mockResolvedValueOnce(done(new Map([['n1', s * 1e3]])));
+  const { pulled, endReads } = await looksAt('external', 6, [], [], Array(6).fill(1));
+  expect([pulled, endReads.mock.calls.length]).toEqual([['U', 'U'], 3]);
+});
+
+test('notes that cannot be read are said once, and stop neither the revocation nor the end of its pulls', async () => {
+  const { pulled, events } = await looksAt('external', 6, [done(undefined)], ['U'], [], true);
+  expect([pulled, events]).toEqual([['U'], ['manager.pull-stays', 'manager.revoked-again']]);
+});

@@ -118,7 +118,8 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'manager.reads-ended': 'so many reads of history that no rights cover were ended',
   'manager.pulls-ended':
     'a broker may have let revoked keys in: all pulls at so many durables of their agents were ended',
-  'manager.pull-stays': 'that has failed for a durable, and is tried again at each look',
+  'manager.pull-stays':
+    'that has failed for a durable, or the notes of such keys cannot be read; it is tried again at each look',
   'manager.read-stays':
     'a read of history that no rights bound cannot be ended; it says what to do',
   'manager.exit': 'the manager ended',

@@ -162,10 +162,12 @@ export async function brokersLettingIn(
   brokers: number,
 ): Promise<Map<string, number>> {
   if (keys.length === 0) return new Map();
-  const known = trust.revocations('space'); // one that it lacks has expired
+  const known = trust.revocations('space');
   const tokens = await tokensOf(systemLink, lookupSubject(trust), brokers);
   const missed = tokens.kind === 'done' ? tokens.value.map((t) => new Set(missedBy(t, known))) : [];
-  return new Map(keys.map((key) => [key, brokers - missed.filter((m) => !m.has(key)).length]));
+  const lettingIn = (key: string): number => brokers - missed.filter((m) => !m.has(key)).length;
+  // One that is no longer among the revoked has expired.
+  return new Map(keys.map((key) => [key, key in known ? lettingIn(key) : 0]));
 }
 
 function missedBy(token: string, known: Readonly<Record<string, number>>): string[] {

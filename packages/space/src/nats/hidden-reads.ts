@@ -108,13 +108,19 @@ async function endByStandIn(links: AdminLinks, api: JetStreamApi, name: string):
   await api.consumerDelete(names.streams.chat, name);
 }
 
-/** Those with a replica of the channel stream that its leader does not hear: they are not asked. */
-export async function unheardBrokers(links: AdminLinks): Promise<Outcome<string[], ApiRefusal>> {
-  if (!(await links.get('claims-pusher')).isClustered) return done([]);
+/**
+ * Those with a replica of the channel stream that its leader does not hear: they are not asked.
+ * By name, for how many ms; `Infinity` where this leader never has.
+ */
+export async function unheardBrokers(
+  links: AdminLinks,
+): Promise<Outcome<Map<string, number>, ApiRefusal>> {
+  if (!(await links.get('claims-pusher')).isClustered) return done(new Map());
   const info = await channelStream(links);
   if (info.kind !== 'done') return info;
   const { replicas = [] } = info.value.cluster ?? {};
-  return done(replicas.filter((p) => !isHeard(p)).map((p) => p.name));
+  const unheard = replicas.filter((p) => !isHeard(p));
+  return done(new Map(unheard.map((p) => [p.name, p.active / 1e6 || Infinity])));
 }
 
 const channelStream = async (links: AdminLinks) =>
