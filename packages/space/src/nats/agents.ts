@@ -126,7 +126,7 @@ export class Agents {
    * @throws Plane3Error `settings-invalid` before anything is written
    */
   async set(who: Principal, change: RightsChange): Promise<Outcome<IssuedAgent, AgentRefusal>> {
-    const known = await this.lives(who);
+    const known = await insisting(() => this.lives(who));
     if (known.kind !== 'done') return known;
     let issued: Outcome<IssuedAgent, AgentRefusal> = refused('unknown-agent', principalId(who));
     for (const agent of known.value.filter(isLiving)) {
@@ -335,7 +335,8 @@ export class Agents {
       if (cut.kind !== 'done') return cut;
       if (purged.kind !== 'done') return purged;
     }
-    return this.#equip({ lifecycle, row, revision: written.value, minted });
+    const equip = () => this.#equip({ lifecycle, row, revision: written.value, minted });
+    return cut === undefined ? equip() : insisting(equip);
   }
 
   /** Before the row is written: rights that fit into no token are refused, and nothing has changed. */
