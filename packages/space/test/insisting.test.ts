@@ -1,11 +1,11 @@
-import { NO_LEADER } from '@plane3/link';
+import * as link from '@plane3/link';
 import { done, type Outcome, refused, unknown } from '@plane3/protocol';
-import { expect, test, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { insisting } from '../src/nats/cut-off.ts';
 
-const slept = vi.hoisted(() => ({ ms: 0 }));
-vi.mock('node:timers/promises', () => ({ setTimeout: async (ms: number) => (slept.ms += ms) }));
+afterEach(() => void vi.restoreAllMocks());
 
+const { NO_LEADER } = link;
 const TIMEOUT = unknown('timeout');
 const times = (n: number, answer: Outcome<void, 'rejected'>) => Array(n).fill(answer);
 
@@ -16,7 +16,10 @@ test.each([
   ['an election', [TIMEOUT, ...times(9, NO_LEADER), TIMEOUT], 'done', 9_000],
   ['a cluster without a majority', times(99, NO_LEADER), 'unknown', 9_000],
 ])('a step behind a revocation that meets %s', async (_, answers, kind, waitedMs) => {
-  slept.ms = 0;
+  let pausedMs = 0;
+  vi.spyOn(link, 'pause').mockImplementation(async (ms) => {
+    pausedMs += ms;
+  });
   const answer = await insisting(async () => answers.shift() ?? done(undefined));
-  expect([answer.kind, slept.ms]).toEqual([kind, waitedMs]);
+  expect([answer.kind, pausedMs]).toEqual([kind, waitedMs]);
 });

@@ -1,13 +1,10 @@
-import { JetStreamApi, NO_LEADER } from '@plane3/link';
+import * as link from '@plane3/link';
 import { Agents } from '@plane3/space/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 import { value } from './support/value.ts';
 
-vi.mock('node:timers/promises', async (real) => {
-  const timers = await real<typeof import('node:timers/promises')>();
-  return { ...timers, setTimeout: (ms: number) => timers.setTimeout(Math.min(ms, 10)) };
-});
+const { JetStreamApi, NO_LEADER } = link;
 
 test('a change of rights gives a new key, whichever of its calls finds no leader', async () => {
   const broker = await SpaceBroker.provisioned();
@@ -18,13 +15,14 @@ test('a change of rights gives a new key, whichever of its calls finds no leader
   await value(agents.add({ ...bob, read: ['a'], write: [] }));
   const { call } = JetStreamApi.prototype;
   const spy = vi.spyOn(JetStreamApi.prototype, 'call');
-  onTestFinished(() => spy.mockRestore());
+  vi.spyOn(link, 'pause').mockResolvedValue();
+  onTestFinished(() => void vi.restoreAllMocks());
   const failed: string[] = [];
   let unled = 0;
   for (let calls = 1; unled < calls; unled++) {
     let subject = '';
     calls = 0;
-    spy.mockImplementation(async function (this: JetStreamApi, ...args) {
+    spy.mockImplementation(async function (this: link.JetStreamApi, ...args) {
       if (calls++ !== unled) return call.apply(this, args);
       [subject] = args;
       return NO_LEADER;
@@ -32,4 +30,4 @@ test('a change of rights gives a new key, whichever of its calls finds no leader
     if ((await agents.set(bob, { read: [`c${unled}`] })).kind !== 'done') failed.push(subject);
   }
   expect([failed, unled > 10]).toEqual([[], true]);
-});
+}, 120_000);

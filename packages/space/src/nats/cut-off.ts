@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { NO_LEADER } from '@plane3/link';
+import { NO_LEADER, pause } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
 import type { ReadChange } from '../bars.ts';
@@ -71,7 +70,7 @@ export async function insisting<T>(
 ): Promise<Outcome<T, AgentRefusal>> {
   for (let unanswered = 0, leaderless = 0; ;) {
     const answer = await step();
-    if (answer === NO_LEADER && ++leaderless < LEADERLESS_MAX) await sleep(LEADERLESS_PAUSE_MS);
+    if (answer === NO_LEADER && ++leaderless < LEADERLESS_MAX) await pause(LEADERLESS_PAUSE_MS);
     else if (answer.kind !== 'unknown' || ++unanswered === UNANSWERED_MAX) return answer;
   }
 }
