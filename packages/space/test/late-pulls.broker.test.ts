@@ -167,3 +167,10 @@ test.each(['a stop', 'a silent broker'])(
     expect([await direct(), pulls.isDue]).toEqual([[0, 0, 0], false]);
   },
 );
+
+test('no broker lets in a key that has expired, whether or not it knows of the revocation', async () => {
+  const [key = ''] = (await pulling()).keys;
+  links.trust.revoke('space', key, Date.now() - 2 * 3_600_000);
+  expect(links.trust.revocations('space')).toHaveProperty(key);
+  expect(await links.brokersLettingIn([key])).toEqual(new Map([[key, 0]]));
+});

@@ -14,6 +14,8 @@ const PUSH_ROUNDS_MAX = 10;
 const CONNECT_ENDS_WITHIN_MS = 100;
 /** Once one broker of a cluster has answered. */
 const NEXT_ANSWER_WITHIN_MS = 1_000;
+/** By any broker's clock, and while the record of the revocation still tells whose key it was. */
+const EXPIRED_SURELY_S = 3_600;
 /** By the wall clock. */
 const TIMER_EARLY_MS_MAX = 10;
 
@@ -166,8 +168,8 @@ export async function brokersLettingIn(
   const tokens = await tokensOf(systemLink, lookupSubject(trust), brokers);
   const missed = tokens.kind === 'done' ? tokens.value.map((t) => new Set(missedBy(t, known))) : [];
   const lettingIn = (key: string): number => brokers - missed.filter((m) => !m.has(key)).length;
-  // One that is no longer among the revoked has expired.
-  return new Map(keys.map((key) => [key, key in known ? lettingIn(key) : 0]));
+  const isExpired = (key: string): boolean => (known[key] ?? 0) < nowS() - EXPIRED_SURELY_S;
+  return new Map(keys.map((key) => [key, isExpired(key) ? 0 : lettingIn(key)]));
 }
 
 function missedBy(token: string, known: Readonly<Record<string, number>>): string[] {
