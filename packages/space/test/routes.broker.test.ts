@@ -31,10 +31,11 @@ async function threeBrokers(areIntroduced: boolean) {
   return { right, found: (count = 3) => Promise.all(at.slice(0, count).map(missingRoute)) };
 }
 
-test('two brokers without a route to each other are named, whichever of the three is asked', async () => {
+test('two brokers without a route to each other are named, whichever of the three is asked, until one is frozen', async () => {
   const { found, right } = await threeBrokers(false);
   await expect.poll(() => found()).toEqual(Array(3).fill(['left', 'right']));
-  await right.kill();
+  right.pause(); // `middle` still lists it, as for a while one of a whole cluster
+  onTestFinished(() => right.resume());
   await expect.poll(() => found(2)).toEqual([undefined, undefined]);
 });
 

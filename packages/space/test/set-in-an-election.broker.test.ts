@@ -1,10 +1,8 @@
-import * as link from '@plane3/link';
+import { JetStreamApi, NO_LEADER } from '@plane3/link';
 import { Agents } from '@plane3/space/nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SpaceBroker } from './support/broker.ts';
 import { value } from './support/value.ts';
-
-const { JetStreamApi, NO_LEADER } = link;
 
 test('a change of rights gives a new key, whichever of its calls finds no leader', async () => {
   const broker = await SpaceBroker.provisioned();
@@ -15,14 +13,13 @@ test('a change of rights gives a new key, whichever of its calls finds no leader
   await value(agents.add({ ...bob, read: ['a'], write: [] }));
   const { call } = JetStreamApi.prototype;
   const spy = vi.spyOn(JetStreamApi.prototype, 'call');
-  vi.spyOn(link, 'pause').mockResolvedValue();
   onTestFinished(() => void vi.restoreAllMocks());
   const failed: string[] = [];
   let unled = 0;
   for (let calls = 1; unled < calls; unled++) {
     let subject = '';
     calls = 0;
-    spy.mockImplementation(async function (this: link.JetStreamApi, ...args) {
+    spy.mockImplementation(async function (this: JetStreamApi, ...args) {
       if (calls++ !== unled) return call.apply(this, args);
       [subject] = args;
       return NO_LEADER;

@@ -126,7 +126,7 @@ export class Agents {
    * @throws Plane3Error `settings-invalid` before anything is written
    */
   async set(who: Principal, change: RightsChange): Promise<Outcome<IssuedAgent, AgentRefusal>> {
-    const known = await insisting(() => this.lives(who));
+    const known = await insisting(this.#links, () => this.lives(who));
     if (known.kind !== 'done') return known;
     let issued: Outcome<IssuedAgent, AgentRefusal> = refused('unknown-agent', principalId(who));
     for (const agent of known.value.filter(isLiving)) {
@@ -180,16 +180,16 @@ export class Agents {
       return cut;
     }
     for (const { lifecycle } of retired) {
-      const removed = await insisting(() => removeDurables(this.#links, lifecycle));
+      const removed = await insisting(this.#links, () => removeDurables(this.#links, lifecycle));
       if (removed.kind !== 'done') return removed;
     }
     if (retired.length > 0) {
-      const mail = await insisting(() =>
+      const mail = await insisting(this.#links, () =>
         removeDirectMessages(this.#links, who, () => this.#living(who)),
       );
       if (mail.kind !== 'done') return mail;
     }
-    const strays = await insisting(() => endStrays(this.#links));
+    const strays = await insisting(this.#links, () => endStrays(this.#links));
     return strays.kind === 'done' ? done(retired) : strays;
   }
 
@@ -227,7 +227,7 @@ export class Agents {
 
   /** How many wait at the durable of a role. A retirement leaves those of one that others have too (ADR 79). */
   pullsAt(role: string): Promise<Outcome<number, AgentRefusal>> {
-    return insisting(() => countTaskPulls(this.#links, role));
+    return insisting(this.#links, () => countTaskPulls(this.#links, role));
   }
 
   /** All lifecycles, retired ones included, by principal and then by time of minting. */
@@ -270,7 +270,7 @@ export class Agents {
     for (const k of meant)
       this.#links.trust.revoke('space', k.publicKey, k.expiresAtMs, k.lifecycle.uid);
     const isOut = meant.length > 0 && (await this.#links.push('space')).kind === 'done';
-    return isOut ? insisting(() => this.lives(who)) : known;
+    return isOut ? insisting(this.#links, () => this.lives(who)) : known;
   }
 
   /** By the rows alone: `issuedTo` adds nobody who lives, and may be slow. */
@@ -331,12 +331,14 @@ export class Agents {
     const written = await this.#write(lifecycle, row, agent.revision);
     if (written.kind !== 'done') return written;
     if (cut !== undefined) {
-      const purged = await insisting(() => takeBack(this.#links, lifecycle, 'operator'));
+      const purged = await insisting(this.#links, () =>
+        takeBack(this.#links, lifecycle, 'operator'),
+      );
       if (cut.kind !== 'done') return cut;
       if (purged.kind !== 'done') return purged;
     }
     const equip = () => this.#equip({ lifecycle, row, revision: written.value, minted });
-    return cut === undefined ? equip() : insisting(equip);
+    return cut === undefined ? equip() : insisting(this.#links, equip);
   }
 
   /** Before the row is written: rights that fit into no token are refused, and nothing has changed. */

@@ -1,4 +1,4 @@
-import { NO_LEADER, pause } from '@plane3/link';
+import { pause } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
 import type { ReadChange } from '../bars.ts';
@@ -10,9 +10,9 @@ import { roomToRevoke } from './revocation-room.ts';
 
 /** Tries of a step that clears up behind a revocation. */
 const UNANSWERED_MAX = 3;
-/** Tries that are told at once that nobody leads, and the pause behind each: an election takes up to nine seconds. */
-const LEADERLESS_MAX = 10;
-const LEADERLESS_PAUSE_MS = 1_000;
+/** An election takes up to nine seconds, and meanwhile a call fails at once, in many words, or not at all. */
+const ELECTION_MS_MAX = 10_000;
+const ELECTION_PAUSE_MS = 1_000;
 
 export interface CutOffOptions {
   /** The pulls for a role that others have too stay: only all can be ended (ADR 79). Default: true. */
@@ -49,13 +49,13 @@ export async function cutOff(
   // First: a key that a broker still lets in can pull again. It stays noted then, for the manager (ADR 155).
   const own = keys.map((k) => k.key);
   const lettingIn = (await links.brokers()) === 1 ? undefined : await links.brokersLettingIn(own);
-  const reads = await insisting(() => endReads(links, members));
+  const reads = await insisting(links, () => endReads(links, members));
   if (reads.kind === 'done') trust.letIn.remove(own.filter((key) => !lettingIn?.get(key)));
   const isSpared = sparesOthers && agents.some((a) => a.row.role !== undefined);
-  const all = isSpared ? await insisting(listAll) : done([]);
+  const all = isSpared ? await insisting(links, listAll) : done([]);
   if (all.kind !== 'done') return all;
   for (const role of unsharedRoles(agents, all.value)) {
-    const pulls = await insisting(() => endTaskPulls(links, role));
+    const pulls = await insisting(links, () => endTaskPulls(links, role));
     if (pulls.kind !== 'done') return pulls;
   }
   return reads;
@@ -66,11 +66,14 @@ export async function cutOff(
  * To give up leaves the agent without a key, and its reads as they are.
  */
 export async function insisting<T>(
+  { isReplicated }: Pick<AdminLinks, 'isReplicated'>,
   step: () => Promise<Outcome<T, AgentRefusal>>,
 ): Promise<Outcome<T, AgentRefusal>> {
-  for (let unanswered = 0, leaderless = 0; ;) {
+  const untilMs = performance.now() + (isReplicated ? ELECTION_MS_MAX : 0);
+  for (let attempt = 1; ; attempt++) {
+    const isLast = attempt >= UNANSWERED_MAX && performance.now() >= untilMs;
     const answer = await step();
-    if (answer === NO_LEADER && ++leaderless < LEADERLESS_MAX) await pause(LEADERLESS_PAUSE_MS);
-    else if (answer.kind !== 'unknown' || ++unanswered === UNANSWERED_MAX) return answer;
+    if (answer.kind !== 'unknown' || isLast) return answer;
+    if (isReplicated) await pause(ELECTION_PAUSE_MS);
   }
 }

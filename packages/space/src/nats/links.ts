@@ -38,6 +38,8 @@ const OPEN_MS_MAX = 86_400_000;
 export class AdminLinks {
   readonly trust: Trust;
   readonly names: SpaceNames;
+  /** Then a stream may be without a leader for a while. */
+  readonly isReplicated: boolean;
   readonly #options: AdminOptions;
   readonly #given = new Map<PlainProfile, { link: Promise<Link>; untilMs: number }>();
   /** Each with what closes it when its credential ends. */
@@ -46,6 +48,7 @@ export class AdminLinks {
   constructor(options: AdminOptions) {
     this.trust = options.trust;
     this.names = options.names;
+    this.isReplicated = (options.replicas ?? 1) > 1;
     this.#options = options;
   }
 

@@ -9,38 +9,57 @@ const ALL_ANSWER_WITHIN_MS = 1_000;
 
 const answerSchema = z.object({
   server: z.object({ name: z.string() }),
-  data: z.object({ routes: z.array(z.object({ remote_name: z.string() })) }),
+  data: z.object({ routes: z.array(z.object({ remote_name: z.string(), in_msgs: z.number() })) }),
 });
 
 /** The names of two brokers, sorted. */
 export type BrokerPair = readonly [string, string];
 
+/** By broker that has answered, and by each that it has routes to: how many messages came from there. */
+type Routes = Map<string, Map<string, number>>;
+
 /**
- * Two brokers that a third has routes to, and that have none to each other at two looks: one that starts has not all at
- * once. `undefined` also where the brokers do not tell. Throws only what `links.get` throws.
+ * Two brokers that run, and have no route to each other at two looks: one that starts has not all at once.
+ * `undefined` also where the brokers do not tell. Throws only what `links.get` throws.
  */
 export async function missingRoute(links: AdminLinks): Promise<BrokerPair | undefined> {
-  const before = await missingRoutes(links);
-  const now = before.length === 0 ? [] : await missingRoutes(links);
-  return now.find((pair) => before.some((was) => was.join() === pair.join()));
+  const before = await routesOf(links);
+  const suspects = unrouted(before);
+  if (suspects.length === 0) return undefined;
+  const now = await routesOf(links);
+  // One that is frozen stays in the others' lists until each has missed its pings, and they do not count in step.
+  const runs = (broker: string): boolean =>
+    now.has(broker) ||
+    [...now].some(
+      ([at, from]) => (from.get(broker) ?? 0) > (before.get(at)?.get(broker) ?? Infinity),
+    );
+  return unrouted(now).find(
+    (pair) => pair.every(runs) && suspects.some((was) => was.join() === pair.join()),
+  );
 }
 
-async function missingRoutes(links: AdminLinks): Promise<BrokerPair[]> {
+/** Those that a third broker has routes to. */
+const unrouted = (routes: Routes): BrokerPair[] =>
+  [...routes].flatMap(([broker, own]) => {
+    const ofPeers = [...own.keys()].flatMap((peer) => [...(routes.get(peer)?.keys() ?? [])]);
+    const others = ofPeers.filter((other) => other !== broker && !own.has(other));
+    return others.map((other): BrokerPair => (broker < other ? [broker, other] : [other, broker]));
+  });
+
+async function routesOf(links: AdminLinks): Promise<Routes> {
   const { nc, isClustered } = await links.get('health-reader');
-  if (!isClustered) return [];
-  const peers = new Map<string, Set<string>>();
+  const routes: Routes = new Map();
+  if (!isClustered) return routes;
   try {
     const answers = await nc.requestMany(ROUTES_SUBJECT, '', { maxWait: ALL_ANSWER_WITHIN_MS });
     for await (const m of answers) {
       const said = parseRecord(answerSchema, m.data);
-      if (said) peers.set(said.server.name, new Set(said.data.routes.map((r) => r.remote_name)));
+      if (said === undefined) continue;
+      const from = new Map<string, number>();
+      for (const r of said.data.routes)
+        from.set(r.remote_name, (from.get(r.remote_name) ?? 0) + r.in_msgs);
+      routes.set(said.server.name, from);
     }
-  } catch {
-    return []; // other looks tell of a broker that is away
-  }
-  return [...peers].flatMap(([broker, own]) => {
-    const ofPeers = new Set([...own].flatMap((peer) => [...(peers.get(peer) ?? [])]));
-    const others = [...ofPeers.difference(own)].filter((other) => other !== broker);
-    return others.map((other): BrokerPair => (broker < other ? [broker, other] : [other, broker]));
-  });
+  } catch {} // other looks tell of a broker that is away
+  return routes;
 }
