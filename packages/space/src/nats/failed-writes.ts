@@ -3,13 +3,12 @@ import { atLeast, done, type Outcome, parseRecord, unknown } from '@plane3/proto
 import * as z from 'zod';
 import { HEALTH_SUBJECT } from '../grants/system.ts';
 import { ACCOUNTS } from '../trust.ts';
+import { askAll } from './ask-all.ts';
 import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 const QUESTION = JSON.stringify({ details: true });
 const ANSWER_WITHIN_MS = 5_000;
-/** Nothing tells how many brokers will answer. */
-const ALL_ANSWER_WITHIN_MS = 1_000;
 
 export interface FailedWrite {
   /** `undefined`: the broker has given up all of them. */
@@ -86,20 +85,12 @@ export async function failedWrites(
 export async function failedReplica(
   links: AdminLinks,
 ): Promise<{ readonly broker: string; readonly cause: string } | undefined> {
-  const { nc, isClustered, serverVersion } = await links.get('health-reader');
-  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
+  const link = await links.get('health-reader');
+  if (!link.isClustered || !atLeast(link.serverVersion, CLUSTER_ASKED_FROM)) return undefined;
   const accounts = ['', ...ACCOUNTS.map((a) => links.trust.accountKey(a))]; // none: of the broker itself
-  try {
-    const answers = await nc.requestMany(HEALTH_SUBJECT, QUESTION, {
-      maxWait: ALL_ANSWER_WITHIN_MS,
-    });
-    for await (const { data } of answers) {
-      const health = parseRecord(healthSchema, data);
-      const cause = health?.data.errors.flatMap((f) => causeIn(f, accounts) ?? [])[0];
-      if (health !== undefined && cause !== undefined) return { broker: health.server.name, cause };
-    }
-  } catch {
-    // The connection has ended.
+  for await (const { server, data } of askAll(link, HEALTH_SUBJECT, QUESTION, healthSchema)) {
+    const [cause] = data.errors.flatMap((f) => causeIn(f, accounts) ?? []);
+    if (cause !== undefined) return { broker: server.name, cause };
   }
   return undefined;
 }

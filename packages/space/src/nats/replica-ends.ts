@@ -1,15 +1,14 @@
 // How far each broker of a cluster has a stream. Its leader, and its own health, call one current that lacks gigabytes (ADR 129).
 import { incarnationMark } from '@plane3/link';
-import { atLeast, parseRecord } from '@plane3/protocol';
+import { atLeast } from '@plane3/protocol';
 import * as z from 'zod';
 import { RESTORING } from '../stream-compare.ts';
 import { ACCOUNTS } from '../trust.ts';
+import { askAll } from './ask-all.ts';
 import { CLUSTER_ASKED_FROM } from './hidden-reads.ts';
 import type { AdminLinks } from './links.ts';
 
 const QUESTION = JSON.stringify({ streams: true, config: true });
-/** Nothing tells how many brokers will answer. */
-const ALL_ANSWER_WITHIN_MS = 1_000;
 
 const answerSchema = z.object({
   server: z.object({ name: z.string() }),
@@ -43,16 +42,13 @@ export interface ReplicaEnd {
 
 /** In a fixed order, by the brokers that answer in time; `undefined` where it is no cluster, or must not be asked. Throws only what `links.get` throws. */
 export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[] | undefined> {
-  const { nc, isClustered, serverVersion } = await links.get('health-reader');
-  if (!isClustered || !atLeast(serverVersion, CLUSTER_ASKED_FROM)) return undefined;
+  const link = await links.get('health-reader');
+  if (!link.isClustered || !atLeast(link.serverVersion, CLUSTER_ASKED_FROM)) return undefined;
   const ends: ReplicaEnd[] = [];
   const ask = async (account: (typeof ACCOUNTS)[number]): Promise<void> => {
     const subject = `$SYS.REQ.ACCOUNT.${links.trust.accountKey(account)}.JSZ`;
-    for await (const m of await nc.requestMany(subject, QUESTION, {
-      maxWait: ALL_ANSWER_WITHIN_MS,
-    })) {
-      const answer = parseRecord(answerSchema, m.data);
-      if (answer === undefined) continue; // of a broker without a stream of that account
+    // A broker without a stream of that account answers in another form.
+    for await (const answer of askAll(link, subject, QUESTION, answerSchema)) {
       const broker = answer.server.name;
       for (const { name: stream, config, state, cluster } of answer.data.stream_detail)
         ends.push({
@@ -68,7 +64,7 @@ export async function replicaEnds(links: AdminLinks): Promise<ReplicaEnd[] | und
         });
     }
   };
-  await Promise.allSettled(ACCOUNTS.filter((a) => a !== 'system').map(ask));
+  await Promise.all(ACCOUNTS.filter((a) => a !== 'system').map(ask));
   const placeOf = (e: ReplicaEnd): string => `${e.account} ${e.stream} ${e.broker}`;
   return ends.sort((a, b) => placeOf(a).localeCompare(placeOf(b)));
 }

@@ -1,11 +1,8 @@
 // Brokers pass nothing on for each other: where two have no route their clients do not hear each other, while every stream works.
-import { parseRecord } from '@plane3/protocol';
 import * as z from 'zod';
 import { ROUTES_SUBJECT } from '../grants/system.ts';
+import { askAll } from './ask-all.ts';
 import type { AdminLinks } from './links.ts';
-
-/** Nothing tells how many brokers will answer. */
-const ALL_ANSWER_WITHIN_MS = 1_000;
 
 const answerSchema = z.object({
   server: z.object({ name: z.string() }),
@@ -47,19 +44,14 @@ const unrouted = (routes: Routes): BrokerPair[] =>
   });
 
 async function routesOf(links: AdminLinks): Promise<Routes> {
-  const { nc, isClustered } = await links.get('health-reader');
+  const link = await links.get('health-reader');
   const routes: Routes = new Map();
-  if (!isClustered) return routes;
-  try {
-    const answers = await nc.requestMany(ROUTES_SUBJECT, '', { maxWait: ALL_ANSWER_WITHIN_MS });
-    for await (const m of answers) {
-      const said = parseRecord(answerSchema, m.data);
-      if (said === undefined) continue;
-      const from = new Map<string, number>();
-      for (const r of said.data.routes)
-        from.set(r.remote_name, (from.get(r.remote_name) ?? 0) + r.in_msgs);
-      routes.set(said.server.name, from);
-    }
-  } catch {} // other looks tell of a broker that is away
+  if (!link.isClustered) return routes;
+  for await (const { server, data } of askAll(link, ROUTES_SUBJECT, '', answerSchema)) {
+    const from = new Map<string, number>();
+    for (const r of data.routes)
+      from.set(r.remote_name, (from.get(r.remote_name) ?? 0) + r.in_msgs);
+    routes.set(server.name, from);
+  }
   return routes;
 }
