@@ -52,3 +52,7 @@ export function withIssued(recorded: readonly Agent[], issued: readonly IssuedKe
   }
   return [...lives.values()];
 }
+
+/** By each key that their rows name, the uid of its lifecycle. */
+export const uidsByKey = (agents: readonly Agent[]): Map<string, string> =>
+  new Map(agents.flatMap((a) => a.row.keys.map((k) => [k.key, a.lifecycle.uid])));

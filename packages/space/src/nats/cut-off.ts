@@ -2,7 +2,7 @@ import { pause } from '@plane3/link';
 import { done, type Outcome } from '@plane3/protocol';
 import type { AgentRow } from '../agents.ts';
 import type { ReadChange } from '../bars.ts';
-import { type Agent, unsharedRoles } from '../lives.ts';
+import { type Agent, uidsByKey, unsharedRoles } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { endReads, endTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
@@ -37,7 +37,7 @@ export async function cutOff(
   if (room.kind !== 'done') return room;
   // Also those that look expired: the broker goes by its own clock.
   // Pushed even if none is new: an earlier push may have been cut off after it was recorded.
-  const uids = new Map(agents.flatMap((a) => a.row.keys.map((k) => [k.key, a.lifecycle.uid])));
+  const uids = uidsByKey(agents);
   for (const k of keys) trust.revoke('space', k.key, k.expiresAt, uids.get(k.key));
   const changes = agents.flatMap(({ lifecycle, row }): ReadChange[] => {
     if (keeps === 'never again') return [{ lifecycle, had: ['>'], keeps: [] }];

@@ -14,7 +14,7 @@ import {
   type Outcome,
   unknown,
 } from '@plane3/protocol';
-import { type Agent, isLiving } from '../lives.ts';
+import { type Agent, isLiving, uidsByKey } from '../lives.ts';
 import type { AgentRefusal } from './agent-refusal.ts';
 import { Agents } from './agents.ts';
 import { endByRemoval, pulledDurables, withWaitingPulls } from './end-reads.ts';
@@ -98,7 +98,7 @@ export class LatePulls {
   }
 
   #addDurables({ names, trust }: AdminLinks, agents: readonly Agent[]): void {
-    const named = new Map(agents.flatMap((a) => a.row.keys.map((k) => [k.key, a.lifecycle.uid])));
+    const named = uidsByKey(agents);
     const uids = new Set([...this.#keys].map((key) => named.get(key) ?? trust.uidOfRevoked(key)));
     // As one that was learned from a broker's token.
     const isAnybodys = uids.has(undefined);
