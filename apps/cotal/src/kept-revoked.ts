@@ -21,8 +21,10 @@ import { proved } from './proved.ts';
 
 /** What commands do so that a revoked key stays out, and what it has begun ends (ADR 75, 76, 155). */
 
-export const hasRevoked = (trust: Trust): boolean =>
-  Object.keys(trust.revocations('space')).length > 0;
+/** Reads a file for each. */
+export const revokedIn = (trust: Trust): string[] => Object.keys(trust.revocations('space'));
+
+export const hasRevoked = (trust: Trust): boolean => revokedIn(trust).length > 0;
 
 /** Why this root does not know whom it has revoked; `undefined`: it does, or has no keys. */
 export function unreadRevocations({ root, space }: MeshContext): string | undefined {
@@ -83,7 +85,7 @@ export async function learnRevoked({ out, paths }: MeshContext, links: AdminLink
   const { trust } = links;
   const why = await missedKeys(links).then(
     () => {
-      const known = Object.keys(trust.revocations('space')); // first: another command may revoke in between
+      const known = revokedIn(trust); // first: another command may revoke in between
       const recorded = new Set(trust.revokedKeys());
       const areAll = known.every((key) => recorded.has(key));
       return areAll ? undefined : `${paths.revokedFolder} takes no file`;

@@ -11,7 +11,7 @@ import {
 } from '@plane3/space/nats';
 import { Absences } from './absences.ts';
 import { type MeshContext, withAdmin } from './context.ts';
-import { failureOf, missedKeys, notedKeys } from './kept-revoked.ts';
+import { failureOf, missedKeys, notedKeys, revokedIn } from './kept-revoked.ts';
 import { KeysLetIn } from './keys-let-in.ts';
 import { otherRootRefusal } from './other-root.ts';
 import { ReadsDue } from './reads-due.ts';
@@ -158,7 +158,9 @@ class RevocationKeeper {
 
   async #takeLetIn(links: AdminLinks, wasAnyBack: boolean): Promise<void> {
     const { trust } = links;
-    const keys = this.#letIn.ripe(this.#noted(trust), revokedIn(trust));
+    const noted = this.#noted(trust);
+    const isAny = noted.length > 0 || this.#letIn.isAnyUnnoted;
+    const keys = isAny ? this.#letIn.ripe(noted, revokedIn(trust)) : [];
     this.#pulls.add(this.#letIn.take(await links.brokersLettingIn(keys), wasAnyBack));
   }
 
@@ -174,5 +176,3 @@ class RevocationKeeper {
     this.#arePullsFailing = failed !== undefined;
   }
 }
-
-const revokedIn = (trust: Trust): string[] => Object.keys(trust.revocations('space'));
