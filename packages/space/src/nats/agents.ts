@@ -48,6 +48,7 @@ import { beginNow, beginOf } from './direct-begin.ts';
 import { countTaskPulls } from './end-reads.ts';
 import type { AdminLinks } from './links.ts';
 import { roomToRevoke } from './revocation-room.ts';
+import { writeRow } from './write-row.ts';
 
 export interface IssuedAgent extends Agent {
   /** The fresh credential: the caller writes it to its file. */
@@ -66,8 +67,6 @@ export interface AgentSettings {
   /** Its direct durable was lost, and where that began is not known: the new one begins at the end. */
   readonly onSkip?: (agent: Lifecycle) => void;
 }
-
-const encoder = new TextEncoder();
 
 /**
  * Agents of a space. Of a narrowing and a retirement the old keys are refused first, then comes the row,
@@ -113,7 +112,7 @@ export class Agents {
     const first = firstRow(request, { publicKey: key.publicKey, expiresAtMs }, Date.now());
     const row = { ...first, directBegin: begin.value };
     const minted = await this.#sign(lifecycle, row, key);
-    const written = await this.#write(lifecycle, row, 0);
+    const written = await writeRow(this.#links, lifecycle, row, 0);
     if (written.kind !== 'done') return written;
     return this.#equip({ lifecycle, row, revision: written.value, minted });
   }
@@ -328,7 +327,7 @@ export class Agents {
     const minted = await this.#sign(lifecycle, row, key);
     const keeps = row.issuedAllowSubscribe;
     const cut = change && (await this.#cutOff([agent], known.keys, { keeps }));
-    const written = await this.#write(lifecycle, row, agent.revision);
+    const written = await writeRow(this.#links, lifecycle, row, agent.revision);
     if (written.kind !== 'done') return written;
     if (cut !== undefined) {
       const purged = await insisting(this.#links, () =>
@@ -381,27 +380,11 @@ export class Agents {
     if (agent.row.retiredAt !== undefined) return done(agent);
     const row = retiredRow(agent.row, Date.now());
     const expected = isRecorded(agent) ? agent.revision : undefined; // an unreadable one may be there
-    const written = await this.#write(agent.lifecycle, row, expected);
+    const written = await writeRow(this.#links, agent.lifecycle, row, expected);
     return written.kind === 'done' ? done({ ...agent, row, revision: written.value }) : written;
   }
 
   #cutOff(agents: readonly Agent[], keys: AgentRow['keys'], o: CutOffOptions = {}) {
     return cutOff(this.#links, agents, keys, () => this.list(), o);
-  }
-
-  async #write(
-    lifecycle: Lifecycle,
-    row: AgentRow,
-    expected: number | undefined,
-  ): Promise<Outcome<number, AgentRefusal>> {
-    const put = await (await this.#links.bucket('acl')).put(
-      lifecycleKey(lifecycle),
-      encoder.encode(JSON.stringify(row)),
-      expected,
-    );
-    // Somebody changed the row since it was read: the caller reads and decides anew.
-    if (put.kind === 'refused' && put.reason === 'wrong-sequence')
-      return refused('conflict', put.detail);
-    return put;
   }
 }
