@@ -20,6 +20,9 @@ export async function runManager(ctx: Context, stop: AbortSignal): Promise<void>
     detail: `the manager runs as process ${pid}`,
   }));
   log.info({ event: 'manager.started', component: 'manager' }, 'renews the standing credentials');
+  ctx.out.logsTo((level, text) =>
+    log[level]({ event: 'manager.note', component: 'manager' }, text),
+  );
   const mesh = openMeshContext(ctx);
   const renewal = new Renewal(mesh, log);
   const keeping = keepRevoked(mesh, log, stop);

@@ -18,6 +18,8 @@ export interface OutputOptions {
   readonly agent?: string | undefined;
 }
 
+type LogLine = (level: 'info' | 'warn', text: string) => void;
+
 /** What takes longer is said to go on. */
 const SLOW_MS = 1_000;
 
@@ -29,6 +31,7 @@ export class Output {
   #spinner: Ora | undefined;
   #slow: NodeJS.Timeout | undefined;
   #step = 'working';
+  #log: LogLine | undefined;
 
   constructor(o: OutputOptions) {
     this.#o = o;
@@ -99,9 +102,15 @@ export class Output {
       : this.runnable(help);
   }
 
+  /** Messages are lines of that log from now on: the manager's standard error is its file, which programs read. */
+  logsTo(log: LogLine): void {
+    this.#log = log;
+  }
+
   /** A message for the person at the terminal. */
   note(text: string): void {
-    if (!this.#o.quiet) this.#say(this.runnable(text));
+    if (this.#log !== undefined) this.#log('info', this.runnable(text));
+    else if (!this.#o.quiet) this.#say(this.runnable(text));
   }
 
   /** When the numbers were true that follow, and who says them. */
@@ -110,7 +119,8 @@ export class Output {
   }
 
   warn(text: string): void {
-    this.#say(`${pc.yellow('warning:')} ${this.runnable(text)}`);
+    if (this.#log !== undefined) this.#log('warn', this.runnable(text));
+    else this.#say(`${pc.yellow('warning:')} ${this.runnable(text)}`);
   }
 
   /** The result of the verb: `value` with --json, else what `human` renders. */

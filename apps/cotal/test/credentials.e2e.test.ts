@@ -344,3 +344,8 @@ test('secrets lie in files of their owner alone, and in no log', async () => {
   expect(logs).not.toContain('eyJ0eXAi'); // the head of every token
   expect(path.dirname(trustFile)).toBe(authFolder);
 });
+
+test('every line of the manager’s log is JSON, also what a command would say at the terminal', () => {
+  const lines = logOf(paths().managerLog).trimEnd().split('\n');
+  expect(lines.map((line) => JSON.parse(line).event)).toContain('manager.note');
+});

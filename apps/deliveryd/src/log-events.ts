@@ -101,6 +101,7 @@ export const LOG_EVENTS: Readonly<Record<string, string>> = {
   'feed.serving': 'the display feed of memberships is written',
   'feed.down': 'it is not, and why; delivery does not need it',
   'manager.started': 'the manager runs',
+  'manager.note': 'what a command would say at the terminal: its mesh, or a lock that it waits for',
   'manager.owner': 'it owns the renewal of credentials',
   'manager.standby': 'another manager owns it',
   'manager.refused': 'the daemon reads another store than the one that is renewed',
