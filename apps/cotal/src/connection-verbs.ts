@@ -77,11 +77,15 @@ export async function evict(
   const who = parseLifecycle(principal) ?? parsePrincipal(principal);
   const revoked =
     o.revoke && who !== undefined ? await revoking(mesh, (agents) => agents.revoke(who)) : [];
-  const a = await disconnect(mesh, principal, revoked).catch((e: unknown) => {
+  const tellRevoked = (): void => {
     if (revoked.length > 0)
       mesh.out.warn(`the credentials of ${principal} are revoked all the same`);
+  };
+  const a = await disconnect(mesh, principal, revoked).catch((e: unknown) => {
+    tellRevoked();
     throw e;
   });
+  if (a.verdict === 'unknown') tellRevoked();
   if (a.verdict === 'gone' && a.disconnected === 0 && revoked.length === 0)
     await requireKnown(mesh, principal);
   const state = {

@@ -11,8 +11,11 @@ export const SILENT_MS_MAX = 30_000;
 
 export interface WriteFailure {
   readonly text: string;
-  /** Only suspected: a purge whose write fails can lock its stream for good, and the question with it. */
-  readonly isSilent: boolean;
+  /**
+   * No broker has said so. A purge whose write fails can lock its stream for good, and the question with it; on a
+   * cluster a replica is seen not to follow.
+   */
+  readonly isSuspected: boolean;
 }
 
 /** `undefined` also where it cannot be asked: other looks tell of a broker that is away, or refuses this root. */
@@ -25,17 +28,22 @@ export async function failedWriteOf(
 }
 
 /** For those who only tell: also of a cluster, where other brokers take streams over, but no consumers (ADR 102). */
-export async function failedWriteText(links: AdminLinks): Promise<string | undefined> {
+export async function anyFailedWrite(links: AdminLinks): Promise<WriteFailure | undefined> {
   const link = await links.get('health-reader').catch(unasked);
   if (link === undefined) return undefined;
-  if (!link.isClustered) return (await failedWriteBy(links))?.text;
+  if (!link.isClustered) return failedWriteBy(links);
   const failed = await failedReplica(links).catch(unasked);
   if (failed !== undefined)
-    return `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`;
+    return {
+      text: `a write of broker ${failed.broker} has failed (${failed.cause}), and consumers that it leads stand still or pass messages over: stop it before any other`,
+      isSuspected: false,
+    };
   const stuck = await stuckReplica(links).catch(unasked);
   return (
-    stuck &&
-    `broker ${stuck.broker} runs and does not follow ${stuck.stream}, as after a failed write: unless it is just starting, stop it before any other`
+    stuck && {
+      text: `broker ${stuck.broker} runs and does not follow ${stuck.stream}, as after a failed write: unless it is just starting, stop it before any other`,
+      isSuspected: true,
+    }
   );
 }
 
@@ -61,12 +69,12 @@ async function failedWriteBy(
   if (failed.value === 'silent')
     return {
       text: 'the broker tells no health, as when a failed write has locked a stream',
-      isSilent: true,
+      isSuspected: true,
     };
   if (failed.value[0] === undefined) return undefined;
   const where = failed.value.map(({ stream = 'any stream' }) => stream).join(', ');
   const text = `the broker stores nothing in ${where} since a write has failed (${failed.value[0].cause})`;
-  return { text, isSilent: false };
+  return { text, isSuspected: false };
 }
 
 /**
@@ -77,13 +85,13 @@ export async function stopIfWriteFailed(mesh: MeshContext, ask = failedWriteOf):
   const failed = await ask(mesh);
   if (failed === undefined) return false;
   if (mesh.record.broker === 'external') {
-    if (failed.isSilent) return false;
+    if (failed.isSuspected) return false;
     const help = 'see to its disk, and start it again where it runs';
     throw new Plane3Error('not-serving', { detail: failed.text, help });
   }
   mesh.out.warn(failed.text);
   requireFitDisk(mesh.paths.jetStreamFolder); // this waits out a frozen disk too
-  if (failed.isSilent && (await ask(mesh, SILENT_MS_MAX)) === undefined) return false;
+  if (failed.isSuspected && (await ask(mesh, SILENT_MS_MAX)) === undefined) return false;
   mesh.out.note('the broker is started again');
   await stopOwnBroker(mesh);
   return true;

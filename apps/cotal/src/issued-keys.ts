@@ -56,18 +56,18 @@ export function heldInstead({ lifecycle, facts }: Filed, signer: string): string
  */
 export async function connectedKeys(
   links: AdminLinks,
-  onLacking?: (why: string) => void,
+  onLacking: (why: string, cause: 'refused' | 'torn' | 'unanswered') => void,
 ): Promise<IssuedKey[]> {
   const link = await links.get('membership-observer').catch((e: unknown) => {
     if (!isPlane3Error(e) || e.code !== 'credential-refused') throw e;
-    onLacking?.('the broker refuses the observer');
+    onLacking('the broker refuses the observer', 'refused');
   });
   if (link === undefined) return [];
-  const { users, lacking } = await connectedUsers({
+  const { users, lacking, isTorn } = await connectedUsers({
     link,
     account: links.trust.accountKey('space'),
   });
-  if (lacking !== undefined) onLacking?.(lacking);
+  if (lacking !== undefined) onLacking(lacking, isTorn ? 'torn' : 'unanswered');
   const expiresAtMs = Date.now() + PROFILES.agent.lifetimeMs;
   return users.flatMap(({ name, principal, uid, userKey }) => {
     const lifecycle = parseLifecycle(`${principal}.${uid}`);

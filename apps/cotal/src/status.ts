@@ -8,7 +8,7 @@ import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext, openStanding } from './context.ts';
 import { standingStates } from './credentials.ts';
 import { daemonProcess } from './daemon-step.ts';
-import { failedWriteText, ifAskable } from './failed-writes.ts';
+import { anyFailedWrite, ifAskable } from './failed-writes.ts';
 import { lookAtSeats, type SeatLook } from './holder.ts';
 import { unreadRevocations } from './kept-revoked.ts';
 import { lastTimeOf, lastWords, mtimeOf } from './last-words.ts';
@@ -41,7 +41,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     await Promise.all([
       brokerPart(mesh),
       askBroker(mesh),
-      ifAskable(mesh, failedWriteText),
+      ifAskable(mesh, anyFailedWrite),
       managerPart(mesh),
       daemonProcess(mesh),
       daemonAnswer(mesh),
@@ -50,7 +50,7 @@ export async function status(mesh: MeshContext): Promise<number> {
     ]);
   const { full, backstop } = asked;
   const removed = alive.state === 'serving' && isStoreRemoved(mesh) ? STORE_REMOVED : undefined;
-  const trouble = removed ?? failedWrite ?? (full && fullnessText(full));
+  const trouble = removed ?? failedWrite?.text ?? (full && fullnessText(full));
   const broker: BrokerPart =
     alive.state === 'serving' && trouble !== undefined
       ? { ...alive, state: 'degraded', since: null, reason: `${trouble}: cotal doctor` }

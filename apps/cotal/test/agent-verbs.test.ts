@@ -136,6 +136,14 @@ test('evict --revoke fails where a connection had a key that is not refused', as
   expect(await evict(mesh, 'bob', { revoke: false })).toBe(0);
 });
 
+test('evict --revoke says that it has revoked where nobody can say who is connected', async () => {
+  const { mesh } = answering(() =>
+    yes({ verdict: 'unknown', disconnected: 0, revoked: true, asOf: 0 }),
+  );
+  expect(await evict(mesh, 'bob', { revoke: true })).toBe(3);
+  expect(mesh.out.warn).toHaveBeenCalledWith(expect.stringContaining('revoked all the same'));
+});
+
 test('list tells the role, which a new life of the agent has to be given again', async () => {
   const { mesh } = await issued(() => undefined);
   const row = { keys: [], allowSubscribe: [], allowPublish: [] };

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Plane3Error, spaceNames } from '@plane3/protocol';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type MeshContext, openContext } from '../src/context.ts';
-import { failedWriteText, SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
+import { anyFailedWrite, SILENT_MS_MAX, stopIfWriteFailed } from '../src/failed-writes.ts';
 import { Output } from '../src/output.ts';
 
 test.each([
@@ -18,7 +18,7 @@ test.each([
   const mesh = { ...openContext({ root }, out), record: { broker } } as MeshContext;
   mkdirSync(mesh.paths.jetStreamFolder, { recursive: true });
   const ask = async (_: MeshContext, waitMs = 0) =>
-    waitMs < afterMs ? { text: 'silent', isSilent: true } : undefined;
+    waitMs < afterMs ? { text: 'silent', isSuspected: true } : undefined;
   expect(await stopIfWriteFailed(mesh, ask)).toBe(is);
 });
 
@@ -37,7 +37,7 @@ test.each([
     get: async () => ({ nc, isClustered: true, serverVersion: '2.15.1' }),
     provisionerOf: () => Promise.reject(new Plane3Error('broker-unreachable')),
   };
-  expect(await failedWriteText(links as never)).toEqual(
-    is ? expect.stringContaining('node-2') : undefined,
+  expect(await anyFailedWrite(links as never)).toEqual(
+    is ? { text: expect.stringContaining('node-2'), isSuspected: false } : undefined,
   );
 });

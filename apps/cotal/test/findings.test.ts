@@ -100,6 +100,8 @@ const endLost = (atMs: number) =>
 const dropped = (atMs: number) =>
   ofPart('fan_out', { counters: { 'mentions.over-budget': 2, over_budget_at: atMs } });
 
+const SAID_FAILED = { text: 'nothing is stored', isSuspected: false };
+
 const CASES: readonly [string, string, Partial<Facts>][] = [
   [
     'a certificate near its end',
@@ -307,11 +309,11 @@ const CASES: readonly [string, string, Partial<Facts>][] = [
   [
     'two brokers without a route',
     'route-down',
-    { unrouted: ['n1', 'n3'], failedWrite: 'broker n1 runs and does not follow' },
+    { unrouted: ['n1', 'n3'], failedWrite: { text: 'n1 does not follow', isSuspected: true } },
   ],
   ['a broker that is away', 'replica-away', { absent: 'broker n2 of CHAT is away' }],
   ['revoked keys that are let in', 'revoked-let-in', { unrefused: 2 }],
-  ['a write that has failed', 'write-failed', { failedWrite: 'nothing is stored' }],
+  ['a write that has failed', 'write-failed', { failedWrite: SAID_FAILED }],
   ['a lost end that another shard sees', 'end-lost', { repairWanted: true }],
   ['stale views', 'stale-views', ofPart('views', { facts: { rights: 'stale: silent' } })],
   ['stale presence', 'stale-presence', ofPart('views', { facts: { presence: 'stale: behind' } })],
@@ -494,6 +496,11 @@ test('a new start of the first shard hides no long one of another in the same pr
     }).map((f) => f.level);
   expect(levels(seat)).toEqual(['warning']);
   expect(levels(other)).toContain('fault');
+});
+
+test('a route that is down hides no failed write that a broker tells itself', () => {
+  const found = findingsOf({ ...WELL, unrouted: ['n1', 'n3'], failedWrite: SAID_FAILED });
+  expect(found.map((f) => f.id)).toEqual(['write-failed', 'route-down']);
 });
 
 test('stale presence hides no full store', () => {

@@ -54,13 +54,15 @@ test('doctor says so, whichever of its questions to JetStream goes unanswered', 
   }
 });
 
-test('and where the broker does not say whom it refuses', async () => {
+test.each([
+  ['whom it refuses', '.CLAIMS.LOOKUP'],
+  ['who is connected', '.CONNZ'],
+])('and where the broker does not say %s', async (_, subjectEnd) => {
   const { nc } = await withAdmin(openMeshContext(context()), (links) => links.get('operator'));
   const client: typeof nc = Object.getPrototypeOf(nc);
-  const { request } = client;
-  vi.spyOn(client, 'request').mockImplementation(function (this: typeof nc, ...args) {
-    const isLookUp = args[0].endsWith('.CLAIMS.LOOKUP');
-    return isLookUp ? Promise.reject(new Error('timeout')) : request.apply(this, args);
+  const { publish } = client;
+  vi.spyOn(client, 'publish').mockImplementation(function (this: typeof nc, ...args) {
+    if (!args[0].endsWith(subjectEnd)) publish.apply(this, args);
   });
   expect(await found()).toContain('not-looked-at');
 });

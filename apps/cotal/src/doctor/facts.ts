@@ -4,6 +4,7 @@ import type { StreamReport } from '@plane3/space';
 import type { BrokerPair, HiddenRead } from '@plane3/space/nats';
 import type { CertificateTerm } from '../certificate.ts';
 import type { CredentialState } from '../credentials.ts';
+import type { WriteFailure } from '../failed-writes.ts';
 import type { RenewalReport } from '../renewal.ts';
 import type { Seat } from '../seat.ts';
 import type { StoreRoom } from '../store-room.ts';
@@ -104,7 +105,7 @@ export interface Facts {
       }
     | undefined;
   /** What the broker stores no more, in words. */
-  readonly failedWrite: string | undefined;
+  readonly failedWrite: WriteFailure | undefined;
   /** Why something in the broker is unknown. */
   readonly unread: string | undefined;
   /** By messages a second. Both are looked for only where answers are missing, since it takes a while. */

@@ -123,8 +123,8 @@ function brokerFindings(f: Facts): Finding[] {
   if (clocksApart !== undefined) found.push(warning('clocks-apart', clocksApart, null, SET_CLOCKS));
   const anew = brokerAnew(broker);
   // A broker without a route to a leader looks the same.
-  if (f.failedWrite !== undefined && f.unrouted === undefined)
-    found.push(writeFailed(f.failedWrite, broker));
+  if (f.failedWrite !== undefined && !(f.failedWrite.isSuspected && f.unrouted !== undefined))
+    found.push(writeFailed(f.failedWrite.text, broker));
   if (broker.kind === 'not-ours')
     found.push(
       warning(

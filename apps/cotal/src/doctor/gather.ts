@@ -35,7 +35,7 @@ import { clocksApart } from '../clocks.ts';
 import { agentFiles, type MeshContext, withAdmin } from '../context.ts';
 import { provedState, STANDING } from '../credentials.ts';
 import { daemonProcess } from '../daemon-step.ts';
-import { failedWriteText } from '../failed-writes.ts';
+import { anyFailedWrite } from '../failed-writes.ts';
 import { connectedKeys, heldInstead, issuedKeys, readFiled } from '../issued-keys.ts';
 import { hasRevoked } from '../kept-revoked.ts';
 import { lastWords, mtimeOf, tailOf } from '../last-words.ts';
@@ -95,7 +95,7 @@ export const gather = (mesh: MeshContext): Promise<Facts> =>
       nowMs,
       broker: broker.kind === 'down' ? broker : { ...broker, version },
       refused: asked.refused,
-      failedWrite: isDown ? undefined : await failedWriteText(links),
+      failedWrite: isDown ? undefined : await anyFailedWrite(links),
       clocksApart: broker.kind === 'down' ? undefined : await clocksApart(mesh, trust),
       unread:
         asked.unread ?? [hidden, missed].find((o) => o?.kind === 'unknown')?.cause ?? away?.unread,
@@ -294,8 +294,12 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
   const files = agentFiles(mesh).map((f) => ({ ...f, atMs: mtimeOf(f.file) ?? 0 }));
   const newest = files.sort((a, b) => b.atMs - a.atMs).slice(0, AGENTS_MAX);
   const filed = await readFiled(newest);
-  // The repairs name an agent of this owner. A listing that lacks some is no finding: a long one is often torn.
-  const connected = (await connectedKeys(links)).filter((k) => k.lifecycle.owner === 'local');
+  let unlisted: Asked = {};
+  const listed = await connectedKeys(links, (why, cause) => {
+    // A long listing is often torn, and a refused key has its own finding.
+    if (cause === 'unanswered') unlisted = { unread: `the list of connections: ${why}` };
+  });
+  const connected = listed.filter((k) => k.lifecycle.owner === 'local'); // the repairs name an agent of this owner
   const agents = await new Agents(links).list();
   if (agents.kind !== 'done')
     return { unread: agents.kind === 'unknown' ? agents.cause : agents.detail };
@@ -333,6 +337,7 @@ async function askOfAgents(mesh: MeshContext, links: AdminLinks): Promise<Asked>
       : [{ lifecycle, isRetired, sinceMs: row.updatedAt, untilMs, keys }];
   });
   return {
+    ...unlisted,
     unrecorded,
     wrongFiles,
     issued,
