@@ -15,7 +15,7 @@ import {
   unknown,
 } from '@plane3/protocol';
 import { Checkpoints, translated } from './checkpoint.ts';
-import { type FireCounts, FireLoop } from './fires.ts';
+import { type FireCounts, FireLoop, forgetFires } from './fires.ts';
 import type { Expiry, SeenCheckpoint, Timer, TimerRefusal } from './model.ts';
 
 export interface TimersOptions {
@@ -43,10 +43,11 @@ export class EndpointTimers {
   #fires: FireLoop | undefined;
   /** Until every loop has begun, or ended for the next. */
   #changing: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
 
   /** @throws Plane3Error `usage` for a name under which nothing would ever fire */
   constructor(options: TimersOptions) {
-    this.#o = options;
+    this.#o = { ...options };
     const { records, names, endpoint, instanceId, epoch } = options;
     if (!isId(endpoint) || !isId(epoch) || !isUid(instanceId))
       throw new Plane3Error('usage', {
@@ -135,9 +136,10 @@ export class EndpointTimers {
 
   /**
    * Calls `handler` once for each expiry; again, and marked so, after a process that ended or a
-   * handler that threw. The checkpoint is `expired` by then. One loop at a time.
+   * handler that threw. The checkpoint is `expired` by then. One loop at a time, and none behind a close (`closed`).
    */
   async onExpired(handler: (e: Expiry) => Promise<void> | void): Promise<Outcome<void, string>> {
+    if (this.#isClosed) return refused('closed');
     const before = this.#fires;
     const { names, endpoint, instanceId, space } = this.#o;
     const owner = { prefix: names.prefix, endpoint, instanceId };
@@ -159,8 +161,10 @@ export class EndpointTimers {
    * it ends for good: then nothing is kept for it, nor for another process of it. No handler is called afterwards; one that runs is not waited for.
    */
   async close(o: { readonly forGood?: boolean } = {}): Promise<void> {
+    const { space, names, instanceId } = this.#o;
+    this.#isClosed = true;
     await Promise.all([this.#fires?.close(), this.#changing]);
-    if (o.forGood === true) await this.#fires?.forget();
+    if (o.forGood === true) await forgetFires(space, names, instanceId);
     this.#publisher.close();
   }
 

@@ -64,6 +64,20 @@ export interface FireLoopParts {
 }
 
 /**
+ * Behind the last loop of an instance: its durable goes a moment later, and with it the place in the fires. The broker
+ * ends it as one that nobody uses: to delete it is no right of an instance.
+ */
+export async function forgetFires(
+  space: Link,
+  names: SpaceNames,
+  instanceId: string,
+): Promise<void> {
+  await new JetStreamApi(space).consumerUpdate(names.streams.timers, fireDurable(instanceId), {
+    inactive_threshold: FORGOTTEN_AFTER_MS * NS_PER_MS,
+  });
+}
+
+/**
  * Pulls the fires of one instance from its own durable. A fire is acknowledged when its handler has
  * returned, or when there is nothing to handle; whatever fails in between brings it again.
  */
@@ -118,19 +132,6 @@ export class FireLoop {
     this.#wake();
     await Promise.all([this.#running, ...[...this.#underWay.values()].map((f) => f.settled)]);
     await new Promise((ok) => setImmediate(ok)); // those that have returned are answered for
-  }
-
-  /**
-   * After {@link close}: the durable goes a moment later, and with it the place in the fires. The broker
-   * ends it as one that nobody uses: to delete it is no right of an instance.
-   */
-  async forget(): Promise<void> {
-    const { space, names, owner } = this.#p;
-    const inactive_threshold = FORGOTTEN_AFTER_MS * NS_PER_MS;
-    const durable = fireDurable(owner.instanceId);
-    await new JetStreamApi(space).consumerUpdate(names.streams.timers, durable, {
-      inactive_threshold,
-    });
   }
 
   /** `durableCreate` waits out an election, and nothing is pulled meanwhile: not for who asks again anyway. */
@@ -196,7 +197,7 @@ export class FireLoop {
     const progress = setInterval(
       () => isCertain() && this.#answer(fire.message, PROGRESS),
       ACK_WAIT_MS / 3,
-    );
+    ).unref(); // a close waits for no handler
     void settled
       .then((next) => (next instanceof Uint8Array ? next : this.#call(next, seq)))
       .then((answer) => {

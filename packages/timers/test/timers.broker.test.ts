@@ -497,6 +497,47 @@ it('a close for good leaves no durable of a loop that was beginning', async () =
   });
 });
 
+it('a close for good removes the durable of an earlier run too', async () => {
+  const before = instance();
+  await before.onExpired(() => {});
+  await before.close();
+  await instance(before.iid).close({ forGood: true });
+  await expect
+    .poll(() => new JetStreamApi(link).consumerInfo(names.streams.timers, `fire_${before.iid}`))
+    .toMatchObject({ kind: 'refused', reason: 'not-found' });
+});
+
+it('no loop begins behind a close', async () => {
+  const t = instance();
+  await t.close();
+  expect(await t.onExpired(() => {})).toMatchObject({ kind: 'refused', reason: 'closed' });
+  expect(t.counts()).toBeUndefined();
+});
+
+it('a handler that never ends does not keep its process alive', async () => {
+  const t = instance();
+  const { promise: called, resolve: call } = Promise.withResolvers<void>();
+  using intervals = vi.spyOn(globalThis, 'setInterval');
+  await t.onExpired(() => new Promise(() => call()));
+  const due = Date.now();
+  await t.request('stuck', due);
+  await arm(t.iid, 'stuck', 1, due);
+  await called;
+  await t.close();
+  const kept = intervals.mock.results.map((r) => r.value.hasRef());
+  expect(kept).toEqual([false]);
+});
+
+it('an instance is what it was opened as, whatever becomes of the options', async () => {
+  const o = { names, endpoint: 'flow', instanceId: uid(++count), epoch: '1' };
+  const options = { ...o, space: link, records: link };
+  const t = new EndpointTimers(options);
+  open.push(t);
+  options.instanceId = uid(++count);
+  await t.request('own', Date.now() + HOUR_MS);
+  expect(await status('own')).toMatchObject({ instanceId: o.instanceId });
+});
+
 it.each([1, 2])('a close ends %i loops that have not begun yet', async (loops) => {
   const pull = vi.spyOn(Puller.prototype, 'pull');
   onTestFinished(() => pull.mockRestore());
