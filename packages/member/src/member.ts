@@ -11,6 +11,7 @@ import {
 import {
   done,
   mentionedNames,
+  type NotDone,
   type Outcome,
   Plane3Error,
   type Presence,
@@ -191,7 +192,8 @@ export class Member {
   }
 
   /** Throws what `openLink` throws, or `permission-denied` without the own reply rail. */
-  static async open(o: MemberOptions): Promise<Member> {
+  static async open(options: MemberOptions): Promise<Member> {
+    const o = { ...options, lifecycle: { ...options.lifecycle } }; // a host may fill them in anew for its next member
     if (isLink(o.link)) return Member.#openOn(o.link, o);
     const link = await openLink(o.link);
     try {
@@ -211,12 +213,11 @@ export class Member {
       ...(o.name === undefined ? {} : { name: o.name }),
       ...(o.role === undefined ? {} : { role: o.role }),
     });
-    const inbox = caller.kind === 'done' ? await Inbox.open(link) : caller;
-    if (caller.kind !== 'done' || inbox.kind !== 'done') {
-      const failed = caller.kind === 'done' ? inbox : caller;
-      if (failed.kind === 'refused')
-        throw new Plane3Error('permission-denied', { detail: failed.detail });
-      throw new Plane3Error('broker-unreachable');
+    if (caller.kind !== 'done') throw notOpened(caller);
+    const inbox = await Inbox.open(link);
+    if (inbox.kind !== 'done') {
+      caller.value.close();
+      throw notOpened(inbox);
     }
     const member = new Member(o, link, caller.value, inbox.value);
     if (o.presence !== false) {
@@ -404,3 +405,8 @@ export const openMember = (o: MemberOptions): Promise<Member> => Member.open(o);
 
 const wasAnswered = (answer: CallResult<unknown>): Outcome<void> =>
   answer.ok ? done(undefined) : unknown(`${answer.code}: ${answer.message}`);
+
+const notOpened = (failed: NotDone): Plane3Error =>
+  failed.kind === 'refused'
+    ? new Plane3Error('permission-denied', { detail: failed.detail })
+    : new Plane3Error('broker-unreachable');

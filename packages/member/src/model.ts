@@ -81,7 +81,7 @@ export interface ReceiveOptions {
   readonly waitMs?: number;
   /** Shows without taking: everything is given back at once and comes again. */
   readonly peek?: boolean;
-  /** Ends the waiting early; without a message the read then says `unknown`. */
+  /** Ends the waiting early, and half a second later the read, whoever is silent; without a message it then says `unknown`. */
   readonly signal?: AbortSignal;
 }
 export const RECEIVE_ENTRIES_MAX = 256;

@@ -3,7 +3,7 @@ import { type Asked, ATTACH_DEADLINE_MS, type Attachment } from './attachment.ts
 import type { Backlog } from './backlog.ts';
 import { PULL_WAIT_MAX_MS } from './durable-reader.ts';
 import type { Held } from './held.ts';
-import type { Looks } from './looks.ts';
+import { ABORTED, type Looks } from './looks.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { Overtaking } from './overtaking.ts';
 
@@ -50,6 +50,8 @@ export interface ReadWish {
   readonly isAtOnce: boolean;
   /** It was aborted, or the member closed. */
   readonly isEnded: () => boolean;
+  /** Its host has been answered without it. */
+  readonly isGivenUp: () => boolean;
 }
 
 /** One read, up to where the mailbox has what it is to give, or "no mail" is proved. */
@@ -66,9 +68,10 @@ export class Read {
   /** `give` runs within the read's turn, and is told whether all that was asked has answered. */
   async run<T>(give: (asked: Asked) => Promise<T>): Promise<T> {
     const { mailbox, attachment, looks, overtaking, turns } = this.#p;
-    const { max, isAtOnce, isEnded } = this.#wish;
+    const { max, isAtOnce, isEnded, isGivenUp } = this.#wish;
     this.#endTurn = await turns.begin();
     try {
+      if (isGivenUp()) return await give(ABORTED);
       const wasSilent = attachment.isSilent;
       let asked = await this.#untilMail();
       if (wasSilent && attachment.isSilent && isAtOnce && mailbox.empty && !isEnded())

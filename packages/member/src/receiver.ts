@@ -3,6 +3,7 @@ import type { AttachData } from '@plane3/endpoint';
 import type { Inbox } from '@plane3/endpoint/nats';
 import { headerOf, type Msg, vainPause, within } from '@plane3/link';
 import { HEADER } from '@plane3/protocol';
+import { AbortWatch } from './abort-watch.ts';
 import { Acknowledger, handToken, isHandToken } from './acknowledger.ts';
 import { Arrivals } from './arrivals.ts';
 import { type Asked, WINDOW, WINDOW_BYTES } from './attachment.ts';
@@ -61,6 +62,15 @@ export const rawOf = (m: Msg): RawCopy => ({
   body: m.data,
   headerNames: m.headers?.keys() ?? [],
   header: headerOf(m),
+});
+
+const nothing = (reason: string | undefined, more = 0): Received => ({
+  items: [],
+  slice: undefined,
+  notices: [],
+  mail: 'unknown',
+  reason,
+  more,
 });
 
 /** Reads what is handed over and gives it to the host; nothing is confirmed by reading. */
@@ -194,13 +204,16 @@ export class Receiver {
 
   /** `by`: who has what it answers. */
   receive(o: ReceiveOptions, by: 'surfaced' | 'handling' = 'surfaced'): Promise<Received> {
-    if (this.#closed) return vainPause().then(() => this.#afterClose());
-    const read: Promise<Received> = this.#receive(o, by).finally(() => {
+    // What is owed goes back with the close: shown here, it could not be confirmed and came twice.
+    if (this.#closed) return vainPause().then(() => nothing(CLOSED));
+    const abort = new AbortWatch(o.signal, () => this.wake());
+    const read: Promise<Received> = this.#receive(o, by, abort).finally(() => {
+      abort.end();
       this.#reads.delete(read);
       this.#readAtMs = performance.now();
     });
     this.#reads.add(read);
-    return read;
+    return abort.answerOf(read, () => nothing(ABORTED.reason, this.#p.mailbox.size + this.behind));
   }
 
   /** Answers whether the broker has answered. */
@@ -247,29 +260,30 @@ export class Receiver {
     if (this.#p.mailbox.leftUpTo(channel, leaveCursor)) this.#p.attachment.anew();
   }
 
-  async #receive(o: ReceiveOptions, by: 'surfaced' | 'handling'): Promise<Received> {
+  async #receive(
+    o: ReceiveOptions,
+    by: 'surfaced' | 'handling',
+    abort: AbortWatch,
+  ): Promise<Received> {
     // Before it takes anything: what it has taken is given at once.
     if (!this.#p.link.connected) await vainPause();
     const max = wholeWithin(o.maxEntries, ENTRIES_DEFAULT, 1, RECEIVE_ENTRIES_MAX);
     const waitMs = wholeWithin(o.waitMs, 0, 0, RECEIVE_WAIT_MAX_MS);
     const untilMs = performance.now() + (this.#slicer.isRepeat(o.continuation) ? 0 : waitMs);
     const isEnded = (): boolean => this.#closed || o.signal?.aborted === true;
-    const read = new Read(this.#forReads, { max, untilMs, isAtOnce: waitMs === 0, isEnded });
-    const wake = (): void => this.wake();
-    o.signal?.addEventListener('abort', wake);
-    try {
-      return await read.run(async (asked) => {
-        const passed = o.peek === true && !this.#closed ? await this.#looks.passAll() : [];
-        if (this.#closed) {
-          this.#acks.giveBack(passed);
-          return this.#afterClose();
-        }
-        const isShort = this.#p.mailbox.size === 0 && (this.#looks.hasUnread || passed.length > 0);
-        return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by, passed);
-      });
-    } finally {
-      o.signal?.removeEventListener('abort', wake);
-    }
+    const isGivenUp = (): boolean => abort.isGivenUp;
+    const wish = { max, untilMs, isAtOnce: waitMs === 0, isEnded, isGivenUp };
+    return new Read(this.#forReads, wish).run(async (asked) => {
+      const isWanted = (): boolean => !this.#closed && !isGivenUp();
+      const passed = o.peek === true && isWanted() ? await this.#looks.passAll() : [];
+      if (!isWanted()) {
+        this.#acks.giveBack(passed);
+        return nothing(CLOSED);
+      }
+      abort.end();
+      const isShort = this.#p.mailbox.size === 0 && (this.#looks.hasUnread || passed.length > 0);
+      return this.#give(o, max, isShort ? both(asked, NOT_AT_END) : asked, by, passed);
+    });
   }
 
   /** What the host has confirmed by live copies the daemon learns only by the durable ones: else the next process gets them all. */
@@ -301,11 +315,6 @@ export class Receiver {
     // No pull is left behind: what it brought would stay away for the ack wait.
     for (let max = 1; goesOn && isWorthIt(); max *= 2)
       goesOn = await this.#looks.forRepeats(acks.due.length, max);
-  }
-
-  /** What is owed goes back with the close: shown here, it could not be confirmed and came twice. */
-  #afterClose(): Received {
-    return { items: [], slice: undefined, notices: [], mail: 'unknown', reason: CLOSED, more: 0 };
   }
 
   #arrived(m: Msg, judge: typeof judgeFrame | typeof judgeDirectCopy): Came {

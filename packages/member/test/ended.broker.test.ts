@@ -1,8 +1,16 @@
-import { JetStreamApi, type Link, type LinkEvent, Publisher } from '@plane3/link';
-import type { Item, Member, MemberOptions, Notice } from '@plane3/member';
-import { handOverDurable } from '@plane3/protocol';
+import { Inbox } from '@plane3/endpoint/nats';
+import { JetStreamApi, Link, type LinkEvent, Publisher } from '@plane3/link';
+import {
+  type Item,
+  type Member,
+  type MemberOptions,
+  type Notice,
+  openMember,
+} from '@plane3/member';
+import { handOverDurable, unknown } from '@plane3/protocol';
 import { eventually, liveObjects, type NatsProc, startNats } from '@plane3/testkit';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Looks } from '../src/looks.ts';
 import { Receiver } from '../src/receiver.ts';
 import {
   ALICE,
@@ -54,6 +62,28 @@ test('a member that cannot be opened closes the connection that it has made', as
   });
   await expect(opening).rejects.toThrow();
   expect(events.at(-1)).toBe('closed');
+});
+
+test('nor leaves it a subscription on that of its host', async () => {
+  using subscribe = vi.spyOn(Link.prototype, 'subscribe');
+  const { open } = Inbox;
+  using opens = vi.spyOn(Inbox, 'open');
+  opens.mockImplementationOnce(open).mockResolvedValue(unknown('connection lost')); // the first is the caller's
+  await expect(openAlice(link)).rejects.toMatchObject({ code: 'broker-unreachable' });
+  const made = subscribe.mock.settledResults.map((r) => r.value.value);
+  expect(made.length).toBeGreaterThan(0);
+  expect(made.filter((s) => s.active)).toEqual([]);
+});
+
+test('a member is who it was opened as, whatever becomes of the options', async () => {
+  const o = { space: 'main', lifecycle: { ...BOB }, link, presence: false };
+  const bob = await openMember(o);
+  onTestFinished(() => bob.close());
+  Object.assign(o.lifecycle, ALICE);
+  o.lifecycle = ALICE;
+  await bob.join('talk');
+  await alice.post('talk', 'of alice');
+  expect((await bob.receive({ waitMs: 10_000 })).items).toHaveLength(1);
 });
 
 describe('a member that is closed', () => {
@@ -223,9 +253,27 @@ describe('a read that is aborted', () => {
   test('gives what is there, and is no fault of the hand-over', async () => {
     await handOver(link, messageOf({}), { seq: 1 });
     const signal = AbortSignal.abort();
-    expect((await alice.receive({ signal })).items).toHaveLength(1);
+    await eventually(async () => (await alice.receive({ signal })).items.length === 1);
     await alice.receive({ signal });
     expect(alice.state().receiving.state).toBe('ready');
+  });
+
+  test('waits for no look that hangs, its own or another’s, and takes nothing afterwards', async () => {
+    const { look } = Looks.prototype;
+    const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+    using looks = vi.spyOn(Looks.prototype, 'look').mockImplementation(async function (
+      this: Looks,
+      ...args
+    ) {
+      await answered;
+      return look.apply(this, args);
+    });
+    await handOver(link, messageOf({}), { seq: 1 });
+    const reads = [1, 2, 3].map(() => alice.receive({ signal: AbortSignal.timeout(1) }));
+    expect(await Promise.all(reads)).toMatchObject([NOTHING, NOTHING, NOTHING]);
+    answer();
+    expect((await alice.receive()).items).toHaveLength(1);
+    expect(looks).toHaveBeenCalledTimes(2);
   });
 });
 
