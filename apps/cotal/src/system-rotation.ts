@@ -1,4 +1,5 @@
 import { proveSystemPair } from '@plane3/deliveryd';
+import { thrownText } from '@plane3/protocol';
 import { mint, PROFILES, type Trust, TrustStore, writeSecretFile } from '@plane3/space';
 import { endStrays } from '@plane3/space/nats';
 import { type MeshContext, withAdmin } from './context.ts';
@@ -51,7 +52,7 @@ export async function finishRotation(mesh: MeshContext): Promise<void> {
     await rotatePair(mesh);
     mesh.out.note('the change of the $SYS key had been cut off: it is finished');
   } catch (e) {
-    const why = e instanceof Error ? e.message : String(e);
+    const why = thrownText(e);
     mesh.out.note(`the change of the $SYS key was cut off (${why}): cotal creds rotate-sys`);
   }
 }

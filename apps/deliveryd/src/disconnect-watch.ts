@@ -1,6 +1,12 @@
 import { type Link, pause, within } from '@plane3/link';
 import { type Disconnect, hearDisconnects, wasLastListener } from '@plane3/observer-check/nats';
-import { handSubject, type LifecycleKey, lifecycleKey, parseLifecycle } from '@plane3/protocol';
+import {
+  handSubject,
+  type LifecycleKey,
+  lifecycleKey,
+  parseLifecycle,
+  thrownText,
+} from '@plane3/protocol';
 import type { Reader } from '@plane3/reader';
 import { must } from './must.ts';
 import { Observation, type ObserverWatch } from './observation.ts';
@@ -50,7 +56,7 @@ export class DisconnectWatch {
         await this.#adopt();
         faults = 0;
       } catch (e) {
-        const at = { event: 'disconnects.unheard', component: 'observer', reason: String(e) };
+        const at = { event: 'disconnects.unheard', component: 'observer', reason: thrownText(e) };
         if (faults++ === 0 && !stop.aborted) this.#p.log.info(at, 'tried again');
       }
       await pause(Math.min(BACK_OFF_MS_MAX, ADOPT_EVERY_MS * 2 ** faults), stop);

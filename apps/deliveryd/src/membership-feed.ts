@@ -9,7 +9,13 @@ import {
   readBucket,
 } from '@plane3/link';
 import { type ListingPage, type SubscribedConnection, sweep } from '@plane3/observer-check';
-import { bucketStream, isPlane3Error, parsePrincipal, type SpaceNames } from '@plane3/protocol';
+import {
+  bucketStream,
+  isPlane3Error,
+  parsePrincipal,
+  type SpaceNames,
+  thrownText,
+} from '@plane3/protocol';
 import { decodeRow, type MembershipRow } from '@plane3/registry';
 import { type FeedRow, feedRows } from './feed-rows.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -101,7 +107,7 @@ export class MembershipFeed {
         }
       } catch (e) {
         if (!stop.aborted)
-          this.#is('down', isPlane3Error(e) ? `${e.code}: ${e.message}` : String(e));
+          this.#is('down', isPlane3Error(e) ? `${e.code}: ${e.message}` : thrownText(e));
       } finally {
         await session.close();
       }

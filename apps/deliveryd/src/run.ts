@@ -1,6 +1,6 @@
 import { existsSync, fstatSync, readFileSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ERRORS, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { ERRORS, isPlane3Error, Plane3Error, thrownText } from '@plane3/protocol';
 import { failureOf, spacePaths, writeSecretFile } from '@plane3/space';
 import { Command, CommanderError } from 'commander';
 import { keepSmall } from './collection.ts';
@@ -88,7 +88,7 @@ function logFailure(log: Logger, e: unknown, isOneOfSeveral = false): number {
       exit: error.exitCode,
       reason: error.message,
       context: error.context,
-      ...(error.code === 'defect' ? { stack: e instanceof Error ? e.stack : String(e) } : {}),
+      ...(error.code === 'defect' ? { stack: e instanceof Error ? e.stack : thrownText(e) } : {}),
     },
     `${error.message}; repair: ${error.help}${also}`,
   );

@@ -12,6 +12,7 @@ import {
   leaseKey,
   Plane3Error,
   type SpaceNames,
+  thrownText,
 } from '@plane3/protocol';
 import type { EntryFacts, EntryState, Unremoved } from '@plane3/reader';
 import { newUid } from '@plane3/space';
@@ -417,7 +418,7 @@ export class ShardDaemon {
           this.#end(isPlane3Error(e) ? e : new Plane3Error('defect', { cause: e }));
           return;
         }
-        const reason = e instanceof Error ? e.message : String(e);
+        const reason = thrownText(e);
         if (reason !== told)
           log.warn({ event: 'term.cut-off', component: 'daemon', reason }, 'begun anew');
         told = reason;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Trials } from '@plane3/fan-out';
 import { isOfOtherUser, racing } from '@plane3/link';
-import { type ErrorCode, isPlane3Error, Plane3Error } from '@plane3/protocol';
+import { type ErrorCode, isPlane3Error, Plane3Error, thrownText } from '@plane3/protocol';
 import type { EntryFacts, EntryState } from '@plane3/reader';
 import { BrokerWatch } from './broker-watch.ts';
 import { DisconnectWatch } from './disconnect-watch.ts';
@@ -319,7 +319,7 @@ export class ShardSet {
           else if (!isHeld(e)) {
             // No detail: anybody may ask whether it is ready.
             this.#notTaken = `shard ${index} could not be taken over: ${isPlane3Error(e) ? e.code : 'defect'}`;
-            log.warn({ event: 'shard.not-taken', ...at, why: String(e) }, 'tried again');
+            log.warn({ event: 'shard.not-taken', ...at, why: thrownText(e) }, 'tried again');
           }
         },
       )

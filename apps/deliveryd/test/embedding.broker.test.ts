@@ -5,7 +5,7 @@ import { leaseKey } from '@plane3/protocol';
 import { pathsBelow, startRelay } from '@plane3/testkit';
 import { pino } from 'pino';
 import { Gauge, Registry } from 'prom-client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
   createLogger,
   type HostTime,
@@ -110,6 +110,19 @@ test('a log of the host that throws ends nothing', async () => {
   };
   const delivery = await startDelivery({ ...hostOf(main).options, log: pino({}, { write }) });
   await expect.poll(() => delivery.status().parts['membership_feed']?.state).toBe('serving');
+  expect(await delivery.close()).toEqual({ leaseReleased: true });
+});
+
+test('nor do its secrets, whatever they throw', async () => {
+  const { options, events } = hostOf(main);
+  const mesh = resolveMesh(options.settings);
+  const read = vi.fn(mesh.secrets.read.bind(mesh.secrets));
+  const secrets = { where: String, read };
+  const delivery = await startDelivery({ ...options, mesh: { ...mesh, secrets } });
+  read.mockImplementation(() => {
+    throw Object.create(null);
+  });
+  await expect.poll(() => events, { timeout: 60_000 }).toContain('disconnects.unheard');
   expect(await delivery.close()).toEqual({ leaseReleased: true });
 });
 

@@ -1,4 +1,4 @@
-import { type Outcome, unknown } from '@plane3/protocol';
+import { type Outcome, thrownText, unknown } from '@plane3/protocol';
 import type { Clock, Timers } from './ports.ts';
 
 /** An answer within the time, or `unknown`; never a rejection. */
@@ -13,7 +13,7 @@ export function bounded<T, R extends string>(
       cancel();
       ok(o);
     };
-    call.then(end, (e: unknown) => end(unknown(e instanceof Error ? e.message : String(e))));
+    call.then(end, (e: unknown) => end(unknown(thrownText(e))));
   });
 }
 

@@ -9,7 +9,7 @@ import {
   UserAuthenticationExpiredError,
 } from '@nats-io/nats-core';
 import { connect } from '@nats-io/transport-node';
-import { API_HEAD, type ErrorCode, Plane3Error } from '@plane3/protocol';
+import { API_HEAD, type ErrorCode, Plane3Error, thrownText } from '@plane3/protocol';
 import {
   abandonDial,
   dialOnWhenRefused,
@@ -270,7 +270,7 @@ function asPlane3Error(
   if (e instanceof Plane3Error) return e;
   const failed = (code: ErrorCode, why: string): Plane3Error =>
     new Plane3Error(code, { detail: `${servers.join(', ')}: ${why}`, cause: e });
-  const text = e instanceof Error ? e.message : String(e);
+  const text = thrownText(e);
   if (isRefusal(e)) return failed('credential-refused', text);
   const cause = (e as { cause?: unknown } | undefined)?.cause;
   const code = systemCode(e) ?? systemCode(cause);

@@ -12,6 +12,7 @@ import {
   Plane3Error,
   refused,
   shownSubject,
+  thrownText,
   unbarred,
   unknown,
 } from '@plane3/protocol';
@@ -381,7 +382,7 @@ export class Link {
     try {
       fn(x);
     } catch (e) {
-      const detail = e instanceof Error ? (e.stack ?? e.message) : String(e);
+      const detail = e instanceof Error ? (e.stack ?? e.message) : thrownText(e);
       this.#emit('handler-failed', { detail: `${where}: ${detail}` });
     }
   }

@@ -6,6 +6,7 @@ import {
   type Outcome,
   parseAck,
   refused,
+  thrownText,
   unknown,
 } from '@plane3/protocol';
 import { pulledBytesOf } from './client-internals.ts';
@@ -150,7 +151,7 @@ export class Puller {
         reply: `${this.#inbox}.${id}`,
       });
     } catch (e) {
-      end(unknown(e instanceof Error ? e.message : String(e)));
+      end(unknown(thrownText(e)));
     }
   }
 

@@ -1,4 +1,5 @@
 import { pause, within } from '@plane3/link';
+import { thrownText } from '@plane3/protocol';
 import { brief } from './brief.ts';
 import type { Item, Received, ReceiveOptions } from './model.ts';
 import type { Notice } from './notices.ts';
@@ -209,13 +210,7 @@ export class Handling {
 }
 
 /** A handler may throw anything, also what a sender has written. */
-export function reasonOf(thrown: unknown): string {
-  try {
-    return brief(String(thrown instanceof Error ? thrown.message : thrown));
-  } catch {
-    return 'the handler threw something that has no text';
-  }
-}
+export const reasonOf = (thrown: unknown): string => brief(thrownText(thrown));
 
 const isOf = (f: FailedItem, { channel, seq, id }: Item): boolean =>
   f.seq === seq && f.channel === channel && f.id === brief(id);

@@ -9,6 +9,7 @@ import {
   parseRecord,
   presenceSchema,
   SharedReads,
+  thrownText,
   unknown,
 } from '@plane3/protocol';
 
@@ -36,7 +37,7 @@ export function presenceLooks(link: Link, bucket: string): (id: string) => Promi
     wantedUntilMs.delete(id);
     if (!isWanted) return NO_TURN;
     return withSecondOpinion(() => lookAtPresence(link, bucket, id)).catch((e) =>
-      unknown(String(e)),
+      unknown(thrownText(e)),
     );
   };
   const looks = new SharedReads<string, Seen>(look, LOOKS_MAX);

@@ -1,4 +1,4 @@
-import { unknown } from '@plane3/protocol';
+import { thrownText, unknown } from '@plane3/protocol';
 import { check, checkObserverAlone } from './check.ts';
 import type { Admission, Found, Question, SecretName, SecretRead } from './model.ts';
 import type { Decoder, SecretSource, Timers } from './ports.ts';
@@ -50,6 +50,6 @@ function within(timers: Timers | undefined, call: () => Promise<Answer>): Promis
       cancel?.();
       ok(o);
     };
-    call().then(end, (e: unknown) => end(unknown(e instanceof Error ? e.message : String(e))));
+    call().then(end, (e: unknown) => end(unknown(thrownText(e))));
   });
 }

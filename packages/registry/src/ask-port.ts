@@ -1,4 +1,12 @@
-import { causeOf, done, type Outcome, refused, SharedReads, unknown } from '@plane3/protocol';
+import {
+  causeOf,
+  done,
+  type Outcome,
+  refused,
+  SharedReads,
+  thrownText,
+  unknown,
+} from '@plane3/protocol';
 import { placeToProve } from './carry-over.ts';
 import type {
   Frontier,
@@ -40,7 +48,7 @@ async function guarded<T>(call: () => Promise<T>, otherwise: (cause: string) => 
   try {
     return await call();
   } catch (e) {
-    return otherwise(`the port threw: ${e instanceof Error ? e.message : String(e)}`);
+    return otherwise(`the port threw: ${thrownText(e)}`);
   }
 }
 

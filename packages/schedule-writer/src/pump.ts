@@ -1,4 +1,5 @@
 import type { TimerSubject } from '@plane3/protocol';
+import { thrownText } from '@plane3/protocol';
 import type { Arming, Blame, Settled } from './arming.ts';
 import type { Counters } from './counters.ts';
 import { judge } from './judge.ts';
@@ -229,7 +230,7 @@ export class Pump {
 
   #defect(e: unknown): string {
     this.#d.counters.add('defects');
-    return `defect: ${e instanceof Error ? e.message : String(e)}`;
+    return `defect: ${thrownText(e)}`;
   }
 
   #answer(d: Delivery, settled: Settled): void {

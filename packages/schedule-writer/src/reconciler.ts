@@ -1,4 +1,4 @@
-import { causeOf, type NotDone, type Outcome } from '@plane3/protocol';
+import { causeOf, type NotDone, type Outcome, thrownText } from '@plane3/protocol';
 import type { Arming, Settled } from './arming.ts';
 import { Comparison, type OverdueTimer, type Suspect } from './comparison.ts';
 import type { Counters } from './counters.ts';
@@ -133,7 +133,7 @@ export class Reconciler {
       this.#repairsMs = 0;
       const isWhole = await this.#pass().catch((e: unknown) => {
         counters.add('defects');
-        return this.#fail(`defect: ${e instanceof Error ? e.message : String(e)}`);
+        return this.#fail(`defect: ${thrownText(e)}`);
       });
       if (this.#stopping) return;
       const why = this.#why;

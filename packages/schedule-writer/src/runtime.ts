@@ -1,4 +1,4 @@
-import { type NotDone, type Outcome, unknown } from '@plane3/protocol';
+import { type NotDone, type Outcome, thrownText, unknown } from '@plane3/protocol';
 import { Arming } from './arming.ts';
 import { Counters, type WriterCounts } from './counters.ts';
 import {
@@ -216,7 +216,7 @@ export class ScheduleWriter {
       if (end !== undefined) this.#failed(epoch, end.failure, end.why);
     } catch (e) {
       this.#counters.add('defects');
-      this.#failed(epoch, 'fault', `defect: ${e instanceof Error ? e.message : String(e)}`);
+      this.#failed(epoch, 'fault', `defect: ${thrownText(e)}`);
     }
   }
 
@@ -251,7 +251,7 @@ export class ScheduleWriter {
     try {
       return await this.#ports.sessions.open();
     } catch (e) {
-      return unknown(e instanceof Error ? e.message : String(e));
+      return unknown(thrownText(e));
     }
   }
 

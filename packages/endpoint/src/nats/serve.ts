@@ -14,6 +14,7 @@ import {
   lifecycleKey,
   type Outcome,
   replySubject,
+  thrownText,
 } from '@plane3/protocol';
 import { Admission } from '../admission.ts';
 import {
@@ -363,7 +364,7 @@ export class EndpointServer {
       this.#fault('result-invalid', name, check.why);
       return failure('contract-invalid', `result: ${check.why}`, 'executed');
     } catch (error) {
-      this.#fault('handler-threw', name, error instanceof Error ? error.message : String(error));
+      this.#fault('handler-threw', name, thrownText(error));
       return failure('internal', `${name} failed`, 'unknown');
     } finally {
       this.#running.delete(run);
@@ -397,7 +398,7 @@ export class EndpointServer {
       this.#counts.unsent++;
       // The link tells of that once; a thousand callers would make a thousand lines of it.
       if (isPlane3Error(error) && error.code === 'broker-unreachable') return;
-      const detail = error instanceof Error ? error.message : String(error);
+      const detail = thrownText(error);
       this.#fault('reply-not-sent', to.command?.name ?? '', detail);
     }
   }

@@ -1,5 +1,5 @@
 import type { Link, Msg } from '@plane3/link';
-import { done, type Outcome, parseJson, refused, unknown } from '@plane3/protocol';
+import { done, type Outcome, parseJson, refused, thrownText, unknown } from '@plane3/protocol';
 import type { ListedConnection, ListingPage } from '../pages.ts';
 import type { ListingRefusal } from '../ports.ts';
 import { listingSubject } from '../rights.ts';
@@ -59,7 +59,7 @@ export async function askPages<C extends ListedConnection>(
     link.publish(subject, body, { reply: inbox });
     return await gathered.answer();
   } catch (e) {
-    return unknown(e instanceof Error ? e.message : String(e));
+    return unknown(thrownText(e));
   } finally {
     undo();
     sub.value.unsubscribe();

@@ -1,5 +1,5 @@
 import type { Link } from '@plane3/link';
-import { done, type Outcome, parseJson, refused, unknown } from '@plane3/protocol';
+import { done, type Outcome, parseJson, refused, thrownText, unknown } from '@plane3/protocol';
 import type { ConnectionKicker, KickRefusal } from '../ports.ts';
 import { KICK_SUBJECT } from '../rights.ts';
 
@@ -33,7 +33,7 @@ export class NatsConnectionKicker implements ConnectionKicker {
     } catch (e) {
       await this.#link.flush(); // the request fails before the reason is told
       if (denied) return refused('permission-denied', subject);
-      return unknown(e instanceof Error ? e.message : String(e));
+      return unknown(thrownText(e));
     } finally {
       stop();
     }

@@ -9,6 +9,7 @@ import {
   type Outcome,
   refused,
   type SpaceNames,
+  thrownText,
   unknown,
 } from '@plane3/protocol';
 import type { OpenRefusal, Session, Sessions } from '../ports.ts';
@@ -127,7 +128,7 @@ async function checkRecords(
 }
 
 function failureOf(e: unknown): NotDone<OpenRefusal> {
-  if (!isPlane3Error(e)) return unknown(e instanceof Error ? e.message : String(e));
+  if (!isPlane3Error(e)) return unknown(thrownText(e));
   if (ERRORS[e.code].family === 'credential') return refused('credential', e.message);
   if (e.code === 'transport-refused') return refused('transport', e.message);
   return unknown(e.message);

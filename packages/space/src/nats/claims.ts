@@ -1,5 +1,5 @@
 import type { Link } from '@plane3/link';
-import { done, OneAtATime, type Outcome, refused, unknown } from '@plane3/protocol';
+import { done, OneAtATime, type Outcome, refused, thrownText, unknown } from '@plane3/protocol';
 import { areBarsOver, type ReadChange } from '../bars.ts';
 import { claimsOf, mappingsIn, preloadedAtS, revocationsIn } from '../revocations.ts';
 import type { Account, Trust } from '../trust.ts';
@@ -276,7 +276,7 @@ async function asking<T>(
     return await request();
   } catch (e) {
     if (denied) return refused('permission-denied', subject);
-    return unknown(e instanceof Error ? e.message : String(e));
+    return unknown(thrownText(e));
   } finally {
     stop();
   }

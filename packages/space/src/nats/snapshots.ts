@@ -5,7 +5,14 @@ import {
   type Link,
   type Msg,
 } from '@plane3/link';
-import { done, type Outcome, refused, unknown, WALK_CONSUMER_PREFIX } from '@plane3/protocol';
+import {
+  done,
+  type Outcome,
+  refused,
+  thrownText,
+  unknown,
+  WALK_CONSUMER_PREFIX,
+} from '@plane3/protocol';
 import type { AdminLinks } from './links.ts';
 
 /** Pieces stay well below what a broker takes as one message by default. */
@@ -170,7 +177,7 @@ export async function copyIn(
     const { error } = await send(new Uint8Array(0), RESTORED_WITHIN_MS);
     if (error !== undefined) return refused('rejected', error.description);
   } catch (e) {
-    return unknown(String(e));
+    return unknown(thrownText(e));
   }
   const now = await api.streamInfo(stream);
   return now.kind === 'done' ? done(now.value as unknown as SnapshotHead) : now;
