@@ -7,11 +7,13 @@ import {
   isUid,
   type Lifecycle,
   type Outcome,
+  PRESENCE_TTL_MS,
   parsePrincipal,
   principalId,
 } from '@plane3/protocol';
 import type { DurableCopy } from './copies.ts';
 import type { FrameVerifier } from './frame-signature.ts';
+import { Silence } from './silence.ts';
 
 /** Frames kept until an attach is answered, which may be of the term that answers. */
 const EARLY_MAX = 256;
@@ -32,6 +34,8 @@ export interface DirectCounts {
   duplicate: number;
   /** More came before an attach was answered than is kept. */
   tooEarly: number;
+  /** They may have been held up on their way, and taken back since. */
+  behindSilence: number;
 }
 
 interface Accepted {
@@ -43,6 +47,8 @@ export interface DirectReceiverPorts {
   readonly link: Link;
   readonly prefix: string;
   readonly member: Lifecycle;
+  /** Whether the member shows its presence: only then does it hear something all the time. */
+  readonly isSeen: boolean;
   readonly onCopy: (copy: DurableCopy, token: string) => void;
   /** A copy that no member could read: whoever handed it over is to know. */
   readonly onUnreadable: (token: string, reason: string) => void;
@@ -51,6 +57,8 @@ export interface DirectReceiverPorts {
    * that it named.
    */
   readonly onStranger: (instanceId: string | undefined) => void;
+  /** Frames are dropped that may have been held up: the daemon is to hand over anew what is owed now. */
+  readonly onHeldUp: () => void;
 }
 
 /**
@@ -69,11 +77,15 @@ export class DirectReceiver {
     own: 0,
     duplicate: 0,
     tooEarly: 0,
+    behindSilence: 0,
   };
   readonly #tokens = new Set<string>();
+  readonly #silence: Silence;
   #subscription: LinkSubscription | undefined;
   #accepted: Accepted | undefined;
   #asking = false;
+  /** Until the daemon has taken all back: a later frame would overtake those that were dropped. */
+  #drops = false;
   #closed = false;
   #early: Msg[] = [];
   #earlyBytes = 0;
@@ -81,6 +93,7 @@ export class DirectReceiver {
   constructor(ports: DirectReceiverPorts) {
     this.#p = ports;
     this.#subject = handSubject(ports.prefix, ports.member);
+    this.#silence = new Silence(ports.isSeen ? PRESENCE_TTL_MS : Number.POSITIVE_INFINITY);
   }
 
   /** The epoch whose frames are taken. */
@@ -116,15 +129,22 @@ export class DirectReceiver {
     this.#asking = true;
   }
 
+  /** Something has come through, as the answer to a write of presence. */
+  heard(): void {
+    this.#silence.heard(performance.now());
+  }
+
   /** The answer: from now on frames of that epoch are taken, also those that came before it. */
   accept(accepted: Accepted): void {
     this.#accepted = accepted;
+    this.#silence.answered(performance.now());
     for (const m of this.#takeEarly()) this.#take(m);
   }
 
   /** Takes nothing any more until the next attach is answered. */
   detach(): void {
     this.#accepted = undefined;
+    this.#drops = false;
     this.#takeEarly();
   }
 
@@ -149,10 +169,23 @@ export class DirectReceiver {
       this.#p.onStranger(isUid(instance) ? instance : undefined);
       return;
     }
-    if (!this.#asking || epoch === this.#accepted?.epoch) {
+    if (epoch === this.#accepted?.epoch) this.#takeUnlessHeldUp(m);
+    else if (this.#asking) this.#keepEarly(m);
+    else this.#take(m);
+  }
+
+  #takeUnlessHeldUp(m: Msg): void {
+    this.heard();
+    if (!this.#silence.wasLong && !this.#drops) {
       this.#take(m);
       return;
     }
+    this.counts.behindSilence++;
+    if (!this.#drops) this.#p.onHeldUp();
+    this.#drops = true;
+  }
+
+  #keepEarly(m: Msg): void {
     if (this.#early.length >= EARLY_MAX || this.#earlyBytes + m.data.length > EARLY_BYTES_MAX) {
       this.counts.tooEarly++;
       return;

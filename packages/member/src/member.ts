@@ -180,6 +180,7 @@ export class Member {
       onWritten: (written, askedMs) => {
         if (written.kind === 'done') this.#pulse.proved(askedMs);
         else mailbox.counts.presenceFailed++;
+        if (written.kind !== 'unknown') direct?.heard();
         onWritten(written);
       },
       nowMs: Date.now,

@@ -27,6 +27,8 @@ export function receiving(
         link,
         prefix,
         member,
+        isSeen: o.isSeen,
+        onHeldUp: () => attachment.anew(),
         onCopy: (copy, token) => receiver.put(copy, token),
         onUnreadable: (token, reason) => void confirms.refuse(token, reason),
         onStranger: (instanceId) => attachment.stranger(instanceId),

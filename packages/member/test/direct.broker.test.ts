@@ -3,7 +3,14 @@ import type { DeliveryHandlers } from '@plane3/endpoint';
 import { type EndpointServer, serve } from '@plane3/endpoint/nats';
 import { CorePublisher, type Link, Publisher } from '@plane3/link';
 import type { Member } from '@plane3/member';
-import { encodeFrame, HEADER, handAckSubject, handSubject, signedText } from '@plane3/protocol';
+import {
+  encodeFrame,
+  HEADER,
+  handAckSubject,
+  handSubject,
+  PRESENCE_TTL_MS,
+  signedText,
+} from '@plane3/protocol';
 import { eventually, type NatsProc, startNats } from '@plane3/testkit';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
@@ -247,6 +254,7 @@ test('what no daemon of this epoch has signed for this member is dropped and cou
     own: 1,
     duplicate: 1,
     tooEarly: 0,
+    behindSilence: 0,
   });
   expect(texts(await alice.receive())).toEqual(['good']);
 });
@@ -337,6 +345,79 @@ test('over a slow link the answer comes behind the frames: nothing is thrown awa
   expect(daemon.calls).toEqual(['detach direct']);
   expect(windowsKib.slice(0, 2)).toEqual([1_024, 512]);
   await expect.poll(() => alice.receive().then(() => windowsKib.at(-1))).toBe(1_024);
+});
+
+/** Answers how to let time pass in which nothing is heard. */
+function silences(): () => void {
+  const now = performance.now.bind(performance);
+  let skewMs = 0;
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + skewMs);
+  return () => {
+    skewMs += PRESENCE_TTL_MS + 1;
+  };
+}
+
+test.each([
+  ['first', async () => {}],
+  ['behind an answer to presence', (m: Member) => m.setStatus('idle')],
+])(
+  'frames that come %s after a silence may be of before a leave: what is owed is asked for anew',
+  async (_, meanwhile) => {
+    const daemon = await DirectDaemon.start();
+    const alice = await open({ presence: true });
+    silences()();
+    await meanwhile(alice);
+    for (const text of ['held up', 'this too']) daemon.hand(messageOf({ text }));
+    await expect.poll(() => daemon.calls.slice(2, 4)).toEqual(['detach direct', 'attach direct']);
+    await expect.poll(() => alice.state().handOver.mode).toBe('direct');
+    daemon.hand(messageOf({ text: 'owed' }));
+    expect(texts(await alice.receive({ waitMs: 30_000 }))).toEqual(['owed']);
+    expect(alice.state().direct).toMatchObject({ behindSilence: 2, taken: 1 });
+  },
+);
+
+test('nor is a later frame taken before those have come again, though an attach is answered in between', async () => {
+  const pass = silences();
+  let atCall = (): void => {};
+  const { promise: isBack, resolve: takeBack } = Promise.withResolvers<void>();
+  let detaches = 0;
+  const daemon = await DirectDaemon.start('7', {
+    handlers: {
+      attach: async (_, { mode, window }) => {
+        atCall();
+        return { ok: true, data: { mode, window, renewMs: 15_000, handedOver: 0 } };
+      },
+      detach: async (_, { mode }) => {
+        if (++detaches === 2) {
+          daemon.hand(messageOf({ text: 'later' }));
+          takeBack();
+        }
+        return { ok: true, data: { mode } };
+      },
+    },
+  });
+  const alice = await open({ presence: true });
+  pass();
+  atCall = () => {
+    daemon.hand(messageOf({ text: 'held up' }));
+    atCall = () => {};
+  };
+  daemon.callAnew();
+  await isBack;
+  await expect.poll(() => alice.state().direct).toMatchObject({ behindSilence: 2, taken: 0 });
+});
+
+test.each([
+  ['the daemon has answered since', true, (m: Member) => m.receive()],
+  ['the member shows no presence, and so hears nothing anyway', false, async () => {}],
+])('a silence costs nothing where %s', async (_, presence, meanwhile) => {
+  const daemon = await DirectDaemon.start();
+  const alice = await open({ presence });
+  await alice.receive();
+  silences()();
+  await meanwhile(alice);
+  daemon.hand(messageOf({}));
+  await expect.poll(() => alice.state().direct?.taken).toBe(1);
 });
 
 test('what came before the connection was lost is not taken beside the same that comes again', async () => {

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { Silence } from '../src/silence.ts';
+
+// biome-ignore format: a table
+test.each([
+  ['heartbeats', [2_000, 4_000, 6_000, 8_000], false],
+  ['frames that come slowly', [6_000, 12_000, 18_000], false],
+  ['one long gap', [6_001], true],
+  ['one that is long past', [6_001, 8_000, 10_000, 12_000, 14_000], true],
+])('behind %s the way was silent: %j', (_, heardAtMs, wasLong) => {
+  const silence = new Silence(6_000);
+  silence.answered(0);
+  for (const atMs of heardAtMs) silence.heard(atMs);
+  expect(silence.wasLong).toBe(wasLong);
+  silence.answered(30_000);
+  silence.heard(31_000);
+  expect(silence.wasLong).toBe(false);
+});
