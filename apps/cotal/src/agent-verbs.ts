@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
-import { within } from '@plane3/link';
+import { pause, within } from '@plane3/link';
 import {
   isChannelPattern,
   isPlane3Error,
@@ -309,10 +309,30 @@ async function confirmGone(
   }
 }
 
+/** A daemon whose broker has fallen silent is at another within that time. What was sent to it meanwhile is lost. */
+const CHANGE_OF_BROKER_MS_MAX = 30_000;
+const ASK_AGAIN_MS = 1_000;
+
+/** On a cluster a question that went unanswered is repeated, also past the refusals of a term that begins. Throws the first failure. */
+async function askSettled(mesh: MeshContext, revision: number): Promise<void> {
+  const args = { bucket: mesh.names.buckets.acl, revision };
+  const once = () => ask(mesh, 'settled', args, SETTLE_DEADLINE_MS);
+  const untilMs = performance.now() + CHANGE_OF_BROKER_MS_MAX;
+  try {
+    await once();
+  } catch (e) {
+    const mayBeLost =
+      mesh.record.replicas > 1 && isPlane3Error(e) && e.code === 'deadline-exceeded';
+    for (; mayBeLost && performance.now() < untilMs; await pause(ASK_AGAIN_MS))
+      if (await once().catch(() => undefined)) return;
+    throw e;
+  }
+}
+
 /** Exit 3 without a daemon: the rights are recorded, but nobody confirmed that they are in force. */
 async function confirmSettled(mesh: MeshContext, revision: number): Promise<void> {
   try {
-    await ask(mesh, 'settled', { bucket: mesh.names.buckets.acl, revision }, SETTLE_DEADLINE_MS);
+    await askSettled(mesh, revision);
   } catch (e) {
     if (!isPlane3Error(e)) throw e;
     if (e.code === 'deadline-exceeded')

@@ -29,6 +29,23 @@ test.each([
   });
 });
 
+const SILENT = { ok: false, code: 'deadline-exceeded' };
+// biome-ignore format: a table
+test.each([
+  ['a single broker', 1, [SILENT, yes({})], 'deadline-exceeded'],
+  ['a daemon that changes its broker', 3, [SILENT, SILENT, undefined, yes({})], undefined],
+  ['one that stays silent', 3, Array(99).fill(SILENT), 'deadline-exceeded'],
+  ['none', 3, [undefined, yes({})], 'not-serving'],
+])('whether rights are in force is asked again only where it may be lost: %s', async (_, replicas, answers, code) => {
+  const { mesh } = answering(() => answers.shift());
+  Object.assign(mesh.record, { replicas });
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const failed = retireAgent(mesh, 'bob').then(() => undefined, (e: Plane3Error) => e.code);
+  await vi.advanceTimersByTimeAsync(31_000);
+  expect(await failed).toBe(code);
+});
+
 test.each<[string, (mesh: context.MeshContext) => Promise<unknown>]>([
   ['set', (mesh) => setAgent(mesh, 'bob', { read: ['team'] })],
   ['retire', (mesh) => retireAgent(mesh, 'bob')],
