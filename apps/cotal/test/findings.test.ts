@@ -501,6 +501,7 @@ test('a new start of the first shard hides no long one of another in the same pr
 test('a route that is down hides no failed write that a broker tells itself', () => {
   const found = findingsOf({ ...WELL, unrouted: ['n1', 'n3'], failedWrite: SAID_FAILED });
   expect(found.map((f) => f.id)).toEqual(['write-failed', 'route-down']);
+  expect(found[1]?.note).not.toContain('stop');
 });
 
 test('stale presence hides no full store', () => {

@@ -140,7 +140,8 @@ function brokerFindings(f: Facts): Finding[] {
         'route-down',
         `brokers ${f.unrouted.join(' and ')} have no route to each other: their clients do not hear each other, and leaves and changes of rights can wait or fail`,
         null,
-        'mend the network between them, or stop one of the two until then',
+        // To stop a broker beside one that stores nothing leaves no majority.
+        `mend the network between them${f.failedWrite?.isSuspected === false ? '' : ', or stop one of the two until then'}`,
       ),
     );
   if (unread !== undefined)
