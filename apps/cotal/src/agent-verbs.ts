@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { takeStartLock } from '@plane3/broker';
 import { pause, within } from '@plane3/link';
 import {
+  type ErrorCode,
   isChannelPattern,
   isPlane3Error,
   type Lifecycle,
@@ -312,8 +313,9 @@ async function confirmGone(
 /** A daemon whose broker has fallen silent is at another within that time. What was sent to it meanwhile is lost. */
 const CHANGE_OF_BROKER_MS_MAX = 30_000;
 const ASK_AGAIN_MS = 1_000;
+const PASSING: readonly ErrorCode[] = ['deadline-exceeded', 'unavailable'];
 
-/** On a cluster a question that went unanswered is repeated, also past the refusals of a term that begins. Throws the first failure. */
+/** On a cluster it is repeated where the daemon or its lease has not answered, past whatever follows. Throws the first failure. */
 async function askSettled(mesh: MeshContext, revision: number): Promise<void> {
   const args = { bucket: mesh.names.buckets.acl, revision };
   const once = () => ask(mesh, 'settled', args, SETTLE_DEADLINE_MS);
@@ -321,9 +323,8 @@ async function askSettled(mesh: MeshContext, revision: number): Promise<void> {
   try {
     await once();
   } catch (e) {
-    const mayBeLost =
-      mesh.record.replicas > 1 && isPlane3Error(e) && e.code === 'deadline-exceeded';
-    for (; mayBeLost && performance.now() < untilMs; await pause(ASK_AGAIN_MS))
+    const mayPass = mesh.record.replicas > 1 && isPlane3Error(e) && PASSING.includes(e.code);
+    for (; mayPass && performance.now() < untilMs; await pause(ASK_AGAIN_MS))
       if (await once().catch(() => undefined)) return;
     throw e;
   }

@@ -34,9 +34,10 @@ const SILENT = { ok: false, code: 'deadline-exceeded' };
 test.each([
   ['a single broker', 1, [SILENT, yes({})], 'deadline-exceeded'],
   ['a daemon that changes its broker', 3, [SILENT, SILENT, undefined, yes({})], undefined],
-  ['one that stays silent', 3, Array(99).fill(SILENT), 'deadline-exceeded'],
+  ['a lease that cannot be read', 3, [{ ok: false, code: 'unavailable' }, yes({})], undefined],
+  ['a daemon that stays silent', 3, Array(99).fill(SILENT), 'deadline-exceeded'],
   ['none', 3, [undefined, yes({})], 'not-serving'],
-])('whether rights are in force is asked again only where it may be lost: %s', async (_, replicas, answers, code) => {
+])('whether rights are in force is asked again only where that may help: %s', async (_, replicas, answers, code) => {
   const { mesh } = answering(() => answers.shift());
   Object.assign(mesh.record, { replicas });
   vi.useFakeTimers();
