@@ -227,8 +227,30 @@ Parser.prototype.parse = function parseFrames(this: Parser & { [FRAMES]?: FrameR
     message: (msg, data) => this.dispatcher.push({ kind: Kind.MSG, msg, data } as ParserEvent),
     other: (line) => parse.call(this, line),
   });
-  this[FRAMES].read(chunk);
+  const frames = this[FRAMES];
+  const arriving = arrivingAt(this.dispatcher);
+  if (frames.isAmid)
+    arriving.ms += Math.min(PIECES_APART_MS_MAX, performance.now() - arriving.lastPieceMs);
+  frames.read(chunk);
+  if (frames.isAmid) arriving.lastPieceMs = performance.now();
 };
+
+interface Arriving {
+  ms: number;
+  lastPieceMs: number;
+}
+/** Pieces of a message that are further apart have stalled: a record of TLS takes so long at 8 kB/s. */
+const PIECES_APART_MS_MAX = 2_000;
+/** Of all copies: the one that was loaded last parses. */
+const ARRIVING = Symbol.for('plane3.arriving');
+function arrivingAt(handler: object): Arriving {
+  const kept: { [ARRIVING]?: Arriving } = handler;
+  kept[ARRIVING] ??= { ms: 0, lastPieceMs: 0 };
+  return kept[ARRIVING];
+}
+
+/** How long messages have been coming in piece by piece, over all reconnects. Nothing else is heard meanwhile, though the way is alive. */
+export const arrivingMs = (nc: NatsConnection): number => arrivingAt(handlerOf(nc)).ms;
 
 /** Of all copies: the one that was loaded last decodes. */
 const SHORTENED = Symbol.for('plane3.headers.shortened');

@@ -43,6 +43,11 @@ export class FrameReader {
     this.#sink = sink;
   }
 
+  /** Whether a frame has begun, and its end has not come. */
+  get isAmid(): boolean {
+    return this.#line !== undefined || this.#frame !== undefined;
+  }
+
   /** @throws RangeError for what no broker sends */
   read(chunk: Uint8Array): void {
     const bytes = this.#line === undefined ? chunk : Buffer.concat([this.#line, chunk]);

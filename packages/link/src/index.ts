@@ -20,6 +20,7 @@ export { brokerTimeOf, CLOCK_TOLD_FROM_MS, clockAheadMs } from './broker-time.ts
 export { Bucket, isMarker, type KvEntry } from './bucket.ts';
 export { BucketView, type ViewFacts, type ViewOptions } from './bucket-view.ts';
 export {
+  arrivingMs,
   bearsBrokerHeader,
   hasUnreadHeaders,
   headerBlockOf,

@@ -1,5 +1,5 @@
 import { hasBrokerHeader } from '@plane3/endpoint';
-import type { Link, LinkSubscription, Msg } from '@plane3/link';
+import { arrivingMs, type Link, type LinkSubscription, type Msg } from '@plane3/link';
 import {
   decodeFrame,
   HEADER,
@@ -131,18 +131,24 @@ export class DirectReceiver {
 
   /** Something has come through, as the answer to a write of presence. */
   heard(): void {
-    this.#silence.heard(performance.now());
+    this.#silence.heard(this.#quietMs);
+  }
+
+  /** A clock that stands while a message comes in: on a slow link a large one holds all answers up. */
+  get #quietMs(): number {
+    return performance.now() - arrivingMs(this.#p.link.nc);
   }
 
   /** The answer: from now on frames of that epoch are taken, also those that came before it. */
   accept(accepted: Accepted): void {
     this.#accepted = accepted;
-    this.#silence.answered(performance.now());
+    this.#silence.answered(this.#quietMs);
     for (const m of this.#takeEarly()) this.#take(m);
   }
 
-  /** Takes nothing any more until the next attach is answered. */
+  /** The daemon has just taken all back, or is asked no more. Takes nothing until the next attach is answered. */
   detach(): void {
+    this.#silence.answered(this.#quietMs);
     this.#accepted = undefined;
     this.#drops = false;
     this.#takeEarly();
@@ -169,17 +175,18 @@ export class DirectReceiver {
       this.#p.onStranger(isUid(instance) ? instance : undefined);
       return;
     }
-    if (epoch === this.#accepted?.epoch) this.#takeUnlessHeldUp(m);
-    else if (this.#asking) this.#keepEarly(m);
-    else this.#take(m);
+    const isAccepted = epoch === this.#accepted?.epoch;
+    if ((isAccepted || this.#asking) && this.#mayBeHeldUp()) this.#drop();
+    else if (isAccepted || !this.#asking) this.#take(m);
+    else this.#keepEarly(m);
   }
 
-  #takeUnlessHeldUp(m: Msg): void {
+  #mayBeHeldUp(): boolean {
     this.heard();
-    if (!this.#silence.wasLong && !this.#drops) {
-      this.#take(m);
-      return;
-    }
+    return this.#silence.wasLong || this.#drops;
+  }
+
+  #drop(): void {
     this.counts.behindSilence++;
     if (!this.#drops) this.#p.onHeldUp();
     this.#drops = true;

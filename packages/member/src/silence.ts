@@ -21,7 +21,7 @@ export class Silence {
     this.#heardAtMs = nowMs;
   }
 
-  /** An attach, in time: that comes behind all frames that were sent before it. */
+  /** An attach or a detach, in time: that comes behind all frames that were sent before it. */
   answered(nowMs: number): void {
     this.#wasLong = false;
     this.#heardAtMs = nowMs;

@@ -11,8 +11,8 @@ import {
   PRESENCE_TTL_MS,
   signedText,
 } from '@plane3/protocol';
-import { eventually, type NatsProc, startNats } from '@plane3/testkit';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { eventually, type NatsProc, startNats, startRelay } from '@plane3/testkit';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   ALICE,
   handOver,
@@ -405,6 +405,34 @@ test('nor is a later frame taken before those have come again, though an attach 
   daemon.callAnew();
   await isBack;
   await expect.poll(() => alice.state().direct).toMatchObject({ behindSilence: 2, taken: 0 });
+});
+
+test('nor those that overtake the answer to a first attach, which comes behind a silence', async () => {
+  const pass = silences();
+  let attaches = 0;
+  const daemon = await DirectDaemon.start('7', {
+    handlers: {
+      attach: async (_, { mode, window }) => {
+        if (++attaches === 1) pass();
+        daemon.hand(messageOf({ text: attaches === 1 ? 'held up' : 'owed' }));
+        return { ok: true, data: { mode, window, renewMs: 15_000, handedOver: 1 } };
+      },
+    },
+  });
+  const alice = await open({ presence: true });
+  expect(texts(await alice.receive({ waitMs: 30_000 }))).toEqual(['owed']);
+});
+
+test('a post that takes long to come in piece by piece is no silence', async () => {
+  const relay = await startRelay(broker.port);
+  onTestFinished(() => relay.stop());
+  const daemon = await DirectDaemon.start();
+  const own = { name: 'alice', servers: [relay.url], transport: { kind: 'plain' } } as const;
+  const alice = await open({ presence: true, link: { ...own, pingIntervalMs: 60_000 } });
+  relay.narrow(100_000, 'toClient');
+  daemon.hand(messageOf({ text: 'x'.repeat(700_000) }));
+  await expect.poll(() => alice.state().direct).toMatchObject({ taken: 1, behindSilence: 0 });
+  await alice.close();
 });
 
 test.each([
