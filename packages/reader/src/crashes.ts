@@ -18,6 +18,8 @@ export class CrashWatch {
   #note: CrashNote | undefined;
   #calmAtMs = 0;
   #hasEnded = false;
+  /** The hand-over that the note names is through. */
+  #isThrough = false;
 
   constructor(term: Term, charges: Charges) {
     this.#term = term;
@@ -44,14 +46,22 @@ export class CrashWatch {
   /** Resolves when it is written down that this entry comes next. */
   async before({ entry, entryId }: EntryFacts): Promise<void> {
     if (!this.isCareful || this.#note === undefined) return;
+    this.#isThrough = false;
     await this.#write({ ...this.#note, handling: { member: entry.member, entryId } });
+  }
+
+  /** Its name goes with the next sweep, unless another has taken its place: an idle daemon ends of something else. */
+  after(): void {
+    this.#isThrough = true;
   }
 
   /** Called with each sweep. */
   sweep(): void {
-    if (!this.isCareful || this.#term.nowMs() < this.#calmAtMs || this.#note === undefined) return;
-    const { incarnation } = this.#note;
-    void this.#write({ incarnation, at: this.#term.ports.clock.wallMs(), ends: 0 });
+    if (!this.isCareful || this.#note === undefined) return;
+    const { handling, ...unnamed } = this.#note;
+    if (this.#term.nowMs() >= this.#calmAtMs)
+      void this.#write({ ...unnamed, at: this.#term.ports.clock.wallMs(), ends: 0 });
+    else if (this.#isThrough && handling !== undefined) void this.#write(unnamed);
   }
 
   /** An orderly end. */

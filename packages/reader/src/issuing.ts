@@ -103,6 +103,7 @@ export class Issuer {
         this.#onClosed = closed;
         this.#beginNext();
       });
+      this.#crashes.after();
     }
     this.#isGoingAlone = false;
     this.#beginAll();

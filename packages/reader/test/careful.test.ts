@@ -110,6 +110,27 @@ describe.each([
   });
 });
 
+test.each([
+  ['just behind a hand-over', 0, 1],
+  ['when it has long been through', 2_000, 0],
+])('a daemon that ends %s charges its entry', async (_, idleMs, charged) => {
+  w.post(bob);
+  await w.attach(bob);
+  await w.time.advance(idleMs);
+  expect(ids(bob)).toHaveLength(1);
+  await w.boot();
+  expect([w.journal.note?.ends, w.charges.rows.size]).toEqual([3, charged]);
+});
+
+test('so does one that ends however long after the beginning of a hand-over that stays open', async () => {
+  w.post(bob);
+  await w.attach(bob);
+  w.handOver.publish = () => {};
+  const { entryId } = w.post(bob);
+  await w.time.advance(10_000);
+  expect(w.journal.note?.handling).toEqual({ member: bob, entryId });
+});
+
 test('a narrowed right waits for no notes of what it has forbidden', async () => {
   await start({});
   notesTake(2_000, false);
