@@ -22,7 +22,7 @@ import {
   withhold,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
-import { factsOf, fits, hold, isPassing, issue, leave, takenBack } from './window.ts';
+import { factsOf, fits, hold, holdsMax, isPassing, issue, leave, takenBack } from './window.ts';
 
 /**
  * One member's entries and copies, from the store to the member's confirmation.
@@ -140,7 +140,7 @@ export const isReady = (s: MemberState): boolean =>
   s.holds === 0 &&
   !s.stalled &&
   s.queue.length > 0 &&
-  s.held.size < s.limits.heldMax &&
+  !holdsMax(s) &&
   fits(s, s.queue[0] as StoredEntry);
 
 function apply(s: MemberState, e: Event, judge: Judge, out: Decision[]): void {

@@ -125,6 +125,8 @@ export interface Limits {
   readonly queueBytes: number;
   /** Issuing, handed over and leaving together. */
   readonly heldMax: number;
+  /** Entries of which it is remembered how often they were out. Not by the window of now: an earlier one may have been larger. */
+  readonly takenBackMax: number;
   readonly ackWaitMs: number;
   readonly detachGraceMs: number;
   /** A copy unconfirmed for this long is taken back and handed over anew. */

@@ -3,6 +3,7 @@ import { isHeldBack } from './backlog.ts';
 import { type Desk, inTime, type Term, untilSeen } from './desk.ts';
 import { isReady } from './machine.ts';
 import type { MemberState } from './model.ts';
+import { holdsMax } from './window.ts';
 
 /** Removals take some milliseconds. Where they stall, the answer still has to reach a member that is far away. */
 const REMOVALS_WAIT_MS = 300;
@@ -11,7 +12,7 @@ const COUNT_WAIT_MS = 1_000;
 
 /** Nothing is out and more waits, but too many of its entries have yet to leave the store. */
 const awaitsRemovals = (s: MemberState): boolean =>
-  s.openEntries === 0 && s.held.size >= s.limits.heldMax && s.queue.length > 0;
+  s.openEntries === 0 && holdsMax(s) && s.queue.length > 0;
 
 /** Owed, and put off unknown to the member: for lack of a place among the refused, or since a daemon ended at them. */
 const putOff = ({ passedOver }: MemberState): number =>

@@ -123,13 +123,17 @@ const shareOf = (s: ReaderSettings, members: number, windows: number): number =>
   return Math.min(windows * s.windowEntries, Math.max(s.turnEntries, share));
 };
 
+const heldMaxOf = (s: ReaderSettings, members: number): number =>
+  s.windowEntries + shareOf(s, members, LEAVING_WINDOWS);
+
 /** @param members that are there */
 export const limitsOf = (s: ReaderSettings, members = 1): Limits => ({
   windowEntries: s.windowEntries,
   windowBytes: s.windowBytes,
   queueEntries: shareOf(s, members, QUEUE_WINDOWS),
   queueBytes: s.windowBytes,
-  heldMax: s.windowEntries + shareOf(s, members, LEAVING_WINDOWS),
+  heldMax: heldMaxOf(s, members),
+  takenBackMax: heldMaxOf(s, members),
   ackWaitMs: s.ackWaitMs,
   detachGraceMs: s.detachGraceMs,
   // Before the stream lets it go: younger copies would be given out ahead of its renewal.
@@ -151,7 +155,10 @@ export const limitsFor = (
 ): Limits => {
   const windowEntries = Math.min(s.windowEntries, asked.window ?? s.windowEntries);
   const windowBytes = Math.min(s.windowBytes, asked.bytes ?? s.windowBytes);
-  const limits = limitsOf({ ...s, windowEntries, windowBytes }, members);
+  const limits = {
+    ...limitsOf({ ...s, windowEntries, windowBytes }, members),
+    takenBackMax: heldMaxOf(s, members),
+  };
   return mode === 'direct' ? { ...limits, copyAgeMs: s.ackWaitMs } : limits;
 };
 

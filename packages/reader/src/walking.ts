@@ -7,7 +7,7 @@ import type { Leaver } from './leaving.ts';
 import type { EntryFacts, PageMax, StoredEntry } from './model.ts';
 import type { StorePage, StoreRefusal, StoreSpan } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
-import { factsOf, isFull } from './window.ts';
+import { factsOf, holdsMax, isFull } from './window.ts';
 
 /** Pages of one walk; above it a store is no store of one member. */
 const PAGES_MAX = 100_000;
@@ -210,7 +210,8 @@ export function stateOf(term: Term, e: EntryFacts): EntryState {
     return { kind: 'deferred', reason: charge.reason, attempts: charge.attempts };
   if (desk?.state.attachment !== 'attached') return { kind: 'pending', reason: 'recipient-away' };
   if (hasNoPlace(desk.state)) return { kind: 'deferred', reason: 'behind-refusals' };
-  return isFull(desk.state) ? { kind: 'pending', reason: 'recipient-full' } : state;
+  if (isFull(desk.state)) return { kind: 'pending', reason: 'recipient-full' };
+  return holdsMax(desk.state) ? { kind: 'deferred', reason: 'behind-removals' } : state;
 }
 
 function stateByRule(v: Verdict): EntryState {

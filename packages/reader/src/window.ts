@@ -16,6 +16,9 @@ export const fits = (s: MemberState, e: StoredEntry): boolean =>
   s.openEntries === 0 ||
   (s.openEntries < s.limits.windowEntries && s.openBytes + e.body.length <= s.limits.windowBytes);
 
+/** Nothing more is handed over before entries have left the store, as those that wait for room among the dead letters. */
+export const holdsMax = (s: MemberState): boolean => s.held.size >= s.limits.heldMax;
+
 /** What can go out behind its queue before the member confirms anything; nothing where either is not above 0. */
 export const roomOf = (s: MemberState) => ({
   entries:
@@ -108,7 +111,7 @@ export function release(s: MemberState, h: Held): void {
 
 export function remember(s: MemberState, storeSeq: number, handOver: number): void {
   if (handOver <= 0) return;
-  if (s.handOvers.size >= s.limits.heldMax) {
+  if (s.handOvers.size >= s.limits.takenBackMax) {
     const oldest = s.handOvers.keys().next();
     if (oldest.done !== true) s.handOvers.delete(oldest.value);
   }

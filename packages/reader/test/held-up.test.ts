@@ -60,6 +60,26 @@ test('where they take long it says soon that nobody can tell: it has a way to go
   expect(await toldWithin(500)).toEqual(done('cannot-tell'));
 });
 
+test('and `explain` says what the next entry waits for', async () => {
+  await stallRemovals(0);
+  const asked = w.reader.explain(bob, (e) => e.storeSeq === 257);
+  await w.time.settle();
+  expect(await asked).toMatchObject({
+    value: { state: { kind: 'deferred', reason: 'behind-removals' } },
+  });
+});
+
+test('a member that asks for a smaller window in between is still told what it has had before', async () => {
+  await attachWith(20);
+  void w.reader.attach(bob, { mode: 'direct', forMs: 600_000, window: 1, bytes: 1 << 20 });
+  await w.time.settle();
+  void w.reader.retract(bob);
+  await w.time.settle();
+  await attachWith(0);
+  const again = w.direct.of(bob).slice(20);
+  expect(again.map((f) => f.handOver)).toEqual(Array(20).fill(2));
+});
+
 test.each([
   ['is short of those whose removal is not answered', async () => done(144 + 36)],
   ['fails', async () => unknown('lost')],
