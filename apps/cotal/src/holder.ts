@@ -2,7 +2,7 @@ import { stillRunning } from '@plane3/broker';
 import { readShardCount, SHARDS_MAX } from '@plane3/deliveryd';
 import type { DeliveryCalls, DeliveryCommand, StatusData } from '@plane3/endpoint';
 import { Caller, type CallResult } from '@plane3/endpoint/nats';
-import { Bucket, type Link } from '@plane3/link';
+import { Bucket, type Link, within } from '@plane3/link';
 import { type LeaseRow, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type MeshContext, openStanding } from './context.ts';
 import { proved } from './proved.ts';
@@ -12,6 +12,9 @@ import { type RowRead, type Seat, seatOf } from './seat.ts';
 const ASK_DEADLINE_MS = 1_000;
 /** For a daemon to say that a change of rights or of a class is in force. */
 export const SETTLE_DEADLINE_MS = 5_000;
+
+/** While an answer is awaited: whether its daemon has a successor. Most come long before the first look. */
+const SUCCESSOR_LOOK_MS = 3_000;
 
 export interface SeatLook {
   readonly seat: Seat;
@@ -143,7 +146,19 @@ export class Holder {
         outcome: 'not-executed',
       };
     const { incarnation: instanceId } = read.row;
-    return this.#caller.call(command, args, { deadlineMs, instanceId });
+    const asked = this.#caller.call(command, args, { deadlineMs, instanceId });
+    for (;;) {
+      const answer = await within(SUCCESSOR_LOOK_MS, asked); // at its deadline at the latest
+      if (answer !== undefined) return answer;
+      const now = await Promise.race([this.row(shard), asked.then(() => undefined)]);
+      if (now !== undefined && now.incarnation !== instanceId)
+        return {
+          ok: false,
+          code: 'unavailable',
+          message: 'the daemon that was asked has lost its lease to another',
+          outcome: 'unknown',
+        };
+    }
   }
 
   /** The same of the first shard that is held, for what any daemon can do. A manager may not read their count. */

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { Caller } from '@plane3/endpoint/nats';
 import { Bucket, Link } from '@plane3/link';
 import { parseRequest, replySubject, spaceNames, unknown } from '@plane3/protocol';
 import { mint, readMeshRecord, spacePaths, TrustStore, writeSecretFile } from '@plane3/space';
@@ -76,6 +77,17 @@ it('a count of shards that is not answered is not taken for one', async () => {
   expect(await holder.statusOf(incarnation)).toMatchObject({ shards: 1 });
   get.mockRestore();
   await holder.close();
+});
+
+it('a long question is given up once another daemon has the lease, and not while nobody has', async () => {
+  const holder = await Holder.open(context());
+  const row = await holder.row();
+  using _ = vi.spyOn(Caller.prototype, 'call').mockReturnValue(new Promise(() => {}));
+  using rows = vi.spyOn(holder, 'row').mockResolvedValueOnce(undefined);
+  rows.mockResolvedValue(row && { ...row, incarnation: IMPOSTOR });
+  const answer = await holder.call('pending', {}, 60_000).finally(() => holder.close());
+  expect(answer).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  expect(rows).toHaveBeenCalledTimes(2);
 });
 
 it('I56: a lease that may not be read is not one that nobody holds', async () => {
