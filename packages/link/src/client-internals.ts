@@ -229,8 +229,8 @@ Parser.prototype.parse = function parseFrames(this: Parser & { [FRAMES]?: FrameR
   });
   const frames = this[FRAMES];
   const arriving = arrivingAt(this.dispatcher);
-  if (frames.isAmid)
-    arriving.ms += Math.min(PIECES_APART_MS_MAX, performance.now() - arriving.lastPieceMs);
+  const apartMs = frames.isAmid ? performance.now() - arriving.lastPieceMs : 0;
+  if (apartMs <= PIECES_APART_MS_MAX) arriving.ms += apartMs;
   frames.read(chunk);
   if (frames.isAmid) arriving.lastPieceMs = performance.now();
 };

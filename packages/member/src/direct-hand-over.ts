@@ -183,13 +183,15 @@ export class DirectReceiver {
 
   #mayBeHeldUp(): boolean {
     this.heard();
-    return this.#silence.wasLong || this.#drops;
+    return this.#silence.isInDoubt || this.#drops;
   }
 
   #drop(): void {
     this.counts.behindSilence++;
-    if (!this.#drops) this.#p.onHeldUp();
+    if (this.#drops) return;
     this.#drops = true;
+    this.#silence.dropped();
+    this.#p.onHeldUp();
   }
 
   #keepEarly(m: Msg): void {

@@ -435,6 +435,21 @@ test('a post that takes long to come in piece by piece is no silence', async () 
   await alice.close();
 });
 
+test('a way that stalls at each hand-over gets its posts all the same', async () => {
+  const pass = silences();
+  const daemon = await DirectDaemon.start('7', {
+    handlers: {
+      attach: async (_, { mode, window }) => {
+        pass();
+        daemon.hand(messageOf({ text: 'owed', id: 'one' }), { seq: 1 });
+        return { ok: true, data: { mode, window, renewMs: 15_000, handedOver: 1 } };
+      },
+    },
+  });
+  const alice = await open({ presence: true });
+  await expect.poll(async () => texts(await alice.receive())).toEqual(['owed']);
+});
+
 test.each([
   ['the daemon has answered since', true, (m: Member) => m.receive()],
   ['the member shows no presence, and so hears nothing anyway', false, async () => {}],

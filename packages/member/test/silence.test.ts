@@ -11,8 +11,25 @@ test.each([
   const silence = new Silence(6_000);
   silence.answered(0);
   for (const atMs of heardAtMs) silence.heard(atMs);
-  expect(silence.wasLong).toBe(wasLong);
+  expect(silence.isInDoubt).toBe(wasLong);
   silence.answered(30_000);
   silence.heard(31_000);
-  expect(silence.wasLong).toBe(false);
+  expect(silence.isInDoubt).toBe(false);
+});
+
+test('a way that keeps stalling is doubted twice, and again once it has been steady for a minute', () => {
+  const silence = new Silence(6_000);
+  let nowMs = 0;
+  const isDoubtedBehind = (steadyMs: number): boolean => {
+    for (const untilMs = nowMs + steadyMs; nowMs < untilMs; silence.heard(nowMs)) nowMs += 2_000;
+    nowMs += 7_000;
+    silence.heard(nowMs);
+    const { isInDoubt } = silence;
+    if (isInDoubt) silence.dropped();
+    silence.answered(nowMs);
+    return isInDoubt;
+  };
+  const steadyMs = [...Array(12).fill(0), 58_000, 60_000, 0, 0];
+  const doubted = steadyMs.map(isDoubtedBehind).flatMap((is, n) => (is ? n : []));
+  expect(doubted).toEqual([0, 1, 13, 14]);
 });
