@@ -126,6 +126,9 @@ export function takeRead(
 /** With half a window in hand what comes next may be too large, and would stay in memory. */
 export const isLaden = (s: MemberState): boolean => s.openBytes * 2 >= s.limits.windowBytes;
 
+/** Nothing more is handed over before entries have left the store, as those that wait for room among the dead letters. */
+export const holdsMax = (s: MemberState): boolean => s.held.size >= s.limits.heldMax;
+
 /** Too many are laden: nothing more is read for this one before it confirms something. */
 export const isHeldBack = (s: MemberState): boolean => isLaden(s) && !s.readsOn;
 
@@ -134,7 +137,7 @@ export function wantRead(s: MemberState, out: Decision[]): void {
   if (s.attachment !== 'attached' || s.holds > 0 || s.stalled) return;
   if (s.atEnd || s.reading !== undefined || isHeldBack(s)) return;
   // Nothing more is handed over then, but whether anything waits has to be known.
-  if (s.held.size >= s.limits.heldMax && s.queue.length > 0) return;
+  if (holdsMax(s) && s.queue.length > 0) return;
   if (s.queue.length * 2 >= s.limits.queueEntries) return;
   if (s.queueBytes * 2 >= Math.min(s.limits.queueBytes, s.shareBytes)) return;
   s.reading = ++s.readCount;

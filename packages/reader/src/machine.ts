@@ -13,6 +13,7 @@ import {
 import {
   dequeue,
   dropReadAhead,
+  holdsMax,
   noteStored,
   passOver,
   planRetry,
@@ -22,7 +23,7 @@ import {
   withhold,
 } from './backlog.ts';
 import type { Decision, Event, Judge, Limits, MemberState, Stepped, StoredEntry } from './model.ts';
-import { factsOf, fits, hold, holdsMax, isPassing, issue, leave, takenBack } from './window.ts';
+import { factsOf, fits, hold, isPassing, issue, leave, takenBack } from './window.ts';
 
 /**
  * One member's entries and copies, from the store to the member's confirmation.

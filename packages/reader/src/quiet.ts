@@ -1,9 +1,8 @@
 // When nothing more can be handed over to a member, and what waits then: the answer to its attach, on which "no mail" rests.
-import { isHeldBack } from './backlog.ts';
+import { holdsMax, isHeldBack } from './backlog.ts';
 import { type Desk, inTime, type Term, untilSeen } from './desk.ts';
 import { isReady } from './machine.ts';
 import type { MemberState } from './model.ts';
-import { holdsMax } from './window.ts';
 
 /** Removals take some milliseconds. Where they stall, the answer still has to reach a member that is far away. */
 const REMOVALS_WAIT_MS = 300;

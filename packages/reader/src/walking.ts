@@ -1,5 +1,6 @@
 import { done, type LifecycleKey, type Outcome, unknown } from '@plane3/protocol';
 import { hasNoPlace } from './attempts.ts';
+import { holdsMax } from './backlog.ts';
 import { add } from './counters.ts';
 import { answerOf, pause, repeatDelayMs, type Term, untilAnswered } from './desk.ts';
 import type { Layouts } from './layouts.ts';
@@ -7,7 +8,7 @@ import type { Leaver } from './leaving.ts';
 import type { EntryFacts, PageMax, StoredEntry } from './model.ts';
 import type { StorePage, StoreRefusal, StoreSpan } from './ports.ts';
 import type { Disposal, Verdict } from './release-policy.ts';
-import { factsOf, holdsMax, isFull } from './window.ts';
+import { factsOf, isFull } from './window.ts';
 
 /** Pages of one walk; above it a store is no store of one member. */
 const PAGES_MAX = 100_000;

@@ -16,9 +16,6 @@ export const fits = (s: MemberState, e: StoredEntry): boolean =>
   s.openEntries === 0 ||
   (s.openEntries < s.limits.windowEntries && s.openBytes + e.body.length <= s.limits.windowBytes);
 
-/** Nothing more is handed over before entries have left the store, as those that wait for room among the dead letters. */
-export const holdsMax = (s: MemberState): boolean => s.held.size >= s.limits.heldMax;
-
 /** What can go out behind its queue before the member confirms anything; nothing where either is not above 0. */
 export const roomOf = (s: MemberState) => ({
   entries:
