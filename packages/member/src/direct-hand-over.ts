@@ -85,7 +85,7 @@ export class DirectReceiver {
   #accepted: Accepted | undefined;
   #asking = false;
   /** Until the daemon has taken all back: a later frame would overtake those that were dropped. */
-  #drops = false;
+  #isDropping = false;
   #closed = false;
   #early: Msg[] = [];
   #earlyBytes = 0;
@@ -150,7 +150,7 @@ export class DirectReceiver {
   detach(): void {
     this.#silence.answered(this.#quietMs);
     this.#accepted = undefined;
-    this.#drops = false;
+    this.#isDropping = false;
     this.#takeEarly();
   }
 
@@ -183,13 +183,13 @@ export class DirectReceiver {
 
   #mayBeHeldUp(): boolean {
     this.heard();
-    return this.#silence.isInDoubt || this.#drops;
+    return this.#silence.isInDoubt || this.#isDropping;
   }
 
   #drop(): void {
     this.counts.behindSilence++;
-    if (this.#drops) return;
-    this.#drops = true;
+    if (this.#isDropping) return;
+    this.#isDropping = true;
     this.#silence.dropped();
     this.#p.onHeldUp();
   }
