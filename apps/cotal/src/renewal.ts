@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fingerprintOf, type Logger, logLink, RenewalLease, storeProof } from '@plane3/deliveryd';
 import { Bucket, isOfOtherUser, type Link, leaveIfCutOff } from '@plane3/link';
-import { isPlane3Error, leaseKey, leaseRowSchema, parseRecord, thrownText } from '@plane3/protocol';
+import { codedText, leaseKey, leaseRowSchema, parseRecord } from '@plane3/protocol';
 import { type StandingCredential, TrustStore, writeSecretFile } from '@plane3/space';
 import { type MeshContext, openStanding } from './context.ts';
 import {
@@ -91,7 +91,7 @@ export class Renewal {
     try {
       report = await this.#pass();
     } catch (e) {
-      const reason = isPlane3Error(e) ? `${e.code}: ${e.message}` : thrownText(e);
+      const reason = codedText(e);
       report = { state: 'failing', reason };
     }
     this.#tell(report);

@@ -2,7 +2,7 @@ import { runningOf } from '@plane3/broker';
 import { LODGERS } from '@plane3/deliveryd';
 import type { StatusData, StatusPart } from '@plane3/endpoint';
 import { accountStorage, JetStreamApi, type Link } from '@plane3/link';
-import { ERRORS, isPlane3Error, thrownText } from '@plane3/protocol';
+import { codedText, ERRORS, isPlane3Error } from '@plane3/protocol';
 import type { MeshRecord } from '@plane3/space';
 import { type BrokerPart, brokerPart } from './broker-look.ts';
 import { isMadeHere, type MeshContext, openStanding } from './context.ts';
@@ -154,7 +154,7 @@ export async function daemonAnswer(mesh: MeshContext): Promise<Answer> {
       looks,
     };
   } catch (e) {
-    const why = isPlane3Error(e) ? `${e.code}: ${e.message}` : thrownText(e);
+    const why = codedText(e);
     return { data: undefined, seat: { kind: 'unreadable', why }, account: null, shards: [] };
   }
 }

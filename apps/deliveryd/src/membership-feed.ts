@@ -9,13 +9,7 @@ import {
   readBucket,
 } from '@plane3/link';
 import { type ListingPage, type SubscribedConnection, sweep } from '@plane3/observer-check';
-import {
-  bucketStream,
-  isPlane3Error,
-  parsePrincipal,
-  type SpaceNames,
-  thrownText,
-} from '@plane3/protocol';
+import { bucketStream, codedText, parsePrincipal, type SpaceNames } from '@plane3/protocol';
 import { decodeRow, type MembershipRow } from '@plane3/registry';
 import { type FeedRow, feedRows } from './feed-rows.ts';
 import { fingerprintOf } from './fingerprint.ts';
@@ -106,8 +100,7 @@ export class MembershipFeed {
           await pause(Math.max(this.#p.everyMs, tookMs / BUSY_SHARE_MAX), stop);
         }
       } catch (e) {
-        if (!stop.aborted)
-          this.#is('down', isPlane3Error(e) ? `${e.code}: ${e.message}` : thrownText(e));
+        if (!stop.aborted) this.#is('down', codedText(e));
       } finally {
         await session.close();
       }

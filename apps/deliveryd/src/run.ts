@@ -200,7 +200,7 @@ function armSignals(log: Logger): SignalStop {
     tell(s);
   };
   const onFault = (cause: unknown): void => {
-    const stack = cause instanceof Error ? cause.stack : String(cause);
+    const stack = cause instanceof Error ? cause.stack : thrownText(cause);
     log.fatal({ event: 'daemon.fault', stack }, 'nobody caught a fault');
     hurry();
     tell(new Plane3Error('defect', { cause }));

@@ -195,5 +195,5 @@ export {
   timerSubject,
   WALK_CONSUMER_PREFIX,
 } from './subjects.ts';
-export { thrownText } from './thrown.ts';
+export { codedText, thrownText } from './thrown.ts';
 export { atLeast } from './version.ts';
